@@ -58,7 +58,7 @@ extension ClusterClient {
         // A read of a hung disk can't be interrupted, so it needs a task that can be left behind.
         let result = OneShot<LocalAnswer?>()
         let read = loop.spawn(for: TenantContext.current.detached, isShared: true) {
-            result.send(await replicas.answerFromDisk(query, in: group))
+            result.send(await replicas.answerFromDisk(query, in: group, on: loop))
         }
         if let answer = await result.receive(on: loop, by: loop.now + Self.localDiskTimeout) {
             return answer
@@ -120,7 +120,11 @@ package protocol LocalReplicas: Sendable {
     func answerFromMemory(_ query: AnyQuery, in group: GroupID) -> LocalAnswer?
 
     /// Answers in the blocking pool, or returns `nil` if that fails. It hangs if the disk does.
-    func answerFromDisk(_ query: AnyQuery, in group: GroupID) async -> LocalAnswer?
+    ///
+    /// - Parameter loop: The caller's loop.
+    func answerFromDisk(
+        _ query: AnyQuery, in group: GroupID, on loop: any EventLoop
+    ) async -> LocalAnswer?
 
     /// Returns a group that has been applying the same entries for several seconds, if any.
     func stalledGroup() async -> GroupID?

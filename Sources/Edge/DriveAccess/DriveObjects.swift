@@ -35,7 +35,8 @@ package struct DriveObjects: ObjectStore {
     // MARK: Reading
 
     package func head(
-        _ object: HashedObject, version: VersionName?, age: ReadAge, deadline: Instant
+        _ object: HashedObject, version: VersionName?, age: ReadAge, on loop: (any EventLoop)?,
+        deadline: Instant
     ) async throws -> ObjectHead {
         guard version == nil else { throw AccessError.noSuchVersion }
         return try await self.withDrive(object.name.bucket, deadline) { drive in

@@ -52,7 +52,8 @@ import Wire
         // Part boundaries are only available from a reader.
         if exchange.head.method == .head, self.part == nil {
             let head = try await access.head(
-                object, version: self.version, age: self.age, deadline: exchange.deadline)
+                object, version: self.version, age: self.age, on: exchange.loop,
+                deadline: exchange.deadline)
             try inspect(head)
             let response = self.keptPrivate(head, for: exchange)
             if let pending = try await response.begin(head, exchange, exchange.makeHeaders()) {

@@ -6,7 +6,8 @@ import Primitives
 /// implements and documents them for plain buckets.
 package protocol ObjectStore: Sendable {
     func head(
-        _ object: HashedObject, version: VersionName?, age: ReadAge, deadline: Instant
+        _ object: HashedObject, version: VersionName?, age: ReadAge, on loop: (any EventLoop)?,
+        deadline: Instant
     ) async throws -> ObjectHead
 
     func read(

@@ -120,7 +120,7 @@ extension S3Request {
     func head(of object: ObjectName) async throws -> ObjectHead {
         let head = try await self.store(of: object.bucket).head(
             HashedObject(object.key, in: object.bucket), version: self.query.version(),
-            age: .current, deadline: self.deadline)
+            age: .current, on: self.exchange.loop, deadline: self.deadline)
         try self.granted.check(head)
         return head
     }

@@ -120,7 +120,7 @@ struct FencingScenarioTests {
                     meta.answerFromMemory(AnyQuery(BucketQuery(name)), in: Self.group) != nil
                 }
                 let query = AnyQuery(BucketQuery(name))
-                let readBefore = await meta.answerFromDisk(query, in: Self.group) != nil
+                let readBefore = await meta.answerFromDisk(query, in: Self.group, on: meta.loop)
                 var followedBefore = false
                 if case .invalidations = await follow() { followedBefore = true }
                 Self.contradict(
@@ -129,9 +129,9 @@ struct FencingScenarioTests {
                     try? await meta.loop.sleep(for: .milliseconds(1))
                 }
                 let followed = await follow()
-                let readAfter = await meta.answerFromDisk(query, in: Self.group) != nil
+                let readAfter = await meta.answerFromDisk(query, in: Self.group, on: meta.loop)
                 return [
-                    readBefore, !readAfter,
+                    readBefore != nil, readAfter == nil,
                     answeredBefore, followedBefore, meta.counters.fences.value == 1,
                     followed == .refused(.notLeader(hint: nil)),
                     meta.answerFromMemory(AnyQuery(BucketQuery(name)), in: Self.group) == nil,

@@ -244,17 +244,17 @@ extension MetaNode {
             self.counters.queriesFromCache.add()
             return QueryAnswer(answer, applied: applied)
         }
-        return try await self.answer(request.query, from: state, reached: applied)
+        return try await self.answer(request.query, from: state, reached: applied, on: self.loop)
     }
 
     /// Queries a state, and retries on its replacement if it was closed meanwhile. The replacement
     /// must have reached the read index, which a re-added replica may not have.
     private nonisolated func answer(
-        _ query: AnyQuery, from state: GroupState, reached: LogIndex
+        _ query: AnyQuery, from state: GroupState, reached: LogIndex, on loop: any EventLoop
     ) async throws -> QueryAnswer {
         do {
             return try await self.services.queries.answer(
-                query, from: state, applied: reached, on: self)
+                query, from: state, applied: reached, on: self, waitingOn: loop)
         } catch let error as StoreError {
             if case .corrupt = error {
                 self.spawn { meta in await meta.comparison.verify(state, on: meta) }
@@ -262,7 +262,7 @@ extension MetaNode {
             guard let current = self.states[state.group], current.generation > state.generation,
                 current.feed.through ?? .zero >= reached
             else { throw error }
-            return try await self.answer(query, from: current, reached: reached)
+            return try await self.answer(query, from: current, reached: reached, on: loop)
         }
     }
 
@@ -356,14 +356,14 @@ extension MetaNode: LocalReplicas {
     }
 
     package nonisolated func answerFromDisk(
-        _ query: AnyQuery, in group: GroupID
+        _ query: AnyQuery, in group: GroupID, on loop: any EventLoop
     ) async -> LocalAnswer? {
         guard !self.isFenced(group), let state = self.states[group],
             let through = state.feed.through
         else { return nil }
         self.counters.queries.add()
         do {
-            let found = try await self.answer(query, from: state, reached: through)
+            let found = try await self.answer(query, from: state, reached: through, on: loop)
             // The state may have been found to be wrong during the read.
             guard !self.isFenced(group), self.states[group]?.generation == state.generation
             else { return nil }

@@ -38,14 +38,14 @@ final class QueryLanes: Sendable {
     ///
     /// - Throws: `GroupRefusal` or `StoreError`.
     func answer(
-        _ query: AnyQuery, from state: GroupState, applied: LogIndex, on meta: MetaNode
+        _ query: AnyQuery, from state: GroupState, applied: LogIndex, on meta: MetaNode,
+        waitingOn loop: any EventLoop
     ) async throws -> QueryAnswer {
         let (kind, environment) = (CallClass(query), meta.environment)
         let lane: BlockingLane = kind == .lookups ? .lookup : kind == .scans ? .scan : .search
         let budget = kind == .lookups ? self.lookups : kind == .scans ? self.scans : self.searches
         let (arrival, isTenant) = (environment.now, TenantContext.current.tenant != .system)
-        let ticket =
-            isTenant ? await budget.take(1, on: meta.loop, by: arrival + Self.maxWait) : nil
+        let ticket = isTenant ? await budget.take(1, on: loop, by: arrival + Self.maxWait) : nil
         if isTenant, ticket == nil { throw GroupRefusal.busy }
 
         let (cancellation, start) = (Cancellation(), environment.now)

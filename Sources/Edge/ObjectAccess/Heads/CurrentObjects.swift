@@ -28,7 +28,7 @@ final class CurrentObjects: Sendable {
     ///
     /// - Parameter withContent: Whether the caller will read the content.
     func find(
-        _ object: HashedObject, withContent: Bool, age: ReadAge, on loop: any EventLoop,
+        _ object: HashedObject, withContent: Bool, age: ReadAge, on loop: (any EventLoop)?,
         deadline: Instant
     ) async throws -> CurrentObject {
         while true {
@@ -51,7 +51,7 @@ final class CurrentObjects: Sendable {
     /// If the cache or the local replica has the object, only a read index is needed from the
     /// leader, and concurrent callers share that request. Otherwise the leader sends the object.
     private func find(
-        _ object: HashedObject, in group: GroupID, withContent: Bool, on loop: any EventLoop,
+        _ object: HashedObject, in group: GroupID, withContent: Bool, on loop: (any EventLoop)?,
         deadline: Instant
     ) async throws -> CurrentObject? {
         let query = AnyQuery(
@@ -61,7 +61,8 @@ final class CurrentObjects: Sendable {
         {
             let index = try await self.heads.readIndex(of: group, deadline: deadline)
             let known = await self.heads.find(
-                object, in: group, through: index, withContent: withContent)
+                object, in: group, through: index, withContent: withContent,
+                on: loop ?? self.metadata.cluster.loop)
             if let known { return known }
         }
         let (answer, applied) = try await self.metadata.cluster.queryLeader(
@@ -83,12 +84,12 @@ final class CurrentObjects: Sendable {
     /// may lag, so its answers about missing slots and buckets are ignored.
     private func hasCandidate(
         _ object: HashedObject, in group: GroupID, _ query: AnyQuery, withContent: Bool,
-        on loop: any EventLoop, deadline: Instant
+        on loop: (any EventLoop)?, deadline: Instant
     ) async -> Bool {
         if self.heads.knows(object, in: group, withContent: withContent) { return true }
         self.counters.heads.misses.add()
         var local = self.metadata.cluster.queryLocalReplica(query, in: group)
-        if local == nil, self.heads.followsLocalReplica(of: group) {
+        if local == nil, let loop, self.heads.followsLocalReplica(of: group) {
             local = await self.metadata.cluster.queryLocalDisk(query, in: group, on: loop)
         }
         guard let (answer, applied) = local else { return false }

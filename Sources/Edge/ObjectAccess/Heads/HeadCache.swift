@@ -104,7 +104,8 @@ package final class HeadCache: Sendable {
     /// Returns the cached version if it is valid at `index` or later. Waits briefly for the stream
     /// to reach that index.
     func find(
-        _ object: HashedObject, in group: GroupID, through index: LogIndex, withContent: Bool
+        _ object: HashedObject, in group: GroupID, through index: LogIndex, withContent: Bool,
+        on loop: any EventLoop
     ) async -> CurrentObject? {
         let now = self.environment.now
         for mayWait in [true, false] {
@@ -119,9 +120,8 @@ package final class HeadCache: Sendable {
             guard let found, found.value.hasContent || !withContent else { break }
             if found.through >= index { return self.counted(found.value) }
             guard mayWait, !lags, let waiters else { break }
-            guard await waiters.wait(for: index, atMost: Self.timeout, on: self.cluster.loop)
-            else {
-                self.streamLags(group)
+            guard await waiters.wait(for: index, atMost: Self.timeout, on: loop) else {
+                if !Task.isCancelled { self.streamLags(group) }
                 break
             }
         }

@@ -1,6 +1,5 @@
 import Catalog
 import ChunkProtocol
-import ClusterClient
 import IORuntime
 import Primitives
 import Telemetry
@@ -11,21 +10,21 @@ extension ObjectAccess {
     /// - Parameters:
     ///   - version: The version, or `nil` for the current one.
     ///   - age: How stale the current version may be.
+    ///   - loop: The caller's event loop. Without it, the local replica's disk isn't read.
     /// - Throws: `.noSuchBucket`, `.noSuchKey`, `.noSuchVersion` or `.isDeleteMarker`.
     package func head(
         _ object: HashedObject, version: VersionName? = nil, age: ReadAge = .current,
-        deadline: Instant
+        on loop: (any EventLoop)? = nil, deadline: Instant
     ) async throws -> ObjectHead {
         let found = try await self.find(
-            object, version, withContent: false, age: age, on: self.metadata.cluster.loop,
-            deadline: deadline)
+            object, version, withContent: false, age: age, on: loop, deadline: deadline)
         guard case .present(let head, _) = found else { throw AccessError.noSuchKey }
         return head
     }
 
     private func find(
         _ object: HashedObject, _ version: VersionName?, withContent: Bool, age: ReadAge,
-        on loop: any EventLoop, deadline: Instant
+        on loop: (any EventLoop)?, deadline: Instant
     ) async throws -> CurrentObject {
         guard let version else {
             return try await self.currentObjects.find(

@@ -81,7 +81,7 @@ extension ObjectStore {
         }
         for _ in 0..<Self.maxCopyAttempts {
             let head = try await self.head(
-                source.hashed, version: source.version, age: .current, deadline: deadline)
+                source.hashed, version: source.version, age: .current, on: loop, deadline: deadline)
             try check(head)
             let copy = try await self.copy(
                 head, of: source.name.key, to: target, options, deadline: deadline)

@@ -20,7 +20,7 @@ package enum CopyOperations {
             do {
                 return try await request.store(of: name.bucket).head(
                     HashedObject(name.key, in: name.bucket), version: source.version, age: .current,
-                    deadline: request.deadline)
+                    on: request.exchange.loop, deadline: request.deadline)
             } catch { throw permission.concealing(error) }
         }
         return (head, permission)
