@@ -74,6 +74,11 @@ extension ClusterClient {
         return nil
     }
 
+    /// How often one of this node's replicas has been fenced.
+    package var localFenceCount: UInt64 {
+        self.state.withLock { $0.localReplicas }?.fenceCount ?? 0
+    }
+
     /// Returns a group whose replica on this node is stuck applying its log, if there is one.
     package func stalledGroup() async -> GroupID? {
         await self.state.withLock { $0.localReplicas }?.stalledGroup()
@@ -116,6 +121,9 @@ package typealias LocalAnswer = (answer: CatalogAnswer, applied: LogIndex)
 /// Reading the rows is faster than a loopback call, so this is an edge's only shortcut to the
 /// local meta role. It reveals nothing that a query would not.
 package protocol LocalReplicas: Sendable {
+    /// How often a replica has been fenced. Its earlier answers may have been wrong.
+    var fenceCount: UInt64 { get }
+
     /// Answers from memory. Never blocks.
     func answerFromMemory(_ query: AnyQuery, in group: GroupID) -> LocalAnswer?
 

@@ -1,5 +1,6 @@
 import Catalog
 import IORuntime
+import MetaNode
 import Node
 import ObjectAccess
 import Primitives
@@ -44,6 +45,21 @@ struct LocalReadTests {
             try await expectEqual(Self.countSlowReads(of: 1..<4, version: 2, testbed, edge), 1)
             expectEqual(heads.foundInLocalReplica.value, local + 1, "it read one old version")
             edge.durations.lanes[.metadata] = nil
+        }
+    }
+
+    @Test func `an edge drops its cached heads when its replica is fenced`() throws {
+        try Testbed(seed: 33).run { testbed in
+            let edge = try await Self.coldFollower(testbed)
+            let node = try #require(testbed.cluster.node(on: edge))
+            let heads = node.access.counters.heads
+            _ = try await Self.countSlowReads(of: 1..<3, testbed, edge)
+            node.meta?.counters.fences.add()
+            _ = try await Self.countSlowReads(of: 1..<2, testbed, edge)
+            try await testbed.simulator.loop.sleep(for: .milliseconds(100))
+            let misses = heads.misses.value
+            for _ in 0..<3 { _ = try await Self.countSlowReads(of: 2..<3, testbed, edge) }
+            expectEqual(heads.misses.value, misses + 1)
         }
     }
 

@@ -342,6 +342,8 @@ extension MetaNode {
 }
 
 extension MetaNode: LocalReplicas {
+    package nonisolated var fenceCount: UInt64 { self.counters.fences.value }
+
     package nonisolated func answerFromMemory(
         _ query: AnyQuery, in group: GroupID
     ) -> LocalAnswer? {

@@ -168,9 +168,10 @@ final class SnapshotInstaller {
         }
         let former = driver.state
         driver.resume(from: exchange, with: state, members, self.settings, self.environment)
+        // Other threads would read the former state if its fence were lifted first.
+        meta.states.put(state)
         meta.comparison.restart(driver, digest: position.digest, on: meta)
         driver.logClock.observe(position.time, at: self.environment.now)
-        meta.states.put(state)
         meta.resume(driver)
         self.counters.installed.add()
         self.logger.info(

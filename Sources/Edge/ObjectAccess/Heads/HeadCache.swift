@@ -53,6 +53,8 @@ package final class HeadCache: Sendable {
         var connected: NodeID?
         /// Whether the stream has broken off, so that the group may have been restored unnoticed.
         var wasInterrupted = false
+        /// `localFenceCount` when the group was last forgotten.
+        var fenceCount: UInt64 = 0
     }
 
     private struct State: Sendable {
@@ -252,12 +254,17 @@ package final class HeadCache: Sendable {
         }
     }
 
-    /// Starts over if a group may have been restored from a snapshot. Call it only when the group
-    /// has a quorum, because signed URLs are served from the cache during an outage.
+    /// Starts over if a group may have been restored from a snapshot, or read from a replica that
+    /// has since been fenced. Call it only when the group has a quorum, because signed URLs are
+    /// served from the cache during an outage.
     private func forgetIfInDoubt(_ group: GroupID, wentBack: Bool) {
+        let fenceCount = self.cluster.localFenceCount
         let observers: [Observer] = self.state.withLock { state in
-            guard wentBack || state.groups[group]?.wasInterrupted == true else { return [] }
+            guard let known = state.groups[group],
+                wentBack || known.wasInterrupted || known.fenceCount != fenceCount
+            else { return [] }
             state.cache.forget(group)
+            state.groups[group]?.fenceCount = fenceCount
             state.groups[group]?.wasInterrupted = false
             state.groups[group]?.waiters = IndexWaiters()
             state.groups[group]?.wanted = IndexWaiters()
