@@ -69,7 +69,8 @@ extension SegmentWriter {
         else { return [] }
         // File systems run direct writes one at a time if they extend the file. And if the last
         // one failed, the file would end before the watermark, which looks like lost data.
-        do { try current.file.truncate(to: current.offset + bytes) } catch FileError.full {
+        do throws(FileError) { try current.file.truncate(to: current.offset + bytes) } catch {
+            guard case .full = error else { throw error }
             return []
         }
         var offset = current.offset
