@@ -1,11 +1,14 @@
 """Downloads from a real page cache (P3)."""
 
+import ctypes
 import os
 import re
 
 import pytest
 
 from support.cluster import Client, Cluster, find_chunk, flip_chunk
+
+CACHESTAT = 451
 
 
 def test_cached_blocks_need_no_lookup_and_survive_eviction_but_are_still_authenticated(tmp_path):
@@ -27,6 +30,9 @@ def test_cached_blocks_need_no_lookup_and_survive_eviction_but_are_still_authent
                 os.preadv(segment.fileno(), [bytearray(1)], 0, os.RWF_NOWAIT)
             except OSError:
                 pytest.skip("this file system can't read without blocking")
+            whole, counts = (ctypes.c_uint64 * 2)(), (ctypes.c_uint64 * 5)()
+            if ctypes.CDLL(None).syscall(CACHESTAT, segment.fileno(), whole, counts, 0) < 0:
+                pytest.skip("cachestat is unavailable")
             assert download() == [lookups, cached + 4]
             os.posix_fadvise(segment.fileno(), 1_500_000, 0, os.POSIX_FADV_DONTNEED)
             assert download()[1] < cached + 8
