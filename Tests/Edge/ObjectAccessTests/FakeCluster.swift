@@ -23,6 +23,7 @@ enum StoreBehavior: Sendable, Equatable {
     case throttled(bytesPerSecond: Int)
     /// Flips one bit in the last requested frame.
     case corrupt
+    case corruptAfter(Duration)
     /// Reports a checksum mismatch for the second frame of every copy.
     case badChecksum
     /// Has lost its copies.
@@ -59,6 +60,8 @@ final class FakeCluster: Peers, @unchecked Sendable {
     private(set) var chunkReads: [NodeID] = []
     /// The frames of each read, parallel to `chunkReads`.
     private(set) var frameReads: [Range<Int>] = []
+    /// The address of each response body that the transport doesn't authenticate.
+    private(set) var untaggedBodies: [UnsafeRawPointer?] = []
     private(set) var queries: [AnyQuery] = []
     /// The proposed operations, except those that open command streams.
     private(set) var operations: [AnyCommand] = []
@@ -115,7 +118,7 @@ final class FakeCluster: Peers, @unchecked Sendable {
             throw .malformed(.invalid(field: "\(error)", offset: 0))
         }
         if request.kind == MetaCallKind.propose { throw .connectionLost(mayHaveRun: true) }
-        return try await self.store(node, request)
+        return try await self.store(node, request, by: deadline)
     }
 }
 
@@ -123,19 +126,26 @@ final class FakeCluster: Peers, @unchecked Sendable {
 
 extension FakeCluster {
     private func store(
-        _ node: NodeID, _ request: PeerRequest
+        _ node: NodeID, _ request: PeerRequest, by deadline: Instant
     ) async throws(CallError) -> PeerResponse {
-        let behavior = self.behaviors[node] ?? .healthy
+        var behavior = self.behaviors[node] ?? .healthy
         self.storeCalls.append(node)
         if behavior == .unreachable { throw .unreachable(node) }
         var delay: Duration?
         if case .slow(let span) = behavior { delay = span }
+        if case .corruptAfter(let span) = behavior {
+            delay = span
+            behavior = .corrupt
+        }
         if case .throttled(let bytesPerSecond) = behavior {
             let bytes = request.body.reduce(0) { $0 + $1.count }
             delay = .microseconds(bytes * 1_000_000 / bytesPerSecond)
         }
         if let span = delay {
-            do { try await self.loop.sleep(for: span) } catch { throw .cancelled(mayHaveRun: true) }
+            // A stream has no timer but the transport's.
+            let wait = request.verifiesResponse ? min(span, deadline - self.loop.now) : span
+            do { try await self.loop.sleep(for: wait) } catch { throw .cancelled(mayHaveRun: true) }
+            if wait < span { throw .deadlineExceeded(mayHaveRun: true) }
         }
         do throws(FormatError) {
             if request.kind == StoreCallKind.putChunks {
@@ -154,11 +164,14 @@ extension FakeCluster {
             let reads = try ReadChunksRequest(decoding: request.head).chunks
             let found = reads.map { self.read($0, from: node, behavior) }
             var frames: [UInt8] = found.flatMap { $0.1 }
-            if self.damagesUntaggedBodies, request.verifiesResponse { frames[0] ^= 1 }
+            let head = ReadChunksResponse(chunks: found.map { $0.0 }).encoded
+            if request.verifiesResponse {
+                if self.damagesUntaggedBodies { frames[0] ^= 1 }
+                self.untaggedBodies.append(frames.withUnsafeBytes { $0.baseAddress })
+                return PeerResponse(head: head, body: [frames])
+            }
             let half = frames.count / 2
-            return PeerResponse(
-                head: ReadChunksResponse(chunks: found.map { $0.0 }).encoded,
-                body: [Array(frames[..<half]), Array(frames[half...])])
+            return PeerResponse(head: head, body: [Array(frames[..<half]), Array(frames[half...])])
         } catch { throw .malformed(error) }
     }
 

@@ -113,12 +113,19 @@ struct FrameReadTests {
 
     // MARK: Streams
 
+    /// Four incompressible blocks, of which the last ends in a short frame.
+    private static let large: [UInt8] = {
+        var generator = SeededGenerator(seed: 1)
+        let frame = generator.bytes(SealedLayout.frameBytes + 1)
+        return [[UInt8]](repeating: frame, count: 50).reduce(into: []) { $0 += $1 }
+    }()
+
     /// Reads an object after `fault`, which gets the store that its stream uses.
     private static func stream(
         reports: Int, after fault: @escaping @Sendable (FakeCluster, NodeID) -> Void
     ) throws {
         let world = try AccessWorld(Self.settings { $0.cacheBytes = 0 })
-        let body = someBytes(4 << 20)
+        let body = Self.large
         world.run {
             _ = try await world.put("k", body)
             _ = try await world.get("k")
@@ -144,6 +151,33 @@ struct FrameReadTests {
     @Test(arguments: [StoreBehavior.corrupt, .badChecksum, .empty])
     func `a bad copy that ends a stream is reported`(behavior: StoreBehavior) throws {
         try Self.stream(reports: 1) { $0.behaviors[$1] = behavior }
+    }
+
+    @Test func `a bad copy is asked again although another now ranks first`() throws {
+        try Self.stream(reports: 1) { $0.behaviors[$1] = .corruptAfter(.milliseconds(20)) }
+    }
+
+    @Test func `a streamed block is returned in the buffer in which it arrived`() throws {
+        let world = try AccessWorld(Self.settings { $0.cacheBytes = 0 })
+        world.run {
+            _ = try await world.put("k", Self.large)
+            _ = try await world.get("k")
+            let reader = try await world.access.read(
+                try AccessWorld.key("k"), in: try AccessWorld.bucket, on: world.loop,
+                deadline: world.loop.now + .seconds(20))
+            var addresses = world.cluster.untaggedBodies
+            var bytes: [UInt8] = []
+            for _ in 0..<4 {
+                let block = try await reader.fill()
+                addresses.append(block.withUnsafeBytes { $0.baseAddress })
+                bytes += block
+                reader.advance(by: block.count)
+            }
+            let (isSame, isUncopied) = (
+                bytes == Self.large, addresses == world.cluster.untaggedBodies
+            )
+            #expect(isSame && isUncopied)
+        }
     }
 
     @Test func `damage in transit reaches no client, and is blamed on no copy`() throws {

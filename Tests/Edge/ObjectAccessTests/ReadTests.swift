@@ -65,7 +65,7 @@ struct ReadTests {
             #expect(isSame)
             let counters = world.access.counters.stores
             switch behavior {
-            case .corrupt: #expect(counters.framesRefused.value > 0)
+            case .corrupt, .corruptAfter: #expect(counters.framesRefused.value > 0)
             case .badChecksum: #expect(counters.framesCorrupt.value > 0)
             case .slow: #expect(counters.hedgedReads.value > 0)
             case .empty, .unreachable, .healthy, .full, .overloaded, .throttled, .failsFirst:

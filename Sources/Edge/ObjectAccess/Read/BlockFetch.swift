@@ -78,6 +78,8 @@ struct BlockFetch: Sendable {
     }
 
     private func read(_ request: FrameRequest, isKept: Bool) async -> BlockLoad.Outcome {
+        var request = request
+        request.needsSealed = isKept && self.blocks.disk != nil
         do {
             let (frames, tier) = try await self.blocks.frames(
                 request, from: self.source, on: self.loop)

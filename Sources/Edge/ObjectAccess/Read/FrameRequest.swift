@@ -16,6 +16,8 @@ package struct FrameRequest: Sendable {
     let key: SymmetricKey
     /// The chunks that a sequential read wants next.
     var following: ArraySlice<ChunkReference> = []
+    /// Whether the caller wants the encrypted frames too. If not, they may be overwritten.
+    var needsSealed = true
 
     /// Returns `nil` if `frames` is empty or the chunk lacks one of them.
     package init?(
@@ -46,7 +48,7 @@ package struct FrameRequest: Sendable {
     /// processor's cache. Returns `nil` unless all are read and authentic.
     func decryptInPlace(_ cached: CachedFrames) -> [UInt8]? {
         let codec = FrameCodec(chunkKey: self.key)
-        let size = self.frames.reduce(0) { $0 + self.layout.plainRange(ofFrame: $1).count }
+        let size = self.plainBytes
         // A frame's tag lies in the next frame's place, and the last one's beyond the end.
         let capacity = size + FrameCodec.tagBytes
         let plain = [UInt8](unsafeUninitializedCapacity: capacity) { buffer, count in
@@ -67,6 +69,42 @@ package struct FrameRequest: Sendable {
             }
         }
         return plain.count == size ? plain : nil
+    }
+
+    /// Returns whether a response is one buffer with all frames, none of them compressed.
+    func canDecryptInPlace(_ body: [[UInt8]]) -> Bool {
+        let size = self.plainBytes + self.frames.count * FrameCodec.tagBytes
+        return !self.needsSealed && body.count == 1 && body[0].count == size
+    }
+
+    /// Turns such a buffer into the plaintext. Returns `nil` unless all frames are authentic.
+    func decryptInPlace(received buffer: inout [UInt8]) -> VerifiedFrames? {
+        let codec = FrameCodec(chunkKey: self.key)
+        let isAuthentic = buffer.withUnsafeMutableBytes { bytes -> Bool in
+            var (rest, output) = (bytes[...], bytes[...])
+            for number in self.frames {
+                let size = self.layout.plainRange(ofFrame: number).count
+                let sealed = UnsafeRawBufferPointer(
+                    rebasing: rest.prefix(size + FrameCodec.tagBytes))
+                let plain = UnsafeMutableRawBufferPointer(rebasing: rest.prefix(size))
+                let isLast = number == self.layout.frameCount - 1
+                guard codec.open(sealed, number: number, isLast: isLast, into: plain) else {
+                    return false
+                }
+                // The cipher allows no partial overlap, so the tags' gaps are closed afterwards.
+                UnsafeMutableRawBufferPointer(rebasing: output)
+                    .copyMemory(from: UnsafeRawBufferPointer(plain))
+                (rest, output) = (rest.dropFirst(sealed.count), output.dropFirst(size))
+            }
+            return true
+        }
+        guard isAuthentic else { return nil }
+        buffer.removeLast(self.frames.count * FrameCodec.tagBytes)
+        return VerifiedFrames(plain: buffer, sealed: SealedFrames(lengths: [], body: []))
+    }
+
+    private var plainBytes: Int {
+        self.frames.reduce(0) { $0 + self.layout.plainRange(ofFrame: $1).count }
     }
 
     /// The block that contains the first frame.
@@ -116,8 +154,9 @@ package struct FrameRequest: Sendable {
     }
 }
 
-/// Frames whose authentication tags are valid. Only `FrameAssembly` creates them.
+/// Frames whose authentication tags are valid. Only the code that decrypts them creates them.
 package struct VerifiedFrames: Sendable {
     package let plain: [UInt8]
+    /// May be empty if the request doesn't need them.
     package let sealed: SealedFrames
 }

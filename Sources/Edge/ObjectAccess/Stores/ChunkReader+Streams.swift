@@ -26,6 +26,7 @@ extension ChunkReader {
 
         /// One for a copy, one for each data fragment, or none after a failure.
         let sources: [Source]
+        let recheck: NodeID?
         let end: Instant
     }
 
@@ -57,40 +58,64 @@ extension ChunkReader {
             guard node != Self.decoder, let timeout = scores.streamTimeout(with: node, at: began)
             else { return nil }
             let frames = wanted.frames.clamped(to: target.frames)
+            var answer: (heads: [ReadChunkResponse], body: [[UInt8]])
             do {
-                let (heads, body) = try await self.send(
+                answer = try await self.send(
                     [target.request(frames, to: target.key.name.fragment)], to: node, on: loop,
                     by: min(deadline, began + timeout), isStream: true)
-                if case .found(_, let lengths) = heads[0] {
-                    let now = self.environment.now
-                    scores.observe(node, now - began, at: now)
-                    let bad = assembly.take(frames, lengths: lengths.map { Int($0) }, body: body)
-                    if bad.isEmpty { continue }
-                }
             } catch {
                 if (error as? CallError)?.isLocal == true { return nil }
-                scores.markSuspect(by: node, at: self.environment.now)
+                let now = self.environment.now
+                // An estimate without the late calls would keep a busy store's timeout too short.
+                if now - began >= timeout { scores.outpaced(node, after: now - began, at: now) }
+                scores.markSuspect(by: node, at: now)
+                return self.abandon(wanted, rechecking: nil)
             }
-            self.counters.streamFallbacks.add()
-            self.remember([], for: wanted.chunk.name)
-            return nil
+            if case .found(_, let lengths) = answer.heads[0] {
+                let now = self.environment.now
+                scores.observe(node, now - began, at: now)
+                // A local disk's thread may still share its buffer, which writing would copy.
+                if self.localRead(of: node) == nil, wanted.canDecryptInPlace(answer.body) {
+                    let verified = wanted.decryptInPlace(received: &answer.body[0])
+                    return verified ?? self.abandon(wanted, rechecking: node)
+                }
+                let sizes = lengths.map { Int($0) }
+                if assembly.take(frames, lengths: sizes, body: answer.body).isEmpty { continue }
+            }
+            return self.abandon(wanted, rechecking: node)
         }
         return assembly.finish()
+    }
+
+    /// Returns the store whose bad answer has just ended a chunk's stream. Unless a hedged read
+    /// asks it first, its copy may stay unreported.
+    func storeToRecheck(for name: ChunkName) -> NodeID? { self.currentStream(of: name)?.recheck }
+
+    /// Leaves the chunk to hedged reads for a while, and returns `nil`.
+    private func abandon(_ wanted: FrameRequest, rechecking node: NodeID?) -> VerifiedFrames? {
+        self.counters.streamFallbacks.add()
+        self.remember([], recheck: node, for: wanted.chunk.name)
+        return nil
+    }
+
+    private func currentStream(of name: ChunkName) -> ChunkStream? {
+        guard let known = self.streams.withLock({ $0.peek(name) }) else { return nil }
+        return known.end > self.environment.now ? known : nil
     }
 
     private func sources(
         for wanted: FrameRequest, _ row: ChunkRow?, in slot: Slot
     ) -> [ChunkStream.Source] {
-        let known = self.streams.withLock { $0.peek(wanted.chunk.name) }
-        if let known, known.end > self.environment.now { return known.sources }
+        if let known = self.currentStream(of: wanted.chunk.name) { return known.sources }
         let sources = self.bestSources(for: wanted, row, in: slot)
         self.counters.streams.add()
-        self.remember(sources, for: wanted.chunk.name)
+        self.remember(sources, recheck: nil, for: wanted.chunk.name)
         return sources
     }
 
-    private func remember(_ sources: [ChunkStream.Source], for name: ChunkName) {
-        let stream = ChunkStream(sources: sources, end: self.environment.now + ChunkStream.lifetime)
+    private func remember(_ sources: [ChunkStream.Source], recheck: NodeID?, for name: ChunkName) {
+        let end = self.environment.now + ChunkStream.lifetime
+        let stream = ChunkStream(sources: sources, recheck: recheck, end: end)
         self.streams.withLock { $0.insert(stream, for: name, sizeBytes: 1) }
     }
 }

@@ -193,8 +193,11 @@ final class ChunkReader: Sendable {
         switch plan {
         case .copies(let nodes):
             let homes = self.cluster.layout?.homes(of: chunk.name) ?? []
-            let copies = self.ranked(Array(nodes), by: scores) {
+            var copies = self.ranked(Array(nodes), by: scores) {
                 homes.contains($0) && chunk.holders.contains($0)
+            }
+            if let node = self.storeToRecheck(for: chunk.name) {
+                copies = copies.filter { $0 == node } + copies.filter { $0 != node }
             }
             let target = ReadTarget(chunk: chunk, key: key, frames: 0..<wanted.layout.frameCount)
             return [RunningRead(wanted.frames, of: target, from: copies, for: index)]
@@ -417,7 +420,7 @@ final class ChunkReader: Sendable {
         by deadline: Instant, isStream: Bool = false
     ) async throws -> (heads: [ReadChunkResponse], body: [[UInt8]]) {
         self.counters.calls.add()
-        guard node == self.cluster.node, let read = self.localStore.withLock({ $0.read }) else {
+        guard let read = self.localRead(of: node) else {
             let head = ReadChunksRequest(chunks: requests).encoded
             let request = PeerRequest(
                 kind: StoreCallKind.readChunks, head: head, verifiesResponse: isStream)
@@ -438,6 +441,11 @@ final class ChunkReader: Sendable {
                 ? CallError.cancelled(mayHaveRun: true) : .deadlineExceeded(mayHaveRun: true)
         }
         return (found.map { $0.0 }, found.map { $0.1 })
+    }
+
+    /// Returns how to read a store without a call, if it is in this process.
+    func localRead(of node: NodeID) -> ObjectAccess.LocalRead? {
+        node == self.cluster.node ? self.localStore.withLock({ $0 }).read : nil
     }
 
     private func ranked(

@@ -36,11 +36,12 @@ final class StoreScores: Sendable {
         return (latency.hedgeDelay, latency.baseTimeout)
     }
 
-    /// Returns how long a stream waits for a store, or `nil` if the store is suspect or its latency
-    /// is unknown, so that reads must be hedged.
+    /// Returns how long a stream waits for a store, or `nil` if reads must be hedged: its
+    /// latency is unknown, or it hasn't answered in time since it last became suspect.
     func streamTimeout(with node: NodeID, at now: Instant) -> Duration? {
         self.latencies.withLock { latencies -> Duration? in
-            guard let latency = latencies[node], !latency.isSuspect(at: now),
+            // An expired suspicion counts too, or a hung store would stall a stream every time.
+            guard let latency = latencies[node], !latency.isSuspect(at: Instant(nanoseconds: 0)),
                 latency.expectedMicroseconds(at: now) != nil
             else { return nil }
             return latency.baseTimeout
