@@ -207,6 +207,14 @@ import Testing
         }
     }
 
+    /// The first is what `mc cp --checksum` sends.
+    @Test(arguments: ["\n\r\n\r\n", "\n\r\nother:field\r\n\r\n", "\n\n"])
+    func `a trailer field may end with a bare line feed`(ending: String) async throws {
+        let wire = Array(Self.botocore.dropLast(4)) + Array(ending.utf8)
+        let reading = try await Self.read(wire, Self.unsigned(.crc32))
+        #expect(reading.error == nil && reading.checksums.count == 1)
+    }
+
     @Test func `the last empty line may be missing`() async throws {
         let mappingRefusals = try await Self.read(
             Array(Self.botocore.dropLast(2)), Self.unsigned(.crc32))

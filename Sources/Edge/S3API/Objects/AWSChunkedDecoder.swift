@@ -116,7 +116,8 @@ package struct AWSChunkedDecoder: Sendable {
     package mutating func inputEnded() throws(Failure) -> Event? {
         switch self.state {
         case .ended: return nil
-        case .trailer where self.line.isEmpty:
+        case .trailer where self.line.isEmpty || self.line.last == UInt8(ascii: "\n"):
+            try self.readTrailer(self.line)
             self.state = .ended
             return .ended(trailer: self.trailer)
         case .trailer, .chunkLine, .chunk, .chunkEnd: throw .truncated
@@ -130,10 +131,12 @@ package struct AWSChunkedDecoder: Sendable {
         while position < input.count {
             let byte = input[position]
             position += 1
-            guard byte != UInt8(ascii: "\n") else {
+            let followsReturn = self.line.last == UInt8(ascii: "\r")
+            // minio-go ends each trailer field with LF and then adds CRLF, which is no empty line.
+            if byte == UInt8(ascii: "\n"), followsReturn || self.state != .trailer {
                 var line = self.line
                 self.line = []
-                if line.last == UInt8(ascii: "\r") { line.removeLast() }
+                if followsReturn { line.removeLast() }
                 return line
             }
             let limit = self.state == .trailer ? Self.trailerLimitBytes : Self.lineLimitBytes
@@ -172,12 +175,14 @@ package struct AWSChunkedDecoder: Sendable {
 
     private mutating func readTrailer(_ line: [UInt8]) throws(Failure) {
         self.trailerBytes += line.count
-        guard self.trailerBytes <= Self.trailerLimitBytes,
-            let colon = line.firstIndex(of: UInt8(ascii: ":")), colon > 0,
-            let name = String(checking: line[..<colon]),
-            let value = String(checking: line[(colon + 1)...])
-        else { throw .trailer }
-        let trimmed = value.drop { $0 == " " }
-        self.trailer.append(TrailerLine(name: name.lowercased(), value: String(trimmed)))
+        guard self.trailerBytes <= Self.trailerLimitBytes else { throw .trailer }
+        for field in line.split(separator: UInt8(ascii: "\n")) {
+            guard let colon = field.firstIndex(of: UInt8(ascii: ":")), colon > field.startIndex,
+                let name = String(checking: field[..<colon]),
+                let value = String(checking: field[(colon + 1)...])
+            else { throw .trailer }
+            let trimmed = value.drop { $0 == " " }
+            self.trailer.append(TrailerLine(name: name.lowercased(), value: String(trimmed)))
+        }
     }
 }
