@@ -70,6 +70,7 @@ struct StreamedReadTests {
             #expect(disk.flipBits(1, in: path, at: 100_000))
             try await object.expectRead(0..<200_000, through: edge)
             expectEqual(object.testbed.total { $0.access.counters.stores.framesCorrupt.value }, 1)
+            #expect(object.testbed.sum(of: "holdfast_access_stream_fallbacks_total") > 0)
         }
     }
 }

@@ -35,7 +35,21 @@ extension ChunkReader {
         guard let read = self.localStore.withLock({ $0.readCached }) else { return nil }
         let began = self.environment.now
         let request = ReadChunkRequest(name: wanted.chunk.name, frames: wanted.frames)
-        guard let plain = read(request, { wanted.decryptInPlace($0) }) else { return nil }
+        var wasRead = false
+        let plain = read(request) { cached -> [UInt8]? in
+            let watched = CachedFrames(
+                chunkSealedBytes: cached.chunkSealedBytes, frames: cached.frames
+            ) { buffer, offset in
+                wasRead = cached.read(buffer, offset)
+                return wasRead
+            }
+            return wanted.decryptInPlace(watched)
+        }
+        guard let plain else {
+            // The last frame read has a bad tag. If another copy ranks first, nobody would notice.
+            if wasRead { _ = self.abandon(wanted, rechecking: self.cluster.node) }
+            return nil
+        }
         // Judged by its misses alone, this store would seem slower than the others.
         let now = self.environment.now
         self.scores.single.observe(self.cluster.node, now - began, at: now)
