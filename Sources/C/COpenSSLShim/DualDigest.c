@@ -94,8 +94,39 @@ static inline uint32_t rotated(uint32_t value, int bits) {
         _mm_add_epi32(_mm_sha256msg1_epu32(m0, m1), _mm_alignr_epi8(m3, m2, 4)), m3);              \
     ROUNDS(n, m0)
 
+// Both algorithms, for one block.
+#define BLOCK                                                                                      \
+    FIRST(0, m0) F(0, 0xd76aa478, 0xe8c7b756, 0x242070db, 0xc1bdceee) WEAVE;                       \
+    FIRST(1, m1) F(4, 0xf57c0faf, 0x4787c62a, 0xa8304613, 0xfd469501) WEAVE;                       \
+    FIRST(2, m2) F(8, 0x698098d8, 0x8b44f7af, 0xffff5bb1, 0x895cd7be) WEAVE;                       \
+    FIRST(3, m3) F(12, 0x6b901122, 0xfd987193, 0xa679438e, 0x49b40821) WEAVE;                      \
+    NEXT(4, m0, m1, m2, m3)                                                                        \
+    G(1, 6, 11, 0, 0xf61e2562, 0xc040b340, 0x265e5a51, 0xe9b6c7aa) WEAVE;                          \
+    NEXT(5, m1, m2, m3, m0)                                                                        \
+    G(5, 10, 15, 4, 0xd62f105d, 0x02441453, 0xd8a1e681, 0xe7d3fbc8) WEAVE;                         \
+    NEXT(6, m2, m3, m0, m1)                                                                        \
+    G(9, 14, 3, 8, 0x21e1cde6, 0xc33707d6, 0xf4d50d87, 0x455a14ed) WEAVE;                          \
+    NEXT(7, m3, m0, m1, m2)                                                                        \
+    G(13, 2, 7, 12, 0xa9e3e905, 0xfcefa3f8, 0x676f02d9, 0x8d2a4c8a) WEAVE;                         \
+    NEXT(8, m0, m1, m2, m3)                                                                        \
+    H(5, 8, 11, 14, 0xfffa3942, 0x8771f681, 0x6d9d6122, 0xfde5380c) WEAVE;                         \
+    NEXT(9, m1, m2, m3, m0)                                                                        \
+    H(1, 4, 7, 10, 0xa4beea44, 0x4bdecfa9, 0xf6bb4b60, 0xbebfbc70) WEAVE;                          \
+    NEXT(10, m2, m3, m0, m1)                                                                       \
+    H(13, 0, 3, 6, 0x289b7ec6, 0xeaa127fa, 0xd4ef3085, 0x04881d05) WEAVE;                          \
+    NEXT(11, m3, m0, m1, m2)                                                                       \
+    H(9, 12, 15, 2, 0xd9d4d039, 0xe6db99e5, 0x1fa27cf8, 0xc4ac5665) WEAVE;                         \
+    NEXT(12, m0, m1, m2, m3)                                                                       \
+    I(0, 7, 14, 5, 0xf4292244, 0x432aff97, 0xab9423a7, 0xfc93a039) WEAVE;                          \
+    NEXT(13, m1, m2, m3, m0)                                                                       \
+    I(12, 3, 10, 1, 0x655b59c3, 0x8f0ccc92, 0xffeff47d, 0x85845dd1) WEAVE;                         \
+    NEXT(14, m2, m3, m0, m1)                                                                       \
+    I(8, 15, 6, 13, 0x6fa87e4f, 0xfe2ce6e0, 0xa3014314, 0x4e0811a1) WEAVE;                         \
+    NEXT(15, m3, m0, m1, m2)                                                                       \
+    I(4, 11, 2, 9, 0xf7537e82, 0xbd3af235, 0x2ad7d2bb, 0xeb86d391) WEAVE;
+
 __attribute__((target("sha,sse4.1")))
-static void digest_blocks(holdfast_dual_digest *digest, const uint8_t *block, size_t blocks) {
+static void blocks_with_sha(holdfast_dual_digest *digest, const uint8_t *block, size_t blocks) {
     const __m128i swapped = _mm_set_epi64x(0x0c0d0e0f08090a0bll, 0x0405060700010203ll);
     uint32_t a = digest->md5[0], b = digest->md5[1], c = digest->md5[2], d = digest->md5[3];
     // The SHA instructions expect the eight state words in this order.
@@ -108,34 +139,7 @@ static void digest_blocks(holdfast_dual_digest *digest, const uint8_t *block, si
     for (; blocks > 0; blocks--, block += 64) {
         const uint32_t a0 = a, b0 = b, c0 = c, d0 = d;
         const __m128i abef0 = abef, cdgh0 = cdgh;
-        FIRST(0, m0) F(0, 0xd76aa478, 0xe8c7b756, 0x242070db, 0xc1bdceee) WEAVE;
-        FIRST(1, m1) F(4, 0xf57c0faf, 0x4787c62a, 0xa8304613, 0xfd469501) WEAVE;
-        FIRST(2, m2) F(8, 0x698098d8, 0x8b44f7af, 0xffff5bb1, 0x895cd7be) WEAVE;
-        FIRST(3, m3) F(12, 0x6b901122, 0xfd987193, 0xa679438e, 0x49b40821) WEAVE;
-        NEXT(4, m0, m1, m2, m3)
-        G(1, 6, 11, 0, 0xf61e2562, 0xc040b340, 0x265e5a51, 0xe9b6c7aa) WEAVE;
-        NEXT(5, m1, m2, m3, m0)
-        G(5, 10, 15, 4, 0xd62f105d, 0x02441453, 0xd8a1e681, 0xe7d3fbc8) WEAVE;
-        NEXT(6, m2, m3, m0, m1)
-        G(9, 14, 3, 8, 0x21e1cde6, 0xc33707d6, 0xf4d50d87, 0x455a14ed) WEAVE;
-        NEXT(7, m3, m0, m1, m2)
-        G(13, 2, 7, 12, 0xa9e3e905, 0xfcefa3f8, 0x676f02d9, 0x8d2a4c8a) WEAVE;
-        NEXT(8, m0, m1, m2, m3)
-        H(5, 8, 11, 14, 0xfffa3942, 0x8771f681, 0x6d9d6122, 0xfde5380c) WEAVE;
-        NEXT(9, m1, m2, m3, m0)
-        H(1, 4, 7, 10, 0xa4beea44, 0x4bdecfa9, 0xf6bb4b60, 0xbebfbc70) WEAVE;
-        NEXT(10, m2, m3, m0, m1)
-        H(13, 0, 3, 6, 0x289b7ec6, 0xeaa127fa, 0xd4ef3085, 0x04881d05) WEAVE;
-        NEXT(11, m3, m0, m1, m2)
-        H(9, 12, 15, 2, 0xd9d4d039, 0xe6db99e5, 0x1fa27cf8, 0xc4ac5665) WEAVE;
-        NEXT(12, m0, m1, m2, m3)
-        I(0, 7, 14, 5, 0xf4292244, 0x432aff97, 0xab9423a7, 0xfc93a039) WEAVE;
-        NEXT(13, m1, m2, m3, m0)
-        I(12, 3, 10, 1, 0x655b59c3, 0x8f0ccc92, 0xffeff47d, 0x85845dd1) WEAVE;
-        NEXT(14, m2, m3, m0, m1)
-        I(8, 15, 6, 13, 0x6fa87e4f, 0xfe2ce6e0, 0xa3014314, 0x4e0811a1) WEAVE;
-        NEXT(15, m3, m0, m1, m2)
-        I(4, 11, 2, 9, 0xf7537e82, 0xbd3af235, 0x2ad7d2bb, 0xeb86d391) WEAVE;
+        BLOCK
         a += a0, b += b0, c += c0, d += d0;
         abef = _mm_add_epi32(abef, abef0);
         cdgh = _mm_add_epi32(cdgh, cdgh0);
@@ -147,14 +151,83 @@ static void digest_blocks(holdfast_dual_digest *digest, const uint8_t *block, si
     _mm_storeu_si128((__m128i *)(digest->sha256 + 4), _mm_alignr_epi8(high, low, 8));
 }
 
-static pthread_once_t instructions_once = PTHREAD_ONCE_INIT;
-static int has_instructions;
+// Without the SHA extensions, AVX-512's rotations and three-input logic still keep SHA-256 out of
+// MD5's registers. Vectors have only 128 bits, since wider ones lower the clock rate.
+#undef WEAVE
+#undef ROUNDS
+#undef NEXT
+#define WEAVE __asm__ volatile("" : "+r"(a), "+r"(b), "+r"(c), "+r"(d), "+v"(ea))
 
-// CPUID leaf 7, EBX bit 29.
+// Truth tables.
+enum { PARITY = 0x96, CHOICE = 0xca, MAJORITY = 0xe8 };
+
+#define XOR(x, y, z) _mm_ternarylogic_epi32(x, y, z, PARITY)
+#define SIGMA(x, i, j, k) XOR(_mm_ror_epi32(x, i), _mm_ror_epi32(x, j), _mm_srli_epi32(x, k))
+#define ROTATED(x, low, high) _mm_rorv_epi32(x, _mm_setr_epi32(low, high, 0, 0))
+
+// One round. Lane 0 holds e to h and computes T1; lane 1 holds a to d and computes T2.
+#define ROUND(ea, fb, gc, hd, input)                                                               \
+    {                                                                                              \
+        __m128i t = _mm_mask_ternarylogic_epi32(ea, lane0, fb, gc, CHOICE);                        \
+        t = _mm_mask_ternarylogic_epi32(t, lane1, fb, gc, MAJORITY);                               \
+        t = _mm_add_epi32(t, _mm_maskz_add_epi32(lane0, hd, _mm_set1_epi32(input)));               \
+        t = _mm_add_epi32(t, XOR(ROTATED(ea, 6, 2), ROTATED(ea, 11, 13), ROTATED(ea, 25, 22)));    \
+        hd = _mm_add_epi32(_mm_add_epi32(t, _mm_srli_epi64(hd, 32)), _mm_slli_epi64(t, 32));       \
+    }
+// The sums pass through memory, because a load is cheaper than a shuffle.
+#define ROUNDS(n, m)                                                                               \
+    {                                                                                              \
+        int sums[4];                                                                               \
+        __m128i constants = _mm_load_si128((const __m128i *)(round_constants + 4 * (n)));          \
+        _mm_storeu_si128((__m128i *)sums, _mm_add_epi32(m, constants));                            \
+        __asm__("" : "+m"(sums));                                                                  \
+        ROUND(ea, fb, gc, hd, sums[0]) ROUND(hd, ea, fb, gc, sums[1])                              \
+        ROUND(gc, hd, ea, fb, sums[2]) ROUND(fb, gc, hd, ea, sums[3])                              \
+    }
+// The last two of the four new words depend on the first two.
+#define NEXT(n, m0, m1, m2, m3)                                                                    \
+    m0 = _mm_add_epi32(m0, SIGMA(_mm_alignr_epi8(m1, m0, 4), 7, 18, 3));                           \
+    m0 = _mm_add_epi32(m0, _mm_alignr_epi8(m3, m2, 4));                                            \
+    m0 = _mm_add_epi32(m0, _mm_srli_si128(SIGMA(m3, 17, 19, 10), 8));                              \
+    m0 = _mm_add_epi32(m0, _mm_slli_si128(SIGMA(m0, 17, 19, 10), 8));                              \
+    ROUNDS(n, m0)
+
+__attribute__((target("avx512f,avx512vl,bmi")))
+static void blocks_with_avx512(holdfast_dual_digest *digest, const uint8_t *block, size_t blocks) {
+    const __m128i swapped = _mm_set_epi64x(0x0c0d0e0f08090a0bll, 0x0405060700010203ll);
+    uint32_t a = digest->md5[0], b = digest->md5[1], c = digest->md5[2], d = digest->md5[3];
+    __m128i state[4], m0, m1, m2, m3;
+    for (int n = 0; n < 4; n++)
+        state[n] = _mm_setr_epi32((int)digest->sha256[n + 4], (int)digest->sha256[n], 0, 0);
+    // The compiler would turn constant masks into additional instructions.
+    __mmask8 lane0 = 1, lane1 = 2;
+    __asm__("" : "+r"(lane0), "+r"(lane1));
+    for (; blocks > 0; blocks--, block += 64) {
+        const uint32_t a0 = a, b0 = b, c0 = c, d0 = d;
+        __m128i ea = state[0], fb = state[1], gc = state[2], hd = state[3];
+        BLOCK
+        a += a0, b += b0, c += c0, d += d0;
+        state[0] = _mm_add_epi32(state[0], ea), state[1] = _mm_add_epi32(state[1], fb);
+        state[2] = _mm_add_epi32(state[2], gc), state[3] = _mm_add_epi32(state[3], hd);
+    }
+    digest->md5[0] = a, digest->md5[1] = b, digest->md5[2] = c, digest->md5[3] = d;
+    for (int n = 0; n < 4; n++) {
+        digest->sha256[n + 4] = (uint32_t)_mm_extract_epi32(state[n], 0);
+        digest->sha256[n] = (uint32_t)_mm_extract_epi32(state[n], 1);
+    }
+}
+
+static pthread_once_t instructions_once = PTHREAD_ONCE_INIT;
+static void (*digest_blocks)(holdfast_dual_digest *, const uint8_t *, size_t);
+
+// The SHA extensions are CPUID leaf 7, EBX bit 29.
 static void detect_instructions(void) {
     uint32_t eax, ebx, ecx, edx;
-    has_instructions = __builtin_cpu_supports("sse4.1") &&
-                       __get_cpuid_count(7, 0, &eax, &ebx, &ecx, &edx) && (ebx >> 29 & 1);
+    if (!__get_cpuid_count(7, 0, &eax, &ebx, &ecx, &edx)) return;
+    if (__builtin_cpu_supports("sse4.1") && (ebx >> 29 & 1))
+        digest_blocks = blocks_with_sha;
+    else if (__builtin_cpu_supports("avx512vl") && __builtin_cpu_supports("bmi"))
+        digest_blocks = blocks_with_avx512;
 }
 
 int holdfast_dual_digest_init(holdfast_dual_digest *digest) {
@@ -165,7 +238,7 @@ int holdfast_dual_digest_init(holdfast_dual_digest *digest) {
     };
     *digest = start;
     pthread_once(&instructions_once, detect_instructions);
-    return has_instructions;
+    return digest_blocks != NULL;
 }
 #else
 static void digest_blocks(holdfast_dual_digest *digest, const uint8_t *block, size_t blocks) {
