@@ -165,7 +165,7 @@ struct FrameReadTests {
             let reader = try await world.access.read(
                 try AccessWorld.key("k"), in: try AccessWorld.bucket, on: world.loop,
                 deadline: world.loop.now + .seconds(20))
-            var addresses = world.cluster.untaggedBodies
+            var addresses: [UnsafeRawPointer?] = []
             var bytes: [UInt8] = []
             for _ in 0..<4 {
                 let block = try await reader.fill()
@@ -173,9 +173,11 @@ struct FrameReadTests {
                 bytes += block
                 reader.advance(by: block.count)
             }
-            let (isSame, isUncopied) = (
-                bytes == Self.large, addresses == world.cluster.untaggedBodies
-            )
+            // Prefetched blocks arrive in any order.
+            let arrivals = zip(
+                world.cluster.frameReads.suffix(4), world.cluster.untaggedBodies.suffix(4))
+            let buffers = arrivals.sorted { $0.0.lowerBound < $1.0.lowerBound }.map { $0.1 }
+            let (isSame, isUncopied) = (bytes == Self.large, addresses == buffers)
             #expect(isSame && isUncopied)
         }
     }
