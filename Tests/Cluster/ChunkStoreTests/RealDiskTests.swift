@@ -94,9 +94,12 @@ struct RealDiskTests {
 
             let path = directory + "/segments/0000000000000001.segment"
             let file = try environment.files.open(path, .update)
-            let size = try file.sizeBytes()
-            let last = try file.read(1, at: size - 9000)
-            try file.write(last.map { $0 ^ 0x10 }, at: size - 9000)
+            // Concurrent puts are stored in any order, so a live chunk is found by its content.
+            let segment = Data(try file.read(Int(file.sizeBytes()), at: 0))
+            let live = chunks.dropFirst(5).map { Data($0.sealed.prefix(32)) }
+            let found = live.compactMap { segment.range(of: $0)?.lowerBound }
+            let offset = try #require(found.first)
+            try file.write([segment[offset] ^ 0x10], at: UInt64(offset))
             file.close()
             let damaged = try StoreVerification.run(
                 directory, environment.files, openIndex: factory.openReadOnly)
