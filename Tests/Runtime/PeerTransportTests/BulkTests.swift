@@ -146,8 +146,11 @@ import Wire
     private static func callConcurrently(
         _ peers: PeerConnections, on loop: any EventLoop
     ) async throws {
-        let calls = (0..<8).map { _ in
+        let calls = (0..<8).map { number in
             loop.spawn {
+                // The simulator switches tasks between choosing a lane and joining it, so
+                // simultaneous calls would all find the same lane idle.
+                do { try await loop.sleep(for: .microseconds(number)) } catch { return }
                 let got = await peers.result(
                     2, Self.read, lane: .bulk, within: .seconds(9), on: loop)
                 #expect(got == .success(PeerResponse()))
