@@ -175,7 +175,7 @@ struct SealedTraffic: Sendable {
     /// Bytes that were read for OpenSSL but lie beyond the start of a sealed record.
     private var held: [UInt8] = []
     private var heldStart = 0
-    /// For how many more bytes of TLS another sealed record is expected. Without this bound, one
+    /// The bytes of TLS within which another sealed record is expected. Without this bound, one
     /// small chunk on a control connection would split all later reads of Raft's messages.
     private var expectedWithinBytes = 0
 

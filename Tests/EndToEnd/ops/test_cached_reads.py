@@ -4,11 +4,19 @@ import ctypes
 import os
 import re
 
-import pytest
-
 from support.cluster import Client, Cluster, find_chunk, flip_chunk
 
 CACHESTAT = 451
+
+
+def can_read_without_blocking(file):
+    """Otherwise a node may leave all reads to the disk's threads."""
+    try:
+        os.preadv(file.fileno(), [bytearray(1)], 0, os.RWF_NOWAIT)
+    except OSError:
+        return False
+    whole, counts = (ctypes.c_uint64 * 2)(), (ctypes.c_uint64 * 5)()
+    return ctypes.CDLL(None).syscall(CACHESTAT, file.fileno(), whole, counts, 0) == 0
 
 
 def test_cached_blocks_need_no_lookup_and_survive_eviction_but_are_still_authenticated(tmp_path):
@@ -26,14 +34,10 @@ def test_cached_blocks_need_no_lookup_and_survive_eviction_but_are_still_authent
         user.send("PUT", path, content, status=201)
         lookups, cached = download()
         with open(find_chunk(cluster, 1), "rb") as segment:
-            try:
-                os.preadv(segment.fileno(), [bytearray(1)], 0, os.RWF_NOWAIT)
-            except OSError:
-                pytest.skip("this file system can't read without blocking")
-            whole, counts = (ctypes.c_uint64 * 2)(), (ctypes.c_uint64 * 5)()
-            if ctypes.CDLL(None).syscall(CACHESTAT, segment.fileno(), whole, counts, 0) < 0:
-                pytest.skip("cachestat is unavailable")
-            assert download() == [lookups, cached + 4]
+            again = download()
+            assert again[0] == lookups
+            if can_read_without_blocking(segment):
+                assert again[1] == cached + 4
             os.posix_fadvise(segment.fileno(), 1_500_000, 0, os.POSIX_FADV_DONTNEED)
             assert download()[1] < cached + 8
         flip_chunk(cluster, 1)
