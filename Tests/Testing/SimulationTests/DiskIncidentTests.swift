@@ -187,23 +187,30 @@ struct DiskIncidentTests {
         return result.withLock { $0 }
     }
 
-    private static func firstLoss(_ kind: CrashKind) throws -> Int? {
+    private static func countSteps() throws -> Int {
         let baseline = try Self.drain(nil)
         try #require(baseline.isIntact && baseline.steps > 4)
         print("a drain has \(baseline.steps) steps")
-        return try (1...baseline.steps).first {
+        return baseline.steps
+    }
+
+    private static func firstLoss(_ kind: CrashKind, within steps: Int) throws -> Int? {
+        try (1...steps).first {
             try !Self.drain(StepWatch.Crash(beforeStep: $0, kind)).isIntact
         }
     }
 
     @Test(arguments: Tier.pick([CrashKind.powerCut], long: [.killed, .powerCut]))
     func `a drain loses nothing in a crash at any step`(kind: CrashKind) throws {
-        try expectNil(Self.firstLoss(kind))
+        try expectNil(Self.firstLoss(kind, within: Self.countSteps()))
     }
 
     @Test func `a drain that deletes first loses a chunk at some step`() throws {
+        // With the bug, the disk is empty before its last chunk is copied, so the final power cut
+        // can lose that chunk even in the run that only counts.
+        let steps = try Self.countSteps()
         let hooks = SimulatedHooks(seed: 1, bug: .deleteBeforeMove)
-        let step = try hooks.whileInstalled { try Self.firstLoss(.killed) }
+        let step = try hooks.whileInstalled { try Self.firstLoss(.killed, within: steps) }
         #expect(step != nil)
     }
 }
