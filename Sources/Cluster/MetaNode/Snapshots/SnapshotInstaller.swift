@@ -173,6 +173,8 @@ final class SnapshotInstaller {
         meta.comparison.restart(driver, digest: position.digest, on: meta)
         driver.logClock.observe(position.time, at: self.environment.now)
         meta.resume(driver)
+        // The snapshot may have ended a recovery, which reports show before the next turn.
+        meta.noteRecovery(of: driver)
         self.counters.installed.add()
         self.logger.info(
             "snapshot installed",
