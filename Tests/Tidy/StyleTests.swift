@@ -66,6 +66,7 @@ let bans: [Ban] = [
         pattern: #"\bHasher\b|\.hashValue\b"#, reason: "hashes differ between processes",
         allowedIn: [
             "Sources/Edge/Gateway/Leases/ReuseKey.swift", "Sources/Core/Formats/XMLElement.swift",
+            "Sources/Runtime/IORuntime/Tenants/Tenant.swift",
         ]),
     Ban(
         pattern: #"\b(UTF(8|16|32)|ASCII)\.self|UnicodeScalarView|unicodeScalars(\.append| \+=)"#

@@ -98,7 +98,6 @@ public final class ConnectionTable: Sendable {
         var lastNumber: UInt64 = 0
 
         mutating func move(_ entry: Entry, to owner: (Tenant, ClientNetwork?)?) {
-            // Each signed URL may have another tenant, which matters only to a ranking.
             let changesPools =
                 entry.owner == nil || owner == nil || entry.owner?.client != owner?.1
                 || self.isRanked(entry)
@@ -107,6 +106,15 @@ public final class ConnectionTable: Sendable {
             entry.number = self.lastNumber
             entry.owner = owner
             if changesPools { self.add(1, of: entry) }
+        }
+
+        /// Each signed URL may have another tenant, which matters only to a ranking.
+        mutating func attribute(_ entry: Entry, to tenant: Tenant) {
+            guard let owner = entry.owner, owner.tenant != tenant else { return }
+            if self.isRanked(entry) { return self.move(entry, to: (tenant, owner.client)) }
+            self.lastNumber += 1
+            entry.number = self.lastNumber
+            entry.owner?.tenant = tenant
         }
 
         private func isRanked(_ entry: Entry) -> Bool {
@@ -179,10 +187,7 @@ public final class ConnectionTable: Sendable {
 
     /// Counts a connection for the tenant that authentication has found.
     public func attribute(_ entry: Entry, to tenant: Tenant) {
-        self.state.withLock { state in
-            guard let owner = entry.owner, owner.tenant != tenant else { return }
-            state.move(entry, to: (tenant, owner.client))
-        }
+        self.state.withLock { $0.attribute(entry, to: tenant) }
     }
 
     public func tenant(of entry: Entry) -> Tenant? {

@@ -67,7 +67,12 @@ public struct StepQueue<Step: Sendable>: ~Copyable {
         var share = self.share(of: tenant)
         share.steps.append(step)
         while let parent = share.parent {
-            if share.count == 0 { parent.backlog.append(share) }
+            if parent.count == 0 {
+                // Most shares have one waiting division, and so never need a backlog.
+                parent.current = share
+            } else if share.count == 0 {
+                parent.backlog.append(share)
+            }
             share.count += 1
             share = parent
         }
@@ -79,8 +84,9 @@ public struct StepQueue<Step: Sendable>: ~Copyable {
         var share = self.root
         while share.steps.isEmpty {
             guard let next = share.current.take() ?? share.backlog.popFirst() else { return nil }
+            if next.credit <= 0, share.backlog.isEmpty { next.credit = Self.turnNanoseconds }
             guard next.credit > 0 else {
-                next.credit = (share.backlog.isEmpty ? 0 : next.credit) + Self.turnNanoseconds
+                next.credit += Self.turnNanoseconds
                 share.backlog.append(next)
                 continue
             }
@@ -109,9 +115,10 @@ public struct StepQueue<Step: Sendable>: ~Copyable {
         if share.heavyUntil <= now, !tenant.isUnauthenticated || self.rest?.isOfStranger == true {
             self.lastLightStep = (share, now)
         }
+        let limit = min(-nanoseconds, -Self.maxDebtNanoseconds)
         while let parent = share.parent {
-            let limit = min(share.credit, -nanoseconds, -Self.maxDebtNanoseconds)
-            share.credit = max(share.credit - nanoseconds, limit)
+            let credit = share.credit
+            share.credit = max(credit - nanoseconds, min(credit, limit))
             share = parent
         }
     }

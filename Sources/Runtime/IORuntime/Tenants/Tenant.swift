@@ -5,14 +5,28 @@
 public struct Tenant: Hashable, Sendable {
     /// The tenant's name, then those of its divisions from the outermost in. Never empty.
     public let path: [String]
+    /// The hash of `path`, since each step looks up and compares tenants. It differs between
+    /// processes, so that clients can't choose names that collide.
+    private let digest: Int
+    let isUnauthenticated: Bool
 
     /// Creates a tenant from its `path`. An empty one means `system`.
-    public init(path: [String]) { self.path = path.isEmpty ? ["(system)"] : path }
+    public init(path: [String]) {
+        let names: [String] = path.isEmpty ? ["(system)"] : path
+        self.path = names
+        self.digest = names.hashValue
+        self.isUnauthenticated = names[0] == Self.unauthenticatedName
+    }
+
+    public static func == (a: Tenant, b: Tenant) -> Bool {
+        a.digest == b.digest && a.path == b.path
+    }
+
+    public func hash(into hasher: inout Hasher) { hasher.combine(self.digest) }
 
     /// The name that operators see. Names in parentheses can't be usernames.
     public var name: String { self.path[0] }
 
-    var isUnauthenticated: Bool { self.name == Self.unauthenticatedName }
     private static let unauthenticatedName = "(unauthenticated)"
 
     /// The cluster's own work, operators, and the rechecks of running requests.
@@ -43,10 +57,11 @@ public struct Tenant: Hashable, Sendable {
     /// Returns the tenant of another client that uses the same credential.
     public func at(_ address: String) -> Tenant {
         guard self.path.count > 1 else { return self }
-        var path = self.path
         let network = ClientNetwork(address).text
         // Tenants that share their array are compared without looking at the names.
-        if path[path.count - 1] != network { path[path.count - 1] = network }
+        if self.path[self.path.count - 1] == network { return self }
+        var path = self.path
+        path[path.count - 1] = network
         return Tenant(path: path)
     }
 }
