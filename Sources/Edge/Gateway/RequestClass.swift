@@ -36,6 +36,6 @@ package struct RequestClass: Sendable {
         self.credential = credential
         self.isPublic = credential != .other && (isRead || head.method == .options)
         // An API may refuse a second credential, and caching must not change that answer.
-        self.reuseKey = isRead && key != nil && !head.headers.contains("authorization") ? key : nil
+        self.reuseKey = isRead && !head.headers.contains("authorization") ? key : nil
     }
 }

@@ -29,7 +29,6 @@ public final class HTTPExchange {
     private let messages: MessageStream
     /// The request body, or `nil` if there is none.
     private let body: BodyReader?
-    private let settings: HTTPServerSettings
     private let date: [UInt8]
     private let server: ServerState
     private let connection: ConnectionState
@@ -50,7 +49,6 @@ public final class HTTPExchange {
 
     init(
         _ head: RequestHead, _ messages: MessageStream, _ memory: RequestMemory,
-        _ settings: HTTPServerSettings,
         date: [UInt8], server: ServerState, connection: ConnectionState, held: HeldRequest?,
         http2: HTTP2Stream?
     ) {
@@ -60,8 +58,8 @@ public final class HTTPExchange {
         self.http2 = http2
         let framing = http2 != nil && head.isChunked ? .untilClose : head.framing
         self.body =
-            framing == .none ? nil : BodyReader(messages, framing: framing, limits: settings.limits)
-        self.settings = settings
+            framing == .none
+            ? nil : BodyReader(messages, framing: framing, limits: server.settings.limits)
         self.date = date
         self.needsContinue = head.expectsContinue
         self.server = server
@@ -81,6 +79,11 @@ public final class HTTPExchange {
     /// Counts the connection for a tenant instead of its network. It can be called from any thread.
     public var attributeConnection: @Sendable (Tenant) -> Void {
         { [connection, table = self.server.table] in connection.attribute(to: $0, in: table) }
+    }
+
+    /// Does what `attributeConnection` does, without allocating a closure.
+    public func attribute(to tenant: Tenant) {
+        self.connection.attribute(to: tenant, in: self.server.table)
     }
 
     // MARK: The request's body
@@ -339,7 +342,7 @@ public final class HTTPExchange {
         // A client that received no 100 may still send its body, so the connection is not reused.
         if self.needsContinue && self.body != nil { self.isLast = true }
         if let rest = self.body?.decoder.remaining,
-            rest > UInt64(self.settings.discardLimitBytes)
+            rest > UInt64(self.server.settings.discardLimitBytes)
         {
             self.isLast = true
         }
@@ -400,7 +403,7 @@ public final class HTTPExchange {
 
     /// Discards the rest of the body, to reach the next request.
     private func discard(_ body: BodyReader) async {
-        var left = self.settings.discardLimitBytes
+        var left = self.server.settings.discardLimitBytes
         do throws(BodyReader.Failure) {
             while !body.decoder.isEnded, left > 0 {
                 left -= try await body.read(upTo: 16_384, by: .distantFuture).count

@@ -79,7 +79,7 @@ final class MessageStream {
 
     /// Flushes, then waits until the stream may be readable.
     func readable(by deadline: Instant) async throws(StreamError) {
-        try await self.flush()
+        if self.hasPending { try await self.flush() }
         self.unyieldedBytes = 0
         try self.checkMemory(holding: self.received.count)
         try await self.stream.readable(by: deadline)

@@ -44,7 +44,7 @@ final class ServerState: Sendable {
     let isDraining = Atomic<Bool>(false)
     let table: ConnectionTable
     let pools: MemoryPools
-    private let settings: HTTPServerSettings
+    let settings: HTTPServerSettings
     private let isLowOnMemory: @Sendable () -> Bool
 
     init(_ settings: HTTPServerSettings, isLowOnMemory: @escaping @Sendable () -> Bool) {
@@ -274,7 +274,7 @@ final class ServerConnection {
         _ head: RequestHead, _ held: HeldRequest? = nil, mayRead: Bool = true
     ) async -> Bool {
         let exchange = HTTPExchange(
-            head, self.messages, self.memory, self.settings,
+            head, self.messages, self.memory,
             date: self.date.text(at: self.environment.wallClock),
             server: self.server, connection: self.state, held: held, http2: self.http2)
         await self.dispatch(head, exchange, heldUntil: held?.limit)

@@ -37,6 +37,21 @@ private let signed = "/f/a:2/3?hf-policy=p&\(signature)"
         #expect(try Self.key(request) == nil)
     }
 
+    @Test func `keys differ if any byte does`() throws {
+        let head = try Self.head("/b/a")
+        for count in 0...25 {
+            let query = [UInt8](repeating: 1, count: count)
+            let key = ReuseKey(head, query: query[...])
+            #expect(key == key.detached)
+            #expect(key != ReuseKey(head, query: nil))
+            for index in query.indices {
+                var other = query
+                other[index] = 2
+                #expect(key != ReuseKey(head, query: other[...]))
+            }
+        }
+    }
+
     @Test func `only CloudFront's cookies travel, and with a link its password`() throws {
         let cookies = "Cookie: session=1; holdfast-link-a=2; CloudFront-X=3; \(keyCookie)"
         for (path, expected) in [("/b/a", keyCookie), ("/s/a", "\(keyCookie); holdfast-link-a=2")] {

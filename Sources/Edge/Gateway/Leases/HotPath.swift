@@ -64,7 +64,7 @@ package struct HotPath: Sendable {
         self.responses.add()
         self.blocks.countHot(count, of: response.head)
         guard count == body.count else { return false }
-        transport.attributeConnection(tenant)
+        transport.attribute(to: tenant)
         self.meter.record(requests: 1, bytes: UInt64(count), by: tenant)
         return true
     }

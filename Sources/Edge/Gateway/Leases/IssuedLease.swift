@@ -8,8 +8,8 @@ import Synchronization
 
 /// What an edge remembers about a lease.
 final class IssuedLease: Sendable {
-    /// The conditions of a reusable lease.
-    struct Options: Sendable {
+    /// The conditions of a reusable lease. It is a class, or each hit would retain all its arrays.
+    final class Options: Sendable {
         let reuse: LeaseDraft.Reuse
         let lifetime: Duration
         /// See `ContentLease.Reuse`.
@@ -20,6 +20,23 @@ final class IssuedLease: Sendable {
         let hashes: [NameHash]
         /// Those of `hashes` that concern values which the request may have found in a `TTLCache`.
         let accessHashes: [NameHash]
+        /// Whether the content is an object, and not a file of a drive.
+        let isInBucket: Bool
+
+        init(
+            reuse: LeaseDraft.Reuse, lifetime: Duration, staleIfError: Duration, groups: [GroupID],
+            hashes: [NameHash], accessHashes: [NameHash]
+        ) {
+            self.reuse = reuse
+            self.lifetime = lifetime
+            self.staleIfError = staleIfError
+            self.groups = groups
+            self.hashes = hashes
+            self.accessHashes = accessHashes
+            self.isInBucket = reuse.tags.contains {
+                if case .object = $0 { true } else { false }
+            }
+        }
     }
 
     /// The state of a cache node's transfers.

@@ -117,11 +117,8 @@ package final class LeaseTable: Sendable {
         let use = LeaseUse(.reused, age: now - lease.issued, staleness: now - confirmed)
         // Hits let the API's caches go cold, so it would make the URLs of buckets wait in an
         // outage.
-        let isInBucket = options.reuse.tags.contains {
-            if case .object = $0 { true } else { false }
-        }
         guard use.age < options.lifetime, use.staleness < self.streams.boundedAge,
-            isInBucket || use.staleness < Self.maxStaleness,
+            options.isInBucket || use.staleness < Self.maxStaleness,
             self.allows(request, options.reuse)
         else { return nil }
         return Hit(

@@ -35,7 +35,7 @@ package struct ReuseKey: Hashable, Sendable {
     /// Creates the key of one of the cluster's own signed URLs.
     package init(signedURL head: RequestHead) {
         var query = head.query ?? []
-        if !Self.isAsSigned(query) {
+        if !query.withUnsafeBytes({ Self.isAsSigned($0) }) {
             query = Self.reduce(query, QueryParameter.split(query), to: Self.signedParameters)
         }
         self.init(head, query: query)
@@ -46,7 +46,7 @@ package struct ReuseKey: Hashable, Sendable {
     }
 
     /// Whether the query begins and ends as the cluster writes it, so that it needs no parsing.
-    private static func isAsSigned(_ query: ArraySlice<UInt8>) -> Bool {
+    private static func isAsSigned(_ query: UnsafeRawBufferPointer) -> Bool {
         let download = "&download=true".utf8
         let isDownload = query.suffix(download.count).elementsEqual(download)
         let signed = query.dropLast(isDownload ? download.count : 0)
@@ -93,6 +93,30 @@ package struct ReuseKey: Hashable, Sendable {
     package var sizeBytes: Int {
         let queryBytes = self.query?.count ?? 0
         return self.host.count + self.path.count + queryBytes + self.variant.count
+    }
+
+    package static func == (a: ReuseKey, b: ReuseKey) -> Bool {
+        guard Self.isSame(a.path, b.path), Self.isSame(a.host, b.host), a.variant == b.variant
+        else { return false }
+        guard let first = a.query, let second = b.query else { return a.query == b.query }
+        return Self.isSame(first, second)
+    }
+
+    /// Compares eight bytes at a time, whereas a slice compares them one by one.
+    private static func isSame(_ a: ArraySlice<UInt8>, _ b: ArraySlice<UInt8>) -> Bool {
+        guard a.count == b.count, a.count >= 8 else { return a == b }
+        return a.withUnsafeBytes { (first: UnsafeRawBufferPointer) -> Bool in
+            b.withUnsafeBytes { (second: UnsafeRawBufferPointer) -> Bool in
+                var difference: UInt64 = 0
+                for start in stride(from: 0, to: first.count, by: 8) {
+                    let offset = min(start, first.count - 8)
+                    let word = first.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
+                    let other = second.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
+                    difference |= word ^ other
+                }
+                return difference == 0
+            }
+        }
     }
 
     /// Hashes all bytes in one call, whereas an array hashes them one by one.
