@@ -63,6 +63,23 @@ struct LocalReadTests {
         }
     }
 
+    @Test func `a head that was read before a fence isn't cached after it`() throws {
+        try Testbed(seed: 34).run { testbed in
+            let edge = try await Self.coldFollower(testbed)
+            let node = try #require(testbed.cluster.node(on: edge))
+            let heads = node.access.counters.heads
+            let loop = testbed.simulator.loop
+            edge.durations.lanes[.lookup] = .milliseconds(40)
+            let early = loop.spawn { _ = try? await Self.countSlowReads(of: 1..<2, testbed, edge) }
+            try await loop.sleep(for: .milliseconds(2))
+            node.meta?.counters.fences.add()
+            _ = try await Self.countSlowReads(of: 0..<1, testbed, edge)
+            let refused = heads.fillsRefused.value
+            await early.finished()
+            expectEqual(heads.fillsRefused.value, refused + 1)
+        }
+    }
+
     /// Stores the objects 0 to 8, and returns a follower that has read the first.
     private static func coldFollower(_ testbed: Testbed) async throws -> SimulatedNode {
         try await Self.put(0..<9, version: 1, testbed)

@@ -65,6 +65,7 @@ final class CurrentObjects: Sendable {
                 on: loop ?? self.metadata.cluster.loop)
             if let known { return known }
         }
+        let fences = self.metadata.cluster.localFenceCount
         let (answer, applied) = try await self.metadata.cluster.queryLeader(
             query, in: group, deadline: deadline)
         if case .slotNotOwned = answer { return nil }
@@ -76,7 +77,7 @@ final class CurrentObjects: Sendable {
         case .noSuchBucket: throw AccessError.noSuchBucket(object.name.bucket)
         case nil: throw AccessError.broken("unexpected answer to an object query")
         }
-        self.heads.admit(current, of: object, in: group, readAt: applied)
+        self.heads.admit(current, of: object, in: group, readAt: applied, fenceCount: fences)
         return current
     }
 
@@ -88,6 +89,7 @@ final class CurrentObjects: Sendable {
     ) async -> Bool {
         if self.heads.knows(object, in: group, withContent: withContent) { return true }
         self.counters.heads.misses.add()
+        let fences = self.metadata.cluster.localFenceCount
         var local = self.metadata.cluster.queryLocalReplica(query, in: group)
         if local == nil, let loop, self.heads.followsLocalReplica(of: group) {
             local = await self.metadata.cluster.queryLocalDisk(query, in: group, on: loop)
@@ -102,7 +104,8 @@ final class CurrentObjects: Sendable {
             case .noSuchBucket, nil: return false
             }
             self.counters.heads.foundInLocalReplica.add()
-            return self.heads.admit(current, of: object, in: group, readAt: applied)
+            return self.heads.admit(
+                current, of: object, in: group, readAt: applied, fenceCount: fences)
         } catch {
             // The bucket may have been deleted. The leader decides.
             return false

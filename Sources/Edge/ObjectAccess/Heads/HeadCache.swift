@@ -141,12 +141,16 @@ package final class HeadCache: Sendable {
 
     /// Caches a version, unless it may have been invalidated since it was read.
     ///
+    /// - Parameter fenceCount: `localFenceCount` from before the read. If it has grown, the version
+    ///   may come from a diverged replica.
     /// - Returns: Whether the version is valid as far as this edge knows.
     @discardableResult
     func admit(
-        _ current: CurrentObject, of object: HashedObject, in group: GroupID, readAt: LogIndex
+        _ current: CurrentObject, of object: HashedObject, in group: GroupID, readAt: LogIndex,
+        fenceCount: UInt64
     ) -> Bool {
         let isAdmitted = self.state.withLock { state in
+            if let known = state.groups[group]?.fenceCount, known > fenceCount { return false }
             // Don't replace an entry that has content with one that lacks it.
             if !current.hasContent,
                 let known = state.cache.find(object.name, object.hashes, in: group)?.value,
