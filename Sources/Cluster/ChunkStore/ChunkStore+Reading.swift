@@ -47,7 +47,6 @@ extension ChunkStore {
             }
             let record = try self.openRecords.open(request.name, at: location, with: reader)
             let (lengths, frames) = try reader.frames(request.frames, of: record)
-            if !lengths.contains(0) { record.markRead(request.frames) }
             return (.found(chunkSealedBytes: location.sealedBytes, frameLengths: lengths), frames)
         } isBad: {
             guard case .found(_, let lengths) = $0.0 else { return false }
@@ -78,7 +77,8 @@ extension ChunkStore {
     nonisolated func readCached(
         _ request: ReadChunkRequest, with reader: CachedFrames.Reader
     ) -> [UInt8]? {
-        guard let record = self.openRecords[request.name], record.wasRead(request.frames),
+        guard let record = self.openRecords[request.name],
+            request.frames.upperBound <= record.frames.count,
             let file = self.files.fileIfOpen(record.location.segment)
         else { return nil }
         let range = record.range(of: request.frames)

@@ -8,26 +8,13 @@ import Synchronization
 /// An entry is only a hint. If its record has moved, a read fails verification, and the index
 /// decides. The lock is never held during I/O.
 final class OpenRecords: Sendable {
-    final class Record: Sendable {
+    struct Record: Sendable {
         let location: ChunkIndex.Location
         let frames: [SealedFrame]
-        /// Whether each frame has been read intact, which brings it into the page cache.
-        private let isRead: Mutex<[Bool]>
 
         init(_ frames: [SealedFrame], at location: ChunkIndex.Location) {
             self.location = location
             self.frames = frames
-            self.isRead = Mutex([Bool](repeating: false, count: frames.count))
-        }
-
-        func markRead(_ run: Range<Int>) {
-            self.isRead.withLock { isRead in
-                for frame in run { isRead[frame] = true }
-            }
-        }
-
-        func wasRead(_ run: Range<Int>) -> Bool {
-            run.upperBound <= self.frames.count && self.isRead.withLock { !$0[run].contains(false) }
         }
 
         /// Returns the byte range of some frames in the segment.
@@ -42,7 +29,7 @@ final class OpenRecords: Sendable {
     /// Enough for 5 GiB of large chunks.
     private static let capacityBytes = 1 << 20
     private static let bytesPerRecord = 320
-    private static let bytesPerFrame = MemoryLayout<SealedFrame>.stride + 1
+    private static let bytesPerFrame = MemoryLayout<SealedFrame>.stride
 
     private let records = Mutex(
         SieveCache<ChunkName, Record>(capacityBytes: OpenRecords.capacityBytes))
@@ -56,11 +43,10 @@ final class OpenRecords: Sendable {
         if let known = self[name], known.location == location { return known }
         let record = Record(try reader.record(of: name, at: location).frames, at: location)
         let size = Self.bytesPerRecord + Self.bytesPerFrame * record.frames.count
-        return self.records.withLock { records -> Record in
-            if let known = records.peek(name), known.location == location { return known }
+        self.records.withLock { records -> Void in
             records.insert(record, for: name, sizeBytes: size)
-            return record
         }
+        return record
     }
 
     func forget(_ name: ChunkName) { self.records.withLock { $0.remove(name) } }

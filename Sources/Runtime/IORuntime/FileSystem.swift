@@ -84,10 +84,10 @@ public protocol File: AnyObject, Sendable {
     func readBlocks(
         into blocks: UnsafeMutableRawBufferPointer, at offset: UInt64
     ) throws(FileError) -> Int
-    /// Returns whether `readCached` may be tried on a range. It doesn't block.
+    /// Returns whether `readCached` may be tried on a range, which `read` must have passed before.
+    /// It doesn't block.
     func mayBeCached(_ range: Range<UInt64>) -> Bool
-    /// Fills `buffer` from the page cache without blocking, or returns `false`. Use it only for
-    /// bytes that were read before, or the kernel may start its read-ahead on this thread.
+    /// Fills `buffer` from the page cache without blocking, or returns `false`.
     func readCached(into buffer: UnsafeMutableRawBufferPointer, at offset: UInt64) -> Bool
     /// Writes all buffers consecutively at `offset`, extending the file as necessary.
     func write(_ buffers: [UnsafeRawBufferPointer], at offset: UInt64) throws(FileError)

@@ -39,7 +39,14 @@ def test_cached_blocks_need_no_lookup_and_survive_eviction_but_are_still_authent
             if can_read_without_blocking(segment):
                 assert again[1] == cached + 4
             os.posix_fadvise(segment.fileno(), 1_500_000, 0, os.POSIX_FADV_DONTNEED)
-            assert download()[1] < cached + 8
+            evicted = download()[1]
+            assert evicted < cached + 8
+            # Read-ahead brings the other blocks back, with marks that would make a loop submit I/O.
+            os.posix_fadvise(segment.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+            user.send("GET", path, Range="bytes=0-0", status=206)
+            segment.read(5 << 20)
+            if can_read_without_blocking(segment):
+                assert download()[1] <= evicted + 1
         flip_chunk(cluster, 1)
         user.send("GET", path, status=None)
         assert user.status >= 500

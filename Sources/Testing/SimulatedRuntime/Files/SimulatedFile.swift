@@ -13,6 +13,8 @@ package final class SimulatedFile: File, @unchecked Sendable {
     private let path: String
     private let isReadOnly: Bool
     private var isClosed = false
+    /// The bytes that `read` has passed.
+    private var visited = RangeSet<UInt64>()
 
     init(
         _ fileSystem: SimulatedFileSystem, _ disk: SimulatedDisk, _ file: DiskFile, path: String,
@@ -47,9 +49,11 @@ package final class SimulatedFile: File, @unchecked Sendable {
     package func read(
         into buffer: UnsafeMutableRawBufferPointer, at offset: UInt64
     ) throws(FileError) -> Int {
-        try self.read(into: buffer, from: offset) {
+        let count = try self.read(into: buffer, from: offset) {
             $0.read(into: buffer, at: Int(clamping: offset))
         }
+        self.visited.insert(contentsOf: offset..<offset + UInt64(count))
+        return count
     }
 
     /// A slow or faulty disk has nothing cached, so that readers meet its fault.
@@ -59,6 +63,7 @@ package final class SimulatedFile: File, @unchecked Sendable {
         return self.generation == self.disk.processGeneration && self.disk.state == .working
             && conditions.slowdown <= 1 && conditions.seekTime == nil
             && conditions[.failedRead] == 0 && conditions[.flippedRead] == 0
+            && RangeSet(range).isSubset(of: self.visited)
     }
 
     package func readCached(into buffer: UnsafeMutableRawBufferPointer, at offset: UInt64) -> Bool {
