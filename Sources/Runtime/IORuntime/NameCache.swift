@@ -40,7 +40,8 @@ public final class NameCache: Sendable {
             hosts += self.answer.filter { $0 != self.worked }
             guard isNode else { return isCurrent ? hosts : [] }
             if let worked = self.worked, !hosts.contains(worked) { hosts.append(worked) }
-            if let origin, !isCurrent, !hosts.contains(origin) { hosts.append(origin) }
+            // A caching name server may still give the address of a container's last run.
+            if let origin, !hosts.contains(origin) { hosts.append(origin) }
             return hosts
         }
 

@@ -48,6 +48,18 @@ struct NameTests {
         #expect(known.first == "10.0.0.2")
     }
 
+    @Test func `a node is tried where it has called from, after an outdated answer`() throws {
+        let world = try PeerWorld()
+        world.simulator.network.names[Self.name.host] = ["10.0.0.8"]
+        let environment = world.machines[0].environment
+        world.run { loop in
+            let hosts = try await environment.hosts(
+                of: Self.name, isNode: true, origin: "10.0.0.2", on: loop,
+                deadline: loop.now + .seconds(3))
+            #expect(hosts == ["10.0.0.8", "10.0.0.2"])
+        }
+    }
+
     @Test(arguments: [true, false])
     func `only a node is tried at an old address, and where it has called from`(isNode: Bool) throws
     {
