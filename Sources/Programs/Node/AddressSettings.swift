@@ -1,3 +1,4 @@
+import Catalog
 import IORuntime
 import Primitives
 import Signing
@@ -28,7 +29,17 @@ package struct AddressSettings: Equatable, Sendable {
     var adminHosts: [String] = []
     /// The zone of a node that creates a cluster.
     var zone: String?
-    package var bootID: String?
+    var machineName: String?
+    var kernelBootID: String?
+
+    /// What the nodes of one machine have in common. Set it to the kernel's boot ID.
+    package var bootID: String? {
+        get {
+            guard self.zone == nil, let name = self.machineName else { return self.kernelBootID }
+            return NodeRecord.bootID(ofMachine: name)
+        }
+        set { self.kernelBootID = newValue }
+    }
 
     /// Returns the configuration to run with.
     ///

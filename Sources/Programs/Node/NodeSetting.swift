@@ -258,6 +258,19 @@ package struct NodeSetting: Sendable {
             convert: { NodeDescriptor.isZone($0) ? $0 : String??.none })
     }
 
+    static func machine(_ name: String, _ path: Path<String?>, _ help: String) -> Self {
+        Self(
+            name, "NAME", "a name", path, help, unset: ["auto", ""],
+            expected: "a host name such as worker-1", format: { $0 ?? "auto" },
+            convert: { (text: String) -> String?? in
+                let machine = text.lowercased()
+                guard Self.isHostName(machine) || NodeDescriptor.isZone(machine) else {
+                    return .none
+                }
+                return .some(machine)
+            })
+    }
+
     /// A comma-separated list of IP addresses and CIDR blocks.
     static func networks(_ name: String, _ path: Path<[IPNetwork]>, _ help: String) -> Self {
         Self(

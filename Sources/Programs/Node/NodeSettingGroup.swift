@@ -70,6 +70,9 @@ package struct NodeSettingGroup: Sendable {
             .hostNames(
                 "admin-hosts", \.addresses.adminHosts,
                 "Names of the admin port, besides IP addresses, --host and names without a dot."),
+            .machine(
+                "machine", \.addresses.machineName,
+                "Nodes with the same name here are one zone, unless --zone is set."),
             .zone(
                 "zone", \.addresses.zone,
                 "The rack or site of a node that creates a cluster. "

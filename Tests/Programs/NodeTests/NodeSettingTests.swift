@@ -92,6 +92,21 @@ import Testing
         }
     }
 
+    @Test func `a machine's name stands for its boot ID, unless the zone is set`() throws {
+        func bootID(_ arguments: String) throws -> String? {
+            var options = try self.options(arguments)
+            options.addresses.bootID = "kernel"
+            return options.addresses.bootID
+        }
+        try expectEqual(bootID(""), "kernel")
+        try expectEqual(bootID("--machine Worker.1"), "node-worker.1")
+        try expectEqual(bootID("--machine worker --zone a"), "kernel")
+        let long = "--machine " + String(repeating: "worker.", count: 30)
+        let (first, second) = (try bootID(long + "a"), try bootID(long + "b"))
+        expectEqual(first?.utf8.count, 64)
+        #expect(first != second)
+    }
+
     @Test func `an option overrides its variable`() throws {
         let variables = ["HOLDFAST_THREADS": "3", "HOLDFAST_LOG_LEVEL": "error"]
         let options = try self.options("--threads 5", variables: variables)

@@ -5,6 +5,8 @@ import Wire
 /// A node's row in group 0.
 @Wire public struct NodeRecord: WireMessage, Equatable {
     public static let bootIDBytes = 64
+    /// No kernel's boot ID begins with this, and `hasNamedZone` is false for a zone that does.
+    private static let machinePrefix = "node-"
     public static let maxPause: Duration = .seconds(7 * 86_400)
 
     /// A store's weight is the capacity in GiB that layouts plan with.
@@ -16,7 +18,8 @@ import Wire
     public internal(set) var edgePorts: EdgePorts?
     /// The settings of a cache node, or `nil` for any other node.
     public var cacheSite: CacheSite?
-    /// The boot ID of the kernel on which the node last started, if it is known.
+    /// The boot ID of the kernel on which the node last started, if it is known. With
+    /// `--machine`, it is `bootID(ofMachine:)` instead.
     @Limit(Self.bootIDBytes) public internal(set) var bootID: String?
     /// Until when the node keeps its chunks, however long it is unreachable.
     public internal(set) var pausedUntil: Timestamp?
@@ -46,6 +49,21 @@ import Wire
         let host = self.address[..<colon]
         if prefersHTTPS, let port = ports.https { return "https://\(host):\(port)" }
         return "http://\(host):\(ports.http)"
+    }
+
+    /// Returns what stands for the boot ID of a machine with a name. It is also its zone.
+    public static func bootID(ofMachine name: String) -> String {
+        let zone = Self.machinePrefix + name
+        guard zone.utf8.count > NodeDescriptor.zoneLimitBytes else { return zone }
+        let suffix = "-" + String(CRC32C.of(Array(name.utf8)), radix: 16)
+        return zone.prefix(bytes: NodeDescriptor.zoneLimitBytes - suffix.utf8.count) + suffix
+    }
+
+    /// Returns the zone of the machine with this boot ID, or `nil` if the machine has no name.
+    public static func zone(ofMachine bootID: String?) -> String? {
+        guard let bootID, bootID.hasBytePrefix(Self.machinePrefix), NodeDescriptor.isZone(bootID)
+        else { return nil }
+        return bootID
     }
 
     /// Returns a copy with a different state.
