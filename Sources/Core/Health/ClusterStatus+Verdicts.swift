@@ -46,6 +46,52 @@ extension ClusterStatus {
             .map { "node \($0.id) is still starting or catching up" }
     }
 
+    /// Returns why a rolling update must not go on after the start of this view's node, or `nil`.
+    /// A quorum is enough, or a cluster that restarts without one of its nodes would serve nobody.
+    ///
+    /// - Parameters:
+    ///   - assigned: The groups in which group 0 wants the node to vote.
+    ///   - successors: The node that has taken each replaced node's address.
+    public func startingReason(assigned: [UInt32], successors: [UInt32: UInt32]) -> String? {
+        guard let member = self.nodes.first(where: { $0.id == self.node }), member.isCurrent else {
+            return "starting"
+        }
+        for group in self.groups where assigned.contains(group.id) {
+            guard let leader = self.leaderReplica(of: group),
+                let replica = member.report?.replica(of: group.id),
+                Self.hasCaughtUp(replica, with: leader)
+            else { return "catching up with group \(group.id)" }
+            guard leader.voters.contains(member.id), !leader.isReconfiguring else {
+                return "becoming a voter of group \(group.id)"
+            }
+        }
+        // No layout has two stores, so the second one gets its share only with the third.
+        let stores = self.stores.filter { !$0.isDraining }.map(\.id)
+        if member.share == .uncounted, stores.count > 2, stores.contains(member.id) {
+            return "waiting for a share of the layout"
+        }
+        if member.isCheckingHoldings { return "checking that it has all of its chunks" }
+        // A repair can take hours, during which some node must serve the clients.
+        let canWait = self.stores.contains {
+            $0.isCurrent && $0.roles.contains("edge") && !successors.values.contains($0.id)
+        }
+        let replaced = successors.filter { $0.value == member.id }
+        guard canWait, let first = replaced.keys.min() else { return nil }
+        return "replacing node \(first); see holdfast status"
+    }
+
+    /// Returns whether others have taken over all votes and copies of a node that is down. Its
+    /// removal still needs a census.
+    public func hasRecovered(from node: UInt32) -> Bool {
+        guard let member = self.nodes.first(where: { $0.id == node }), member.state == .down,
+            member.share != .assigned, self.hasCountedCopies, self.isRestoring != true,
+            self.repairs.copiesPending == 0, self.repairs.chunksWithoutCopy == 0
+        else { return false }
+        return self.groups.allSatisfy {
+            !$0.voters.contains(node) && self.leaderReplica(of: $0)?.isReconfiguring == false
+        }
+    }
+
     private func isCatchingUp(_ member: Member) -> Bool {
         guard member.isCurrent else { return member.state == .joining }
         return self.groups.contains { group in

@@ -13,6 +13,8 @@ protocol AdminSource: Sendable {
     /// Returns the metrics in the Prometheus text format.
     func metrics() async -> String
     func notReadyReason() async -> String?
+    /// Returns why the process hasn't caught up since its start, or `nil` if it has.
+    func startingReason() async -> String?
     func report() async -> NodeReport
     func clusterStatus() async -> ClusterStatus
     /// Returns where a client's downloads go and why, or `nil` if this node isn't an edge.
@@ -20,11 +22,12 @@ protocol AdminSource: Sendable {
 }
 
 extension AdminSource {
+    func startingReason() async -> String? { await self.notReadyReason() }
     func explainRoute(of client: IPAddress) -> [String]? { nil }
 }
 
-/// The operator's endpoints: `/metrics` (Prometheus), `/healthz`, `/readyz`, `/status` and
-/// `/status/cluster` (JSON), `/log-level`, `/cache/route` and `DELETE /cache`. They listen on
+/// The operator's endpoints: `/metrics` (Prometheus), `/healthz`, `/readyz`, `/startupz`, `/status`
+/// and `/status/cluster` (JSON), `/log-level`, `/cache/route` and `DELETE /cache`. They listen on
 /// loopback by default.
 struct AdminAPI: HTTPResponder {
     let source: any AdminSource
@@ -43,7 +46,7 @@ struct AdminAPI: HTTPResponder {
         )
         do throws(HTTPExchangeError) {
             // Load balancers send any host name.
-            let isProbe = path == "/healthz" || path == "/readyz"
+            let isProbe = path == "/healthz" || path == "/readyz" || path == "/startupz"
             guard isProbe || self.names.meaning(of: request.head.host) == .edge else {
                 let advice = "Unknown host name. Use an IP address, or add it to --admin-hosts\n"
                 return try await exchange.respond(
@@ -64,6 +67,8 @@ struct AdminAPI: HTTPResponder {
             case "/healthz": await HealthEndpoints.respond(notReady: nil, exchange)
             case "/readyz":
                 await HealthEndpoints.respond(notReady: self.source.notReadyReason(), exchange)
+            case "/startupz":
+                await HealthEndpoints.respond(notReady: self.source.startingReason(), exchange)
             case "/log-level":
                 try await Self.send(exchange, "text/plain", self.logger.level.name + "\n")
             case "/cache/route": try await self.explainRoute(request, exchange)

@@ -75,6 +75,13 @@ package struct ClusterOperator: Sendable {
         } catch { throw .certificate(error) }
     }
 
+    /// Creates an operator inside a meta node, which may read everything but change nothing.
+    init(_ startup: NodeStartup, readingThrough cluster: ClusterClient) {
+        self.configuration = startup.configuration
+        self.environment = startup.environment
+        self.cluster = cluster
+    }
+
     var deadline: Instant { self.environment.now + Self.requestTimeout }
 
     // MARK: - Queries

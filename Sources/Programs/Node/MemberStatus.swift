@@ -30,6 +30,9 @@ final class MemberStatus: AdminSource {
     private let readiness: HealthEndpoints
     private let process: ProcessMetrics
     private let growth: GrowthWatch
+    private let replacements: ReplacementWatch
+    /// Whether `/startupz` passes, which it then does until the process ends.
+    private let hasCaughtUp = Atomic(false)
     /// The last measurement of the store. Reports don't wait for a disk, which may hang.
     private let space = Mutex<NodeReport.Store?>(nil)
     private let isStopping = Atomic(false)
@@ -53,6 +56,7 @@ final class MemberStatus: AdminSource {
         self.readiness = readiness
         self.process = ProcessMetrics(startup)
         self.growth = GrowthWatch(startup)
+        self.replacements = ReplacementWatch(startup: startup, cluster: cluster)
     }
 
     // MARK: - Monitoring
@@ -65,6 +69,9 @@ final class MemberStatus: AdminSource {
         }
         if self.meta != nil {
             loop.spawn { await self.growth.follow(self.cluster) { await self.pause() } }
+        }
+        if let meta = self.meta, self.startup.options.placement.replacesNodes {
+            loop.spawn { await self.replacements.run(on: meta) { await self.pause() } }
         }
         loop.spawn {
             var log = HealthLog(self.startup.logger.component("health"), start: loop.now)
@@ -83,6 +90,7 @@ final class MemberStatus: AdminSource {
                     || cluster.systemVoters.contains(cluster.node)
                 let status =
                     isMonitor ? await monitor.check(asMonitor: true) : await monitor.follow()
+                if isMonitor { self.checkStartup(by: status) }
                 let stalls = (status.operations ?? []).compactMap(\.stall).prefix(64)
                 self.stalls.withLock { $0 = stalls.map(NodeReport.text) }
                 if !self.isStopping.load(ordering: .relaxed) {
@@ -237,6 +245,24 @@ final class MemberStatus: AdminSource {
     }
 
     func notReadyReason() async -> String? { await self.readiness.notReadyReason() }
+
+    func startingReason() async -> String? {
+        if self.hasCaughtUp.load(ordering: .relaxed) { return nil }
+        if let reason = await self.notReadyReason() { return reason }
+        return self.checkStartup(by: await HealthMonitor(self.cluster).check())
+    }
+
+    /// Returns what the node has yet to catch up with, and remembers if that is nothing.
+    @discardableResult
+    private func checkStartup(by status: ClusterStatus) -> String? {
+        if self.hasCaughtUp.load(ordering: .relaxed) { return nil }
+        let groups = self.cluster.groupTable?.groups ?? []
+        let assigned = groups.filter { $0.voters.contains(self.cluster.node) }.map(\.id.rawValue)
+        let reason = status.startingReason(
+            assigned: assigned, successors: self.replacements.successors(in: status))
+        if reason == nil { self.hasCaughtUp.store(true, ordering: .relaxed) }
+        return reason
+    }
 
     func metrics() async -> String {
         let gauges = StatusGauges()

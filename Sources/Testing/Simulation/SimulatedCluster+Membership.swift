@@ -40,6 +40,18 @@ extension SimulatedCluster {
         return machine
     }
 
+    /// Starts a new node under the host name of a stopped one, as a container with an empty volume
+    /// does. The cluster must use names.
+    package func addSuccessor(
+        named host: String, zone: String, by admin: ClusterOperator
+    ) async throws(OperatorError) -> SimulatedNode {
+        let (machine, identity) = try await self.register(
+            .all, zone: zone, site: nil, host: host, by: admin)
+        self.simulator.network.names[host] = [machine.host]
+        self.add(machine, as: identity)
+        return machine
+    }
+
     /// Registers a cache node with its own address as `site.url`, and starts it on a new machine.
     package func addCache(
         _ site: CacheSite, by admin: ClusterOperator
@@ -63,12 +75,14 @@ extension SimulatedCluster {
     }
 
     private func register(
-        _ roles: NodeRoles, zone: String, site: CacheSite?, by admin: ClusterOperator
+        _ roles: NodeRoles, zone: String, site: CacheSite?, host: String? = nil,
+        by admin: ClusterOperator
     ) async throws(OperatorError) -> (SimulatedNode, NodeIdentity) {
         let record = try await self.operate { () async throws(OperatorError) in
             try await admin.allocate { node, _ in
-                let plan = SimulatedIdentities.plan(
+                var plan = SimulatedIdentities.plan(
                     node, zone: zone, usesName: self.settings.usesNames)
+                if let host { plan.address.host = host }
                 var site = site
                 site?.url = "http://\(plan.edge)"
                 return NodeRecord(

@@ -30,6 +30,9 @@ package struct PlacementSettings: Sendable, Equatable {
     package var livenessTimeout: Duration = .seconds(10)
     /// How long a store's reported disk size is cached, unless it grows.
     package var diskSizeLifetime: Duration = .seconds(60)
+    /// Whether a node replaces a silent one with its address; see `ReplacementPlan`. Without a list
+    /// of peers, a shared address may be an accident of DHCP.
+    package var replacesNodes = false
 
     package init() {}
 }

@@ -185,7 +185,7 @@ extension MetaNode {
 
     /// Proposes one of the leader's own commands. Returns `nil` if it was postponed or refused, or
     /// its outcome is unknown.
-    nonisolated func propose<C: Command>(
+    package nonisolated func propose<C: Command>(
         _ command: C, in group: GroupID, isUrgent: Bool = false
     ) async -> C.Outcome? {
         if !isUrgent, await self.mustPostponeOwnCommands(in: group) { return nil }

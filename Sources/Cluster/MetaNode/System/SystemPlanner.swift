@@ -72,6 +72,7 @@ final class SystemPlanner {
     }
 
     private func plan(_ since: Instant, _ overdue: Set<NodeID>, on meta: isolated MetaNode) async {
+        await self.update(ReplacementPlan.zoneUpdates(for: self.cluster.nodes), meta)
         await self.planVoters(listeningSince: since, meta)
         await self.planLayout(without: overdue, meta)
         self.isInProgress = false
@@ -122,6 +123,12 @@ final class SystemPlanner {
             listeningSince: since)
     }
 
+    private func successors(among records: [NodeRecord]) -> [NodeID: NodeID] {
+        guard self.settings.placement.replacesNodes else { return [:] }
+        return ReplacementPlan.successors(
+            among: records, running: self.seen(within: self.settings.placement.absenceTimeout))
+    }
+
     // MARK: Voters
 
     /// Updates the voters with a compare-and-set, since the table was read locally.
@@ -132,7 +139,9 @@ final class SystemPlanner {
         let silent = self.silent(
             among: nodes.map(\.id), for: self.settings.voterTimeout, listeningSince: since)
         let seen = self.seen(within: self.settings.placement.livenessTimeout)
-        guard let next = VoterPlan.next(after: table, for: nodes, silent: silent, seen: seen)
+        let successors = self.successors(among: nodes)
+        let present = nodes.filter { successors[$0.id] == nil }
+        guard let next = VoterPlan.next(after: table, for: present, silent: silent, seen: seen)
         else { return }
         let set = SetGroupTable(expected: table.version, table: next)
         if case .groupTableSet(let version) = await meta.propose(set, in: .system) {
@@ -151,8 +160,10 @@ final class SystemPlanner {
         let records = self.cluster.nodes
         guard let layout = self.cluster.layout, !records.isEmpty else { return }
         let diskBytes = await self.capacities(of: records, in: layout, meta)
+        // One layout exchanges both stores, or the chunks would first move to the other ones.
+        let replaced = self.successors(among: records).filter { diskBytes[$0.value] != nil }
         let wanted = LayoutPlan.nodes(
-            after: layout, for: records, diskBytes: diskBytes, silent: overdue,
+            after: layout, for: records, diskBytes: diskBytes, silent: overdue.union(replaced.keys),
             isNearlyFull: HealthMonitor(self.cluster).isNearlyFull)
         guard let nodes = wanted else { return }
         let stored =
