@@ -155,6 +155,8 @@ package enum SettingsError: Error, Equatable, Sendable {
     case notSignedIn
     /// The value doesn't have the expected form.
     case malformed(String, value: String, expected: String)
+    /// Like `malformed`, for a value that must not be shown.
+    case invalid(String, expected: String)
     /// A file that a setting refers to can't be read.
     case unreadable(String, path: String)
     case file(SettingsFile.Failure, path: String)
@@ -171,6 +173,7 @@ extension SettingsError: CustomStringConvertible {
         case .notSignedIn: "not signed in; run holdfast login URL, or set HOLDFAST_KEY"
         case .malformed(let origin, let value, let expected):
             "\(origin): invalid value '\(value)': expected \(expected)"
+        case .invalid(let origin, let expected): "\(origin): expected \(expected)"
         case .unreadable(let origin, let path): "\(origin): cannot read \(path)"
         case .file(let error, let path): "\(path): \(error)"
         case .conflict(let message): message

@@ -406,7 +406,7 @@ package actor MetaNode {
         driver.logClock.becameLeader(isCurrent: isCurrent, at: self.environment.now)
         if let bootstrap = self.settings.bootstrap, self.settings.groups.contains(group) {
             let entry = BootstrapEntry(
-                group: group, bootstrap: bootstrap, administrator: self.settings.administrator)
+                group: group, bootstrap: bootstrap, initialCommands: self.settings.initialCommands)
             self.loop.spawn { await entry.propose(through: self) }
         }
         LeaderContext(self, group, change.term).startDuties()

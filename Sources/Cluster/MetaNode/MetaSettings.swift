@@ -21,8 +21,8 @@ package struct MetaSettings: Sendable {
     package var bootstrap: Bootstrap?
     /// The version of a new cluster.
     package var bootstrapVersion = ClusterVersion.first
-    /// The first user of a new cluster.
-    package var administrator: CreateUser?
+    /// What creates the first user and the buckets of a new cluster. Each command has a slot.
+    package var initialCommands: [AnyCommand] = []
     /// Whether the previous process ended with a disk failure. States are then read in full.
     package var isAfterDiskFailure = false
 

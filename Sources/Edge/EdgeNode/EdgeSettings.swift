@@ -11,6 +11,8 @@ package struct EdgeSettings: Sendable {
     package var publicURL: PublicURL?
     /// The cluster's region, as S3 clients see it.
     package var region = "holdfast-1"
+    /// Whether the S3 API accepts Signature Version 2 in the `Authorization` header.
+    package var acceptsSigV2Headers = false
     /// The timeout for each metadata call. Bodies are bounded by a minimum rate instead.
     package var callTimeout: Duration = .seconds(30)
     package var http = HTTPServerSettings()

@@ -22,7 +22,7 @@ package struct PublicURL: Equatable, Sendable, CustomStringConvertible {
             (name, port) = (name[..<colon], number)
         }
         let isIPv6 = name.hasBytePrefix("[") && name.hasByteSuffix("]")
-        let allowed = isIPv6 ? "0123456789abcdef:." : "0123456789abcdefghijklmnopqrstuvwxyz-."
+        let allowed = isIPv6 ? "0123456789abcdef:." : "0123456789abcdefghijklmnopqrstuvwxyz-_."
         let bytes = (isIPv6 ? name.dropFirst().dropLast() : name).utf8
         guard (1...253).contains(bytes.count), bytes.allSatisfy({ allowed.utf8.contains($0) })
         else { return nil }

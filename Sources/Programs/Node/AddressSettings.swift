@@ -53,7 +53,8 @@ package struct AddressSettings: Equatable, Sendable {
         configuration.admin = self.admin.applied(to: stored.admin)
         let listed = stored.peers[stored.node]
         // Containers and some machines have names that DNS doesn't allow.
-        let fallback = listed?.host ?? (Self.isHost(machine) ? machine : "localhost")
+        let isInDNS = Self.isHost(machine) && !machine.utf8.contains(UInt8(ascii: "_"))
+        let fallback = listed?.host ?? (isInDNS ? machine : "localhost")
         let isBound = !configuration.peer.isWildcard && (listed == nil || self.peer.host != nil)
         configuration.peers[stored.node] = self.advertised.applied(
             to: SocketAddress(

@@ -106,19 +106,23 @@ package struct NewCluster: Sendable {
     ///
     /// - Parameters:
     ///   - password: The password of the first user, an administrator.
+    ///   - accessKey: The first access key, or `nil` for a random one.
+    ///   - buckets: The buckets with which that key's owner begins.
     ///   - randomness: Returns the given number of cryptographically secure random bytes.
     /// - Throws: `Failure.layout` if there are no nodes or exactly two, or `.certificate` if a
     ///   certificate can't be issued.
     package init(
         nodes: [NodePlan], dataGroups: Int = Self.defaultDataGroups, now: Timestamp,
-        password: PasswordRecord, randomness: (Int) -> [UInt8]
+        password: PasswordRecord, accessKey: InitialValues.Key? = nil, buckets: [BucketName] = [],
+        randomness: (Int) -> [UInt8]
     ) throws(Failure) {
         guard let cluster = ClusterID(bytes: randomness(16)),
             let masterKey = SymmetricKey(bytes: randomness(SymmetricKey.sizeBytes))
         else { brokenInvariant("the random source returns the requested size") }
         self.cluster = cluster
-        self.accessKey = AccessKeyID.operatorPrefix + Hex.encode(randomness(8)).uppercased()
-        self.secret = Base64.encodeForURL(randomness(30))
+        self.accessKey =
+            accessKey?.id ?? AccessKeyID.operatorPrefix + Hex.encode(randomness(8)).uppercased()
+        self.secret = accessKey?.secret ?? Base64.encodeForURL(randomness(30))
         let issuer: CertificateAuthority
         do throws(CertificateError) {
             self.authority = try CertificateAuthority.create(cluster: cluster, now: now)
@@ -130,13 +134,13 @@ package struct NewCluster: Sendable {
             secret: self.secret, urlKeySeed: randomness(Ed25519PrivateKey.seedSizeBytes),
             master: master,
             randomness: randomness)
-        let driveKey = master.wrap(
-            randomness(SymmetricKey.sizeBytes),
-            context: MetaSecrets.Context.bucket(Self.administrator.drive),
-            nonce: randomness(MasterKey.nonceSizeBytes))
         let administrator = CreateUser(
             name: Self.administrator, isAdministrator: true, password: password,
-            wrappedKey: driveKey)
+            wrappedKey: Self.newKey(of: Self.administrator.drive, master, randomness))
+        let owner = self.bootstrap.firstAccessKey.owner
+        let creations: [CreateBucket] = buckets.map {
+            .init(name: $0, owner: owner, wrappedKey: Self.newKey(of: $0, master, randomness))
+        }
         let voters = Self.voters(of: nodes)
         let peers = Dictionary(uniqueKeysWithValues: nodes.map { ($0.node, $0.address) })
         var identities: [NodeIdentity] = []
@@ -158,10 +162,20 @@ package struct NewCluster: Sendable {
                         intermediate: isMeta ? issuer : nil,
                         masterKeys: isMeta ? MasterKeyRing(master) : nil,
                         bootstrap: isMeta ? self.bootstrap : nil,
-                        administrator: isMeta ? administrator : nil))
+                        administrator: isMeta ? administrator : nil,
+                        buckets: isMeta ? creations : []))
             } catch { throw .certificate(error) }
         }
         self.identities = identities
+    }
+
+    /// Generates a bucket's key, and returns it wrapped.
+    private static func newKey(
+        of bucket: BucketName, _ master: MasterKey, _ randomness: (Int) -> [UInt8]
+    ) -> [UInt8] {
+        master.wrap(
+            randomness(SymmetricKey.sizeBytes), context: MetaSecrets.Context.bucket(bucket),
+            nonce: randomness(MasterKey.nonceSizeBytes))
     }
 
     /// Chooses five voters, or three or one in smaller clusters, and returns them sorted. Each is

@@ -15,6 +15,7 @@ import Wire
 /// - `master.keys`: see `MasterKeyRing`. Only on meta nodes.
 /// - `bootstrap`, `administrator`: the cluster's initial state and first user. Only on the initial
 ///   voters.
+/// - `buckets`: the initial buckets, if any, one `CreateBucket` per line in hexadecimal. Likewise.
 ///
 /// The node adds these files itself:
 ///
@@ -31,6 +32,7 @@ import Wire
     package let masterKeys: MasterKeyRing?
     package let bootstrap: Bootstrap?
     package private(set) var administrator: CreateUser?
+    package private(set) var buckets: [CreateBucket] = []
 }
 
 extension NodeIdentity {
@@ -42,6 +44,10 @@ extension NodeIdentity {
     ) throws(FileError) {
         try files.makeDirectoryDurably(directory)
         func utf8(_ text: String?) -> [UInt8]? { text.map { Array($0.utf8) } }
+        let buckets: String = self.buckets.map { "\(Hex.encode($0.encoded))\n" }.joined()
+        // Those of an interrupted attempt have keys that this cluster couldn't unwrap.
+        let hadBuckets = try files.exists(directory + "/" + File.buckets)
+        let bucketBytes: [UInt8]? = hadBuckets || !buckets.isEmpty ? utf8(buckets) : nil
         let contents: [(String, [UInt8]?)] = [
             (File.authority, utf8(self.authority)),
             (File.nodeCertificate, utf8(self.node.certificatePEM)),
@@ -52,6 +58,7 @@ extension NodeIdentity {
             (File.masterKeys, utf8(self.masterKeys?.text)),
             (File.bootstrap, self.bootstrap?.encoded),
             (File.administrator, self.administrator?.encoded),
+            (File.buckets, bucketBytes),
             // Written last, so that an incomplete identity has no configuration and is rejected.
             (File.configuration, utf8(self.configuration.text)),
         ]
@@ -72,6 +79,7 @@ extension NodeIdentity {
         package static let masterKeys = "master.keys"
         package static let bootstrap = "bootstrap"
         package static let administrator = "administrator"
+        package static let buckets = "buckets"
         package static let begun = "begun"
         package static let damaged = "damaged"
         package static let nodes = "nodes"
@@ -123,7 +131,18 @@ extension NodeIdentity {
             intermediate: try load(File.intermediate) { path in
                 try files.textIfExists(path).map { try CertificateAuthority(text: $0) }
             },
-            masterKeys: masterKeys, bootstrap: bootstrap, administrator: administrator)
+            masterKeys: masterKeys, bootstrap: bootstrap, administrator: administrator,
+            buckets: try load(File.buckets) { try Self.readBuckets(at: $0, files) })
+    }
+
+    private static func readBuckets(
+        at path: String, _ files: any FileSystem
+    ) throws -> [CreateBucket] {
+        let text = try files.textIfExists(path) ?? ""
+        return try text.splitBytes(separator: "\n").map { line -> CreateBucket in
+            guard let bytes = Hex.decode(line) else { throw NodeError.file("not hexadecimal") }
+            return try CreateBucket(decoding: bytes)
+        }
     }
 
     /// Reads `server.pem` and `server.key`, which the operator may replace at any time. Blocks.

@@ -44,6 +44,7 @@ package struct NodeOptions: Sendable {
     package var backups = BackupSchedule()
     /// The certificate that a cache node orders for itself.
     package var acme = ACMETarget()
+    package var initial = InitialSettings()
     /// The chunk disks of the first start.
     package var disks: [String] = []
     /// The size at which the chunk store starts a new segment.

@@ -23,8 +23,11 @@ package struct NodeSetting: Sendable {
     package let format: @Sendable (NodeOptions) -> String
     /// Stores the setting's value in the options, if one of the sources has it.
     let read: @Sendable (SettingSources, inout NodeOptions) throws(SettingsError) -> Void
+    /// Whether it is a `SecretSetting`, which has no option.
+    private(set) var isSecret = false
 
     package static let all = NodeSettingGroup.all.flatMap(\.settings)
+    package static let optionNames: [String] = NodeSetting.all.filter { !$0.isSecret }.map(\.name)
 
     package var defaultValue: String {
         self.format(NodeOptions(identityDirectory: "", dataDirectory: ""))
@@ -175,6 +178,20 @@ package struct NodeSetting: Sendable {
         }
     }
 
+    static func secret(
+        _ name: String, _ range: String, _ path: Path<SecretSetting?>, _ help: String
+    ) -> Self {
+        var setting = Self(
+            name, "", range, path, help,
+            format: { (secret: SecretSetting?) in secret == nil ? "none" : "set" }
+        ) { sources throws(SettingsError) -> SecretSetting?? in
+            guard let secret = try sources.secret(name) else { return .none }
+            return .some(secret)
+        }
+        setting.isSecret = true
+        return setting
+    }
+
     static func logLevel(_ name: String, _ path: Path<LogLevel>, _ help: String) -> Self {
         let levels = LogLevel.allCases.map(\.name).joined(separator: ", ")
         return Self(
@@ -289,14 +306,15 @@ package struct NodeSetting: Sendable {
         }
     }
 
-    /// Whether `text` is a lower-case host name (RFC 1123 §2.1) and not an IP address.
+    /// Whether `text` is a lower-case host name (RFC 1123 §2.1) and not an IP address. It may have
+    /// underscores, as the names of Compose's services do.
     static func isHostName(_ text: String) -> Bool {
         let labels = text.splitBytes(separator: ".", omittingEmptySubsequences: false)
         return text.utf8.count <= 253
             && labels.allSatisfy { label in
                 (1...63) ~= label.utf8.count && !label.hasPrefix("-") && !label.hasSuffix("-")
                     && label.utf8.allSatisfy { byte in
-                        byte == UInt8(ascii: "-") || (UInt8(ascii: "0")...UInt8(ascii: "9")) ~= byte
+                        "-_".utf8.contains(byte) || (UInt8(ascii: "0")...UInt8(ascii: "9")) ~= byte
                             || (UInt8(ascii: "a")...UInt8(ascii: "z")) ~= byte
                     }
             }

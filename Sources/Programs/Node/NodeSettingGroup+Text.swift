@@ -5,7 +5,10 @@ extension NodeSettingGroup {
     package var optionsHelp: String {
         self.settings.flatMap { setting in
             let values = "\(setting.range); default \(setting.defaultValue)"
-            let option = "  --\(setting.name) \(setting.placeholder)"
+            let option =
+                setting.isSecret
+                ? "  \(SettingSources.variable(for: setting.name))[_FILE]"
+                : "  --\(setting.name) \(setting.placeholder)"
             let line = "\(option)  (\(values))"
             return (line.count <= 80 ? [line] : [option] + HelpText.wrap("(\(values))", indent: 6))
                 + HelpText.wrap(setting.help, indent: 6)
@@ -28,15 +31,21 @@ extension NodeSettingGroup {
         precedence. The systemd unit reads variables from `/etc/default/holdfast`. Restart the node
         to apply a change.
 
+        Secrets and initial values have no option. Their variable with `_FILE` names a file that has
+        the value; final line breaks are ignored.
+
         Sizes take units: `1G` is 1024 MiB, and `1GB` is 1000 MB. Durations need one: `90s`, `7d`.
 
         """ + Self.all.map(\.referenceSection).joined()
     }
 
     private var referenceSection: String {
-        let rows = self.settings.map { setting in
-            "| `--\(setting.name)`<br>`\(SettingSources.variable(for: setting.name))` "
-                + "| `\(setting.defaultValue)` | \(setting.range) | \(setting.help) |\n"
+        let rows = self.settings.map { setting -> String in
+            let variable = SettingSources.variable(for: setting.name)
+            let names =
+                setting.isSecret
+                ? "`\(variable)`<br>`\(variable)_FILE`" : "`--\(setting.name)`<br>`\(variable)`"
+            return "| \(names) | `\(setting.defaultValue)` | \(setting.range) | \(setting.help) |\n"
         }
         return """
 

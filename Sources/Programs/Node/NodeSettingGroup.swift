@@ -19,7 +19,7 @@ package struct NodeSettingGroup: Sendable {
 
     package static let all: [Self] = [
         .general, .addresses, .edge, .diskCache, .acme, .proxy, .storage, .raft, .garbageCollection,
-        .backups,
+        .backups, .initial,
     ]
 
     /// Ranges of durations, in seconds. The lower bounds are only sensible for test clusters.
@@ -110,6 +110,9 @@ package struct NodeSettingGroup: Sendable {
             .toggle(
                 "compression", \.access.isCompressing,
                 "Compress new data if a sample compresses well. Old data stays readable."),
+            .toggle(
+                "signature-v2", \.edge.acceptsSigV2Headers,
+                "Accept S3's weaker Signature Version 2 in headers, as git-annex sends it."),
         ])
 
     private static let diskCache = Self(
@@ -242,6 +245,27 @@ package struct NodeSettingGroup: Sendable {
             .duration(
                 "backup-verify", Self.upToAYear, \.backups.verifyPeriod,
                 "The time in which the backups read and repair all that is stored there."),
+        ])
+
+    private static let initial = Self(
+        topic: "node-initial", title: "Initial values of a new cluster",
+        settings: [
+            .secret(
+                "initial-access-key", "3 to 128 characters", \.initial.accessKey,
+                "The ID of the first access key, instead of a random one. Like the next three, it "
+                    + "never changes an existing cluster."),
+            .secret(
+                "initial-secret-key", "8 to 128 bytes", \.initial.secretKey,
+                "The secret of that access key."),
+            .secret(
+                "initial-buckets", "up to 100 names", \.initial.buckets,
+                "Private buckets for the first access key, separated by commas or lines."),
+            .secret(
+                "initial-admin-password", "8 to 1024 bytes", \.initial.password,
+                "The password of the user admin, instead of a random one that is printed."),
+            .toggle(
+                "for-restore", \.initial.isForRestore,
+                "Ignore these values, since a backup is restored only into an empty cluster."),
         ])
 
     private static let garbageCollection = Self(

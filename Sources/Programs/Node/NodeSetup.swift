@@ -1,5 +1,4 @@
 import Catalog
-import DriveAccess
 import IORuntime
 import Placement
 import Primitives
@@ -56,7 +55,7 @@ package struct NodeSetup: Sendable {
 
     /// Records the addresses of a node that has started, for operator commands.
     ///
-    /// - Returns: The first user's password, if this node created the cluster and hasn't run yet.
+    /// - Returns: The first user's password, if this node generated it and hasn't run yet.
     package func started(with configuration: NodeConfiguration) async throws -> String? {
         try await self.environment.withFiles { files in
             let running = self.path(NodeIdentity.File.running)
@@ -105,12 +104,7 @@ package struct NodeSetup: Sendable {
     }
 
     private func createCluster() async throws {
-        let passwords = PasswordHashing(self.environment)
-        let password = passwords.generatePassword()
-        let record: PasswordRecord
-        do { record = try await passwords.record(of: password) } catch {
-            throw NodeError.stopped("not enough memory to hash the password")
-        }
+        let initial = try await InitialValues(self.options.initial, in: self.environment)
         let node = NodeID(1)
         guard let placeholder = ClusterID(bytes: [UInt8](repeating: 0, count: 16)) else {
             brokenInvariant("a cluster's ID has 16 bytes")
@@ -128,14 +122,16 @@ package struct NodeSetup: Sendable {
         let cluster: NewCluster
         do throws(NewCluster.Failure) {
             cluster = try NewCluster(
-                nodes: [plan], now: self.environment.wallClock, password: record,
+                nodes: [plan], now: self.environment.wallClock, password: initial.record,
+                accessKey: initial.accessKey, buckets: initial.buckets,
                 randomness: self.environment.randomBytes)
         } catch { throw NodeError.stopped("cannot create the cluster: \(error)") }
         stored.cluster = cluster.cluster
         var identity = cluster.identities[0]
         identity.configuration = stored
         try await self.environment.withFiles { [identity] files in
-            try cluster.writeOperatorFiles(password: password, into: self.directory, files)
+            try cluster.writeOperatorFiles(
+                password: initial.generatedPassword, into: self.directory, files)
             try identity.write(into: self.directory, files)
         }
     }

@@ -35,7 +35,10 @@ extension NodeStartup {
             groups: self.configuration.groups, voters: self.configuration.voters,
             preferredLeaders: Dictionary(preferred, uniquingKeysWith: { first, _ in first }),
             bootstrap: self.identity.bootstrap)
-        settings.administrator = self.identity.administrator
+        settings.initialCommands = self.identity.buckets.map { AnyCommand(CreateInitialBucket($0)) }
+        if let user = self.identity.administrator {
+            settings.initialCommands.append(AnyCommand(user))
+        }
         settings.bootstrapVersion = self.options.supportedVersions.upperBound
         settings.isAfterDiskFailure = isAfterDiskFailure
         settings.log = self.options.log

@@ -32,7 +32,7 @@ struct ServerCommand {
             \(HelpText.wrap("holdfast help " + Self.topics, indent: 2).joined(separator: "\n"))
 
             """,
-        parser: OptionParser(values: ["identity", "data", "join"] + NodeSetting.all.map(\.name)),
+        parser: OptionParser(values: ["identity", "data", "join"] + NodeSetting.optionNames),
         loopCount: { ServerCommand.loopCount($0) }, separatesRoles: true,
         run: { options, environment in
             try await ServerCommand(options).run(in: environment)

@@ -305,6 +305,7 @@ enum DriveSamples {
             AnyCommand(Self.reservation),
             AnyCommand(RaiseBucketLimit(to: 9, after: Self.reservation)),
             AnyCommand(EndReservations(of: photos, ownedBy: alice, maxItems: 8)),
+            AnyCommand(CreateInitialBucket(create(photos))),
             AnyCommand(InviteUser(ada, token: UsersTests.token(2), lifetimeSeconds: 60)),
             AnyCommand(
                 AcceptInvitation(UsersTests.token(2), of: ada, password: UsersTests.other)),

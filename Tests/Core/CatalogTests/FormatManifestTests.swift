@@ -11,7 +11,7 @@ import Wire
     private static let added: [UInt16: [String]] = [
         ClusterVersion.bucketTags.rawValue: ["command 116 ", "query 115 ", "row 72"],
         ClusterVersion.secondRelease.rawValue: [
-            "command 228 ", "command 237 ", "command 238 ", "command 239 ",
+            "command 147 ", "command 228 ", "command 237 ", "command 238 ", "command 239 ",
             "command 243 ", "command 244 ", "query 243 ", "query 244 ", "row 180", "row 181",
             "row 182",
         ],

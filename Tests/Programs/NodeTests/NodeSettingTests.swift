@@ -187,7 +187,7 @@ import Testing
     }
 
     @Test(arguments: [
-        "--threads 0", "--log-level loud", "--compression yes", "--domains files_example.com",
+        "--threads 0", "--log-level loud", "--compression yes", "--domains files/example.com",
         "--domains 192.0.2.1", "--memory 255M", "--memory 0", "--link-staleness 1s",
         "--link-staleness 2m", "--raft-retention-entries 999", "--raft-retention-mib 0",
         "--snapshot-rate-mib -1", "--snapshot-rate-mib fast", "--invalidation-log-entries 1023",

@@ -13,6 +13,8 @@ import Testing
     private final class Machine {
         private let simulator = Simulator(seed: 1)
         let node: SimulatedNode
+        /// The variables that begin with `HOLDFAST_INITIAL_`, without that prefix.
+        var initial: [String: String] = [:]
 
         init() { self.node = self.simulator.makeNode("node", host: "10.0.0.1") }
         deinit { self.simulator.discard() }
@@ -23,7 +25,8 @@ import Testing
         func start(_ arguments: String = "") throws -> (NodeIdentity, password: String?)? {
             let environment = self.node.environment
             let setup = NodeSetup(
-                try NodeSetupTests.options(arguments), machine: "files1", in: environment)
+                try NodeSetupTests.options(arguments, self.initial), machine: "files1",
+                in: environment)
             let result = Outcome()
             environment.loops[0].spawn {
                 do {
@@ -41,12 +44,17 @@ import Testing
         let value = Mutex<Result<(NodeIdentity, password: String?), any Error>?>(nil)
     }
 
-    private static func options(_ arguments: String) throws -> NodeOptions {
+    private static func options(
+        _ arguments: String, _ initial: [String: String] = [:]
+    ) throws -> NodeOptions {
+        var variables: [String: String] = [:]
+        for (name, value) in initial { variables["HOLDFAST_INITIAL_" + name] = value }
         let parser = OptionParser(values: NodeSetting.all.map(\.name))
         var options = NodeOptions(identityDirectory: "/data/identity", dataDirectory: "/data")
         try options.read(
             SettingSources(
-                options: try parser.parse(arguments.splitBytes(separator: " ").map { String($0) })))
+                options: try parser.parse(arguments.splitBytes(separator: " ").map { String($0) }),
+                variables: variables))
         return options
     }
 
@@ -80,13 +88,69 @@ import Testing
         #expect(try machine.files.status("/data/identity/incomplete") == nil)
     }
 
+    private static let chosen = [
+        "ACCESS_KEY": "my-app_user", "SECRET_KEY": "minioadmin", "BUCKETS": "logs, blobs,logs",
+        "ADMIN_PASSWORD": "correct horse",
+    ]
+
+    @Test func `initial values come from variables or files, and only the first start reads them`()
+        throws
+    {
+        let machine = Machine()
+        try machine.files.makeDirectoryDurably("/run")
+        try machine.files.replace("/run/key", with: Array("minioadmin\r\n".utf8))
+        machine.initial = Self.chosen
+        machine.initial["ACCESS_KEY"] = nil
+        machine.initial["ACCESS_KEY_FILE"] = "/run/key"
+        let (first, password) = try #require(try machine.start("--host object_store"))
+        expectEqual(first.bootstrap?.firstAccessKey.id.text, "minioadmin")
+        expectEqual(first.buckets.map(\.name.text), ["blobs", "logs"])
+        expectTrue(password == nil)
+        machine.initial = ["BUCKETS": "other", "SECRET_KEY_FILE": "/run/missing"]
+        let (second, _) = try #require(try machine.start())
+        expectEqual(second.buckets, first.buckets)
+    }
+
+    @Test func `a cluster for a restore takes no initial values, nor an interrupted attempt's`()
+        throws
+    {
+        let machine = Machine()
+        machine.initial = Self.chosen
+        _ = try machine.start()
+        try machine.files.remove("/data/identity/node.conf")
+        try machine.files.remove("/data/identity/running.conf")
+        try machine.files.replace("/data/identity/incomplete", with: [1])
+        let (identity, password) = try #require(try machine.start("--for-restore on"))
+        expectEqual(identity.bootstrap?.firstAccessKey.id.isFromOperator, true)
+        expectTrue(identity.buckets.isEmpty && password != nil)
+    }
+
+    @Test(arguments: [
+        ("ACCESS_KEY", "hunter/2"), ("ACCESS_KEY", ""), ("SECRET_KEY", "hunter2"),
+        ("SECRET_KEY_FILE", "/run/both"), ("ADMIN_PASSWORD", "hunter2"),
+        ("ADMIN_PASSWORD", "hunter22\n"), ("BUCKETS", "logs,My_Bucket"), ("BUCKETS", "admin"),
+    ])
+    func `an invalid initial value creates nothing, and the error has its name but no secret`(
+        name: String, value: String
+    ) throws {
+        let machine = Machine()
+        machine.initial = Self.chosen
+        machine.initial[name] = value
+        let error = #expect(throws: SettingsError.self) { try machine.start() }
+        let text = error?.description ?? ""
+        expectTrue(text.contains("HOLDFAST_INITIAL_" + name) && !text.contains("hunter"))
+        expectTrue(try !machine.files.exists("/data/identity/node.conf"))
+    }
+
     @Test(.long) func `a power cut at any step of the first start is harmless`() throws {
         for step in 1...200 {
             let machine = Machine()
+            machine.initial = ["BUCKETS": "logs"]
             machine.node.die(.powerCut, afterDiskOperations: step)
             guard try machine.start() == nil else { return #expect(step > 20) }
             machine.node.restart()
             let (identity, _) = try #require(try machine.start(), "step \(step)")
+            expectEqual(identity.buckets.count, 1)
             let root = try machine.files.contents(of: "/data/identity/authority/ca.pem")
             #expect(root == Array(identity.authority.utf8), "step \(step)")
             #expect(try machine.files.status("/data/identity/incomplete") == nil)
@@ -100,6 +164,7 @@ import Testing
         ("--peer-listen 10.0.0.7:7000", "10.0.0.7:7000", "10.0.0.7:7000"),
         ("--host Files.Example.com", "files.example.com:9201", "0.0.0.0:9201"),
         ("--host gateway:17000 --peer-listen [::]:7000", "gateway:17000", "[::]:7000"),
+        ("--host object_store", "object_store:9201", "0.0.0.0:9201"),
         ("--host fd00::7", "[fd00::7]:9201", "0.0.0.0:9201"),
     ])
     func `what peers dial follows from the settings`(
@@ -114,7 +179,7 @@ import Testing
     }
 
     @Test(arguments: [
-        "--host 0.0.0.0", "--host a_b", "--host a:0", "--host https://a", "--https-listen 0",
+        "--host 0.0.0.0", "--host a,b", "--host a:0", "--host https://a", "--https-listen 0",
         "--https-listen files1:443", "--https-listen 65536", "--https-listen 10.0.0.1",
     ])
     func `a malformed address is refused`(arguments: String) {

@@ -21,7 +21,8 @@ package enum RestoreRefusal: Equatable, Sendable, CustomStringConvertible {
         switch self {
         case .notEmpty:
             "the cluster has users, buckets or files; restore into a new one, which 'holdfast "
-                + "server --data DIR' creates in an empty directory"
+                + "server --data DIR' creates in an empty directory, with --for-restore on if it "
+                + "has initial buckets"
         case .upgradeRequired(let version):
             "the backup needs cluster version \(version); upgrade this cluster first (see "
                 + "'holdfast help upgrade')"

@@ -17,7 +17,7 @@ struct BootstrapEntry: Sendable {
 
     let group: GroupID
     let bootstrap: Bootstrap
-    let administrator: CreateUser?
+    let initialCommands: [AnyCommand]
 
     /// Proposes the entry until the group has it or another node leads.
     func propose(through meta: MetaNode) async {
@@ -55,8 +55,8 @@ struct BootstrapEntry: Sendable {
     }
 
     private func operations(random: UInt64, version: ClusterVersion) -> [AnyCommand] {
-        // The first access key and user are created in the same entry as their group's slots, so
-        // group 0 need not keep them.
+        // The first access key, user and buckets are created in the same entry as their group's
+        // slots, so group 0 need not keep them.
         guard self.group != .system else {
             return [
                 // Only a cluster without nodes takes a version without asking them.
@@ -67,17 +67,15 @@ struct BootstrapEntry: Sendable {
         let key = self.bootstrap.firstAccessKey
         // Edges identify a drive's key by the drive's version. A restore replaces the first user's
         // drive with that of another cluster, so their versions must differ.
-        let floor = self.administrator == nil ? 0 : random % Self.maxVersionFloor
+        let floor = self.initialCommands.isEmpty ? 0 : random % Self.maxVersionFloor
         var operations: [AnyCommand] = self.bootstrap.groupTable.slots
             .filter { $0.group == self.group }
             .map { AnyCommand(AdoptSlots(slots: $0.slots, epoch: Epoch(1), versionFloor: floor)) }
-        if self.bootstrap.groupTable.group(owning: key.id.slot) == self.group {
-            operations.append(AnyCommand(CreateAccessKey(key)))
-        }
-        if let user = self.administrator,
-            self.bootstrap.groupTable.group(owning: user.name.slot) == self.group
-        {
-            operations.append(AnyCommand(user))
+        for command in [AnyCommand(CreateAccessKey(key))] + self.initialCommands {
+            if let slot = command.slot, self.bootstrap.groupTable.group(owning: slot) == self.group
+            {
+                operations.append(command)
+            }
         }
         return operations
     }
@@ -97,9 +95,4 @@ struct BootstrapEntry: Sendable {
             return false
         } catch { return nil }
     }
-}
-
-extension AppliedPosition {
-    /// Whether only entries without commands, which have no timestamp, were applied.
-    fileprivate var isBeforeCommands: Bool { self.time == Self.start.time }
 }

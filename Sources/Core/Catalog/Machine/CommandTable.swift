@@ -10,6 +10,7 @@ public enum CommandTable {
 
         // Buckets and signed URLs.
         CreateBucket.self,
+        CreateInitialBucket.self,
         DeleteBucket.self,
         TransferBucket.self,
         ConfigureBucket.self,

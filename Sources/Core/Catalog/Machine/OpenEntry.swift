@@ -105,6 +105,8 @@ public final class OpenEntry {
 
     /// The position of the current command in the entry.
     var commandIndex: Int { self.output.results.count }
+    /// The state before the entry. Its reads count against no budget.
+    var viewBefore: CatalogView { CatalogView(self.base.store) }
     var group: GroupID { self.base.group }
     var index: LogIndex { self.base.index }
     var reading: ClockReading { self.base.reading }

@@ -15,6 +15,9 @@ import Wire
     public static let start = AppliedPosition(
         index: .zero, term: .zero, time: Timestamp(milliseconds: 0), digest: 0)
 
+    /// Whether only entries without commands, which have no timestamp, were applied.
+    public var isBeforeCommands: Bool { self.time == Self.start.time }
+
     /// Returns this position with its entry's `changes` folded into the digest.
     func covering(_ changes: WriteBatch) -> AppliedPosition {
         var hash = RunningHash(from: self.digest)

@@ -1,0 +1,58 @@
+import IORuntime
+import Primitives
+import Telemetry
+
+/// A setting in the variable `NAME`, or in the file that `NAME_FILE` names. It is never an option,
+/// because every user of a machine can see command lines.
+package struct SecretSetting: Equatable, Sendable {
+    private static let maxFileBytes = 64 << 10
+
+    /// The variable that is set, for error messages.
+    package let origin: String
+    /// The value, or the file's path.
+    private let text: Redacted<String>
+    private let isFile: Bool
+
+    package init(_ text: String, origin: String, isFile: Bool = false) {
+        self.origin = origin
+        self.text = Redacted(text)
+        self.isFile = isFile
+    }
+
+    package static func == (a: Self, b: Self) -> Bool {
+        a.origin == b.origin && a.isFile == b.isFile && a.text.secret == b.text.secret
+    }
+
+    /// Returns the value, without a file's final line breaks. Blocks.
+    ///
+    /// - Throws: `SettingsError` if the file is unreadable, empty or not UTF-8.
+    package func read(_ files: any FileSystem) throws(SettingsError) -> String {
+        guard self.isFile else { return self.text.secret }
+        var bytes: [UInt8]
+        do throws(FileError) {
+            bytes = try files.contents(of: self.text.secret, limit: Self.maxFileBytes)
+        } catch { throw .invalid(self.origin, expected: "a readable file (\(error))") }
+        while let last = bytes.last, "\r\n".utf8.contains(last) { bytes.removeLast() }
+        guard !bytes.isEmpty, let value = String(checking: bytes) else {
+            throw .invalid(self.origin, expected: "a file with UTF-8 text that isn't empty")
+        }
+        return value
+    }
+}
+
+extension SettingSources {
+    /// Returns a secret setting, or `nil` if it is unset. Its file needn't exist until it is read.
+    ///
+    /// - Throws: `SettingsError.conflict` if both of its variables are set.
+    package func secret(_ name: String) throws(SettingsError) -> SecretSetting? {
+        let variable = Self.variable(for: name)
+        let found: [SecretSetting] = [variable, variable + "_FILE"].compactMap { origin in
+            guard let text = self.variables[origin], !text.isEmpty else { return nil }
+            return SecretSetting(text, origin: origin, isFile: origin != variable)
+        }
+        guard found.count < 2 else {
+            throw .conflict("set only one of \(variable) and \(variable)_FILE")
+        }
+        return found.first
+    }
+}
