@@ -84,6 +84,22 @@ extension S3Request {
         try await self.require(request, in: bucket, self.headers)
     }
 
+    /// Throws 404 for a denied read if the key is missing from a `public-read` bucket that the
+    /// requester may list. A missing object has no ACL that could allow the read.
+    func revealAbsence(of key: ObjectKey, in name: BucketName) async throws {
+        let bucket = try await self.access.buckets.cachedBucket(name, deadline: self.deadline)
+        guard bucket.settings.isListable, !self.query.contains("versionId") else { return }
+        do {
+            _ = try await self.access.head(
+                HashedObject(key, in: name), version: nil, deadline: self.deadline)
+        } catch AccessError.noSuchKey, AccessError.isDeleteMarker {
+            var list = AccessRequest(.listBucket)
+            list.values[.prefix] = key.description
+            try await self.require(list, in: name, self.headers)
+            throw Refusal(.noSuchKey)
+        }
+    }
+
     private func require(
         _ request: AccessRequest, and others: [S3Action] = [], in bucket: BucketName,
         _ headers: Headers

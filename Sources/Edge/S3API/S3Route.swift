@@ -175,8 +175,15 @@ package struct S3Call: Sendable {
     /// Authorizes and performs the operation.
     func perform(_ request: S3Request) async throws {
         if let action = self.route.action, let bucket {
-            try await request.authorize(
-                action, self.key, in: bucket, as: action == .putObject ? .continuation : nil)
+            do {
+                try await request.authorize(
+                    action, self.key, in: bucket, as: action == .putObject ? .continuation : nil)
+            } catch AccessError.forbidden {
+                if action == .getObject, let key {
+                    try await request.revealAbsence(of: key, in: bucket)
+                }
+                throw AccessError.forbidden
+            }
         }
         switch (self.route.operation, self.bucket, self.key) {
         case (.service(let operation), _, _): try await operation(request)

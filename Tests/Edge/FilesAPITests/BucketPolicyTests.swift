@@ -115,6 +115,21 @@ import Testing
         }
     }
 
+    @Test func `a missing key gets 404 in a public-read bucket, unless listing is denied`() throws {
+        try Self.run { site in
+            try await site.visitor.expect(403, "GET /site/none")
+            try await site.ada.expect(200, "PUT /site?acl", headers: ["x-amz-acl": "public-read"])
+            try await site.ada.wait(.seconds(1))
+            for reader in [site.visitor, site.ben] {
+                try await reader.expect(404, "GET /site/none")
+                try await reader.expect(404, "HEAD /site/none")
+                try await reader.expect(403, "GET /site/secret")
+            }
+            try await site.setPolicy(Self.statement("Deny", "s3:ListBucket", on: "site"))
+            try await site.visitor.expect(403, "GET /site/none")
+        }
+    }
+
     @Test func `a policy grants nothing to a name that is still free`() throws {
         try Self.run { site in
             try await site.ada.expect(
