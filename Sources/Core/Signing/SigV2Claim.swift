@@ -1,25 +1,41 @@
 public import Primitives
 
-/// An unverified Signature Version 2 in a URL's query (Amazon S3 Developer Guide, "Signing and
-/// authenticating REST requests"). SDKs still create these for Amazon's oldest regions.
+/// An unverified Signature Version 2 (Amazon S3 Developer Guide, "Signing and authenticating REST
+/// requests"). SDKs still put it into URLs for Amazon's oldest regions, and old tools into headers.
 ///
 /// Verification needs the secret key itself, so edges delegate it to a node that may use the
 /// secret.
 public struct SigV2Claim: Equatable, Sendable {
     public let accessKey: String
-    public let expiry: Timestamp
-    /// The input to HMAC-SHA1.
-    public let stringToSign: String
+    /// Whether the signature is in the URL.
+    public let isPresigned: Bool
+    /// When a URL expires, or when a header was signed.
+    public let time: Timestamp
+    /// The inputs to HMAC-SHA1 that clients derive from this request: at least one, at most four.
+    public let stringsToSign: [String]
     public let signature: [UInt8]
+    /// It never has signed chunks.
+    public let payload: SigV4Payload
+
+    /// The input that Amazon documents.
+    public var stringToSign: String { self.stringsToSign[0] }
 
     /// The size of an HMAC-SHA1 signature.
     public static let signatureBytes = 20
 
     /// Parses a request's signature, or returns `nil` if it has none.
     ///
-    /// - Throws: `SigV4Refusal` if the query is malformed or the request is also signed another
+    /// - Parameter allowingHeader: Whether to look at the `Authorization` header too.
+    /// - Throws: `SigV4Refusal` if the signature is malformed or the request is also signed another
     ///   way.
-    public static func read(_ request: SignableRequest) throws(SigV4Refusal) -> SigV2Claim? {
+    public static func read(
+        _ request: SignableRequest, allowingHeader: Bool = false
+    ) throws(SigV4Refusal) -> SigV2Claim? {
+        if allowingHeader, let header = request.onlyBytes("authorization"),
+            header.starts(with: Self.scheme)
+        {
+            return try Self.readHeader(header.dropFirst(Self.scheme.count), of: request)
+        }
         if request.rawQuery.isEmpty { return nil }
         guard let query = QueryParameters(request.rawQuery) else { throw .malformedTarget }
         guard query.contains(Self.keyParameter) else { return nil }
@@ -39,20 +55,80 @@ public struct SigV2Claim: Equatable, Sendable {
         guard let signature = Base64.decode(text), signature.count == Self.signatureBytes else {
             throw .malformedQuery("Signature must be 20 bytes in Base64")
         }
-        let path = String(repairing: request.bucketPrefix + request.rawPath)
         return SigV2Claim(
-            accessKey: accessKey, expiry: Timestamp(milliseconds: seconds * 1_000),
-            stringToSign: "\(request.method)\n\(Self.value("content-md5", of: request))\n"
-                + "\(Self.value("content-type", of: request))\n\(expires)\n"
-                + Self.amazonHeaders(of: request) + path + Self.subresources(of: query),
-            signature: signature)
+            accessKey: accessKey, isPresigned: true, time: Timestamp(milliseconds: seconds * 1_000),
+            stringsToSign: Self.texts(of: request, query, dates: [expires]), signature: signature,
+            payload: .unsigned)
     }
 
-    /// Returns a refusal if the URL has expired.
+    /// Returns a refusal if the URL has expired, or the header's date is over 15 minutes off.
     public func timeRefusal(now: Timestamp) -> SigV4Refusal? {
-        now <= self.expiry ? nil : .expired(at: self.expiry, serverTime: now)
+        if self.isPresigned {
+            return now <= self.time ? nil : .expired(at: self.time, serverTime: now)
+        }
+        let skew: Duration = max(now, self.time) - min(now, self.time)
+        guard skew > SigV4Claim.allowedSkew else { return nil }
+        return .clockSkewed(requestTime: self.time, serverTime: now)
     }
 
+    private static func readHeader(
+        _ credential: ArraySlice<UInt8>, of request: SignableRequest
+    ) throws(SigV4Refusal) -> SigV2Claim {
+        guard let query = QueryParameters(request.rawQuery) else { throw .malformedTarget }
+        guard !query.contains(Self.keyParameter), !query.contains("X-Amz-Algorithm") else {
+            throw .signedTwice
+        }
+        guard let colon = credential.lastIndex(of: UInt8(ascii: ":")),
+            colon > credential.startIndex,
+            let signature = Base64.decode(String(repairing: credential[(colon + 1)...])),
+            signature.count == Self.signatureBytes
+        else { throw .malformedHeader("expecting \"AWS <KEY>:<SIGNATURE>\".") }
+        // Beside `x-amz-date`, `Date` may be unsigned, so it must not make an old request fresh.
+        let hasAmazonDate = request.contains("x-amz-date")
+        guard let time = Self.parseDate(request.only(hasAmazonDate ? "x-amz-date" : "date")) else {
+            throw .missingDate
+        }
+        // Amazon leaves the line of `Date` empty then, but boto and s3cmd don't.
+        var dates: [String] = hasAmazonDate ? [""] : []
+        if let date = request.only("date"), Self.parseDate(date) != nil { dates.append(date) }
+        return SigV2Claim(
+            accessKey: String(repairing: credential[..<colon]), isPresigned: false, time: time,
+            stringsToSign: Self.texts(of: request, query, dates: dates), signature: signature,
+            payload: try Self.readPayload(of: request))
+    }
+
+    private static func parseDate(_ text: String?) -> Timestamp? {
+        text.flatMap { SigV4Date.parseHTTP($0) ?? SigV4Date.parse($0) }
+    }
+
+    /// Refuses an `aws-chunked` body, whose framing would otherwise be stored as content.
+    private static func readPayload(
+        of request: SignableRequest
+    ) throws(SigV4Refusal) -> SigV4Payload {
+        let text = request.only(SigV4Claim.payloadHeader) ?? SigV4Payload.unsigned.text
+        guard !text.hasPrefix("STREAMING-"), !request.contains("x-amz-decoded-content-length")
+        else { throw .notImplemented("aws-chunked with Signature Version 2") }
+        return try SigV4Payload.read(text).get()
+    }
+
+    private static func texts(
+        of request: SignableRequest, _ query: QueryParameters, dates: [String]
+    ) -> [String] {
+        let path: [UInt8] = request.bucketPrefix + request.rawPath
+        var paths = [String(repairing: path)]
+        // boto requests `/bucket`, but signs `/bucket/`, which is the same resource.
+        if path.count > 1, !path.dropFirst().contains(UInt8(ascii: "/")) {
+            paths.append(String(repairing: path) + "/")
+        }
+        let md5 = Self.value("content-md5", of: request)
+        let start = "\(request.method)\n\(md5)\n\(Self.value("content-type", of: request))\n"
+        let (headers, end) = (Self.amazonHeaders(of: request), Self.subresources(of: query))
+        return dates.flatMap { date -> [String] in
+            paths.map { "\(start)\(date)\n\(headers)\($0)\(end)" }
+        }
+    }
+
+    private static let scheme = Array("AWS ".utf8)
     private static let keyParameter = "AWSAccessKeyId"
     /// The end of the year 9999, after which times can't be formatted.
     private static let latestExpirySeconds: Int64 = 253_402_300_799

@@ -19,7 +19,12 @@ extension SigV4Claim {
             throw .malformedHeader("it is too long.")
         }
         guard bytes.starts(with: Self.headerPrefix) else {
-            throw text.hasPrefix("AWS ") || text.hasPrefix("AWS4-ECDSA")
+            if text.hasPrefix("AWS ") {
+                throw .notImplemented(
+                    "Signature Version 2 in a header; use AWS4-HMAC-SHA256, or for the S3 API "
+                        + "start the nodes with --signature-v2 on")
+            }
+            throw text.hasPrefix("AWS4-ECDSA")
                 ? .notImplemented("this signature version; use AWS4-HMAC-SHA256")
                 : .malformedHeader("expecting AWS4-HMAC-SHA256.")
         }

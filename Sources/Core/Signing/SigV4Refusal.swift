@@ -43,6 +43,17 @@ public enum SigV4Refusal: Error, Equatable, Sendable {
     case malformedTarget
     case notImplemented(String)
 
+    /// Whether the request tried a wrong key or secret. No other refusal depends on the secret.
+    public var isWrongCredential: Bool {
+        switch self {
+        case .unknownAccessKey, .signatureMismatch: true
+        case .clockSkewed, .expired, .notYetValid, .malformedHeader, .malformedQuery, .signedTwice,
+            .unsignedHeader, .missingDate, .missingPayloadHash, .invalidPayloadHash,
+            .malformedTarget, .notImplemented:
+            false
+        }
+    }
+
     /// The HTTP status.
     public var status: Int {
         switch self {

@@ -95,7 +95,7 @@ final class CacheResponder: HTTPResponder {
 
     func respond(to request: HTTPRequest, _ transport: HTTPExchange) async {
         if HealthEndpoints.handles(request.head) {
-            let isReadiness = request.head.path.elementsEqual(HealthEndpoints.readinessPath)
+            let isReadiness = HealthEndpoints.isReadiness(request.head)
             if isReadiness { self.drain.noteBalancer(at: transport.loop.now) }
             return await HealthEndpoints.respond(
                 notReady: isReadiness ? self.notReadyReason : nil, transport)

@@ -95,7 +95,7 @@ package final class EdgeNode: Sendable {
             apis: apis,
             s3: S3API(
                 drives: drives, authenticator: authenticator, users: users,
-                region: settings.region),
+                region: settings.region, acceptsSigV2Headers: settings.acceptsSigV2Headers),
             web: web, crossOrigin: CrossOriginGate(buckets: access.buckets), limits: self.limits,
             leases: LeaseTable(
                 access, urls: urls, capacityBytes: settings.leaseCacheBytes, registry: registry),

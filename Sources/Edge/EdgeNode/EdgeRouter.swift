@@ -85,7 +85,7 @@ final class EdgeRouter: HTTPResponder {
         if case .bucket(let name) = host { bucket = name }
         // Load balancers send any host name, and must not be rate limited or fill the log.
         if bucket == nil, HealthEndpoints.handles(request.head) {
-            let isReadiness = request.head.path.elementsEqual(HealthEndpoints.readinessPath)
+            let isReadiness = HealthEndpoints.isReadiness(request.head)
             if isReadiness { self.health.drain.noteBalancer(at: began) }
             return await self.health.respond(to: request.head, transport)
         }

@@ -1,3 +1,4 @@
+import Catalog
 import ClusterClient
 import Gateway
 import HTTPSyntax
@@ -7,29 +8,47 @@ import Primitives
 import Synchronization
 
 /// Serves `/healthz`, which says that the process is alive, and `/readyz`, which says whether the
-/// node can serve requests. Both are on the admin port and on an edge's listeners.
+/// node can serve requests. Both are on the admin port and on an edge's listeners, which also
+/// answer at MinIO's paths.
 package final class HealthEndpoints: Sendable {
-    private static let livenessPath = Array("/healthz".utf8)
-    package static let readinessPath = Array("/readyz".utf8)
+    private static let livenessPaths: [[UInt8]] = ["/healthz", "/minio/health/live"].map {
+        Array($0.utf8)
+    }
+    private static let readinessPaths: [[UInt8]] = [
+        "/readyz", "/minio/health/ready", "/minio/health/cluster", "/minio/health/cluster/read",
+    ].map { Array($0.utf8) }
+    /// How long a check waits for leaders. Probes often give up after a second.
+    private static let leaderTimeout: Duration = .milliseconds(500)
     /// How often checks refresh the node records, which otherwise show a removal only after 5 s.
     private static let refreshPeriod: Duration = .milliseconds(500)
 
     private let cluster: ClusterClient
     let drain = DrainSignal()
     private let lastRefresh = Mutex<Instant?>(nil)
+    private let isBootstrapped = Atomic<Bool>(false)
 
     package init(_ cluster: ClusterClient) { self.cluster = cluster }
 
     /// Returns whether a request is a health check. The paths are also valid bucket names, but a
     /// request for a bucket has a signature in its query or its headers.
     package static func handles(_ head: RequestHead) -> Bool {
-        (head.path.elementsEqual(Self.livenessPath) || head.path.elementsEqual(Self.readinessPath))
+        (Self.has(Self.livenessPaths, head) || Self.isReadiness(head))
             && (head.method == .get || head.method == .head) && head.query == nil
             && !head.headers.contains("authorization")
     }
 
+    /// Returns whether a health check asks for readiness.
+    package static func isReadiness(_ head: RequestHead) -> Bool {
+        Self.has(Self.readinessPaths, head)
+    }
+
+    private static func has(_ paths: [[UInt8]], _ head: RequestHead) -> Bool {
+        let path = head.path
+        return paths.contains { $0.count == path.count && $0.elementsEqual(path) }
+    }
+
     func respond(to head: RequestHead, _ exchange: HTTPExchange) async {
-        let reason = head.path.elementsEqual(Self.readinessPath) ? await self.notReadyReason() : nil
+        let reason = Self.isReadiness(head) ? await self.notReadyReason() : nil
         await Self.respond(notReady: reason, exchange)
     }
 
@@ -56,10 +75,36 @@ package final class HealthEndpoints: Sendable {
         if let group = await cluster.stalledGroup() {
             return "stalled: cannot apply the log of group \(group)"
         }
+        guard await self.areGroupsBootstrapped() else { return "starting" }
         let verdict = cluster.clock.verdict
         guard let offset = verdict.offset else { return "the clock has not been checked yet" }
         guard verdict.exceedsEdgeLimit else { return nil }
         return "clock offset is \(offset); rejecting signed requests and URLs"
+    }
+
+    /// Returns whether the data groups in which this node votes have their first entry, which
+    /// creates the initial access key, user and buckets. Group 0 often has its own earlier.
+    private func areGroupsBootstrapped() async -> Bool {
+        if self.isBootstrapped.load(ordering: .relaxed) { return true }
+        let cluster = self.cluster
+        guard let table = cluster.groupTable else { return false }
+        let (query, deadline) = (AnyQuery(AppliedQuery()), cluster.loop.now + Self.leaderTimeout)
+        func hasCommands(_ answer: CatalogAnswer?) -> Bool {
+            answer?.found(by: AppliedQuery.self)?.isBeforeCommands == false
+        }
+        let owners = Set(table.slots.map(\.group))
+        for group in table.groups where owners.contains(group.id) {
+            guard group.voters.contains(cluster.node),
+                !hasCommands(cluster.queryLocalReplica(query, in: group.id)?.answer)
+            else { continue }
+            // A replica that waits for a snapshot is empty too, but its node can serve.
+            do throws(ClusterError) {
+                let leader = try await cluster.queryLeader(query, in: group.id, deadline: deadline)
+                guard hasCommands(leader.answer) else { return false }
+            } catch { return false }
+        }
+        self.isBootstrapped.store(true, ordering: .relaxed)
+        return true
     }
 
     /// Refreshes the node records in the background, for the next check.

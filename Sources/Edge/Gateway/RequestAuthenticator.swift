@@ -17,6 +17,8 @@ package struct Requester: Sendable {
     package let chain: SigV4ChunkChain?
     /// Whether the URL has a SigV4 signature, which covers its query parameters.
     package let isPresigned: Bool
+    /// Whether the signature covers only the parameters in `SigV2Claim.signedParameters`.
+    package var isSigV2 = false
 }
 
 /// Verifies S3 signatures. Secret keys never reach an edge.
@@ -80,11 +82,15 @@ package final class RequestAuthenticator: Sendable {
 
     /// Verifies a request's signature. The request is stopped if its key is revoked later.
     ///
+    /// - Parameter allowingSigV2Header: Only for the S3 API, since Version 2 signs no parameter of
+    ///   the others.
     /// - Throws: A 4xx if the signature is missing or invalid, or 503 if the clock or metadata is
     ///   unavailable.
-    package func authenticate(_ exchange: APIExchange) async throws -> Requester {
+    package func authenticate(
+        _ exchange: APIExchange, allowingSigV2Header: Bool = false
+    ) async throws -> Requester {
         do {
-            let requester = try await self.verify(exchange)
+            let requester = try await self.verify(exchange, allowingSigV2Header)
             Self.identify(requester.principal, exchange)
             await LoopAccount.awaitTurn()
             return requester
@@ -99,6 +105,8 @@ package final class RequestAuthenticator: Sendable {
     }
 
     private func noting(_ refusal: Refusal, _ exchange: APIExchange) -> Refusal {
+        // Clients probe for other signature versions and APIs, which must not get them banned.
+        guard refusal.signature?.isWrongCredential != false else { return refusal }
         // A cache node could otherwise have any address banned.
         if refusal.kind == .wrongSignature, !exchange.isFromUntrustedNode {
             self.failures.note(.invalidSignature, from: exchange.clientAddress)
@@ -106,10 +114,12 @@ package final class RequestAuthenticator: Sendable {
         return refusal
     }
 
-    private func verify(_ exchange: APIExchange) async throws -> Requester {
+    private func verify(
+        _ exchange: APIExchange, _ allowingSigV2Header: Bool
+    ) async throws -> Requester {
         var request = SignableRequest(exchange.head)
         request.bucketPrefix = Array(exchange.bucketPrefix)
-        if let old = try SigV2Claim.read(request) {
+        if let old = try SigV2Claim.read(request, allowingHeader: allowingSigV2Header) {
             return try await self.authenticate(old, exchange)
         }
         let claim = try SigV4Claim.read(request) { bytes in
@@ -152,14 +162,16 @@ package final class RequestAuthenticator: Sendable {
             throw Refusal(of: refusal)
         }
         let signer = try await self.signer(
-            of: claim.accessKey, proving: claim.stringToSign, claim.signature, for: exchange)
+            of: claim.accessKey, proving: claim.stringsToSign, claim.signature, for: exchange)
         guard var signer else {
             var refusal = Refusal(.wrongSignature)
             refusal.details = [.init("StringToSign", claim.stringToSign)]
             throw refusal
         }
-        signer.presignedUntil = claim.expiry
-        return Requester(principal: signer, payload: .unsigned, chain: nil, isPresigned: false)
+        signer.presignedUntil = claim.isPresigned ? claim.time : nil
+        return Requester(
+            principal: signer, payload: claim.payload, chain: nil, isPresigned: false, isSigV2: true
+        )
     }
 
     // MARK: Forms
@@ -189,7 +201,7 @@ package final class RequestAuthenticator: Sendable {
                 signature.count == SigV2Claim.signatureBytes
             else { throw Refusal(.wrongSignature) }
             let signer = try await self.signer(
-                of: accessKey, proving: policy, signature, for: exchange)
+                of: accessKey, proving: [policy], signature, for: exchange)
             guard let signer else { throw Refusal(.wrongSignature) }
             return signer
         }
@@ -201,16 +213,22 @@ package final class RequestAuthenticator: Sendable {
         return principal
     }
 
-    /// Returns the signer, or `nil` if the signature doesn't match. The request is stopped if the
-    /// key is revoked later.
+    /// Returns the signer, or `nil` if the signature matches no text. The request is stopped if
+    /// the key is revoked later.
     private func signer(
-        of accessKey: String, proving text: String, _ signature: [UInt8], for exchange: APIExchange
+        of accessKey: String, proving texts: [String], _ signature: [UInt8],
+        for exchange: APIExchange
     ) async throws -> Principal? {
-        exchange.requireCredential {
-            try await self.signer(of: accessKey, proving: text, signature, deadline: $0) != nil
+        let find: @Sendable (Instant) async throws -> Principal? = { deadline in
+            for text in texts {
+                let signer = try await self.signer(
+                    of: accessKey, proving: text, signature, deadline: deadline)
+                if let signer { return signer }
+            }
+            return nil
         }
-        return try await self.signer(
-            of: accessKey, proving: text, signature, deadline: exchange.deadline)
+        exchange.requireCredential { try await find($0) != nil }
+        return try await find(exchange.deadline)
     }
 
     private func signer(

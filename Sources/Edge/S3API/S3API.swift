@@ -61,19 +61,21 @@ package struct S3API: EdgeAPI {
     private let authenticator: RequestAuthenticator
     private let users: UserAuthenticator
     private let region: String
+    private let acceptsSigV2Headers: Bool
 
     /// Creates the API.
     ///
     /// - Parameter region: The region name to report to clients.
     package init(
         drives: DriveAccess, authenticator: RequestAuthenticator, users: UserAuthenticator,
-        region: String
+        region: String, acceptsSigV2Headers: Bool
     ) {
         self.drives = drives
         self.authority = Authority(drives.objects)
         self.authenticator = authenticator
         self.users = users
         self.region = region
+        self.acceptsSigV2Headers = acceptsSigV2Headers
     }
 
     /// Serves one request. All checks that need only the headers precede reading the body, so a
@@ -95,9 +97,8 @@ package struct S3API: EdgeAPI {
         let requester = try await self.authenticate(exchange)
         let request = try self.request(exchange, of: requester.principal, signed: requester)
         let call = try S3Call(exchange.head.method, path: exchange.path, query: request.query)
-        // Otherwise whoever has a URL for an upload could append `legal-hold` to it.
-        let isSigV2 = requester.principal.presignedUntil != nil && !requester.isPresigned
-        if isSigV2, call.route.subresource != "",
+        // Otherwise whoever has seen a signed upload could append `legal-hold` to it.
+        if requester.isSigV2, call.route.subresource != "",
             !SigV2Claim.signedParameters.contains(call.route.subresource)
         {
             throw S3Refusal(.forbidden, "\(call.route.name) requires Signature Version 4")
@@ -146,7 +147,10 @@ package struct S3API: EdgeAPI {
 
     private func authenticate(_ exchange: APIExchange) async throws -> Requester {
         if let user = try await self.users.requester(exchange) { return user }
-        do { return try await self.authenticator.authenticate(exchange) } catch {
+        do {
+            return try await self.authenticator.authenticate(
+                exchange, allowingSigV2Header: self.acceptsSigV2Headers)
+        } catch {
             // The URL may have been signed for the cluster's host.
             if exchange.isFromUntrustedNode, Refusal(of: error).s3Code == "SignatureDoesNotMatch" {
                 exchange.referToEdge()

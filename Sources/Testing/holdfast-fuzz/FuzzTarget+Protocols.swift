@@ -134,7 +134,7 @@ extension FuzzTarget {
             SignedURLTarget(rawPath: head.path)
         )
         _ = (ForwardedHop.standard(in: headers), ForwardedHop.conventional(in: headers))
-        _ = (try? SigV4Claim.read(request), try? SigV2Claim.read(request))
+        _ = (try? SigV4Claim.read(request), try? SigV2Claim.read(request, allowingHeader: true))
         _ = try? SignedURL.read(rawQuery: query)
         _ = try? CloudFrontClaim.read(rawQuery: query, cookies: headers.all("cookie"))
         return head

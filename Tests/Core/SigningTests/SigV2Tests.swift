@@ -15,7 +15,53 @@ import Testing
         try SigV2Claim.read(
             SignableRequest(
                 method: method, target: target,
-                headers: headers.map { SignableRequest.Header($0.0, $0.1) }))
+                headers: headers.map { SignableRequest.Header($0.0, $0.1) }), allowingHeader: true)
+    }
+
+    private static let header = ("Authorization", "AWS my-app:FXd5dIg+9/Eyep/AexuSgkLUWUs=")
+    private static let date = "Sat, 25 May 2013 00:00:00 GMT"
+
+    @Test(arguments: [(-901, false), (-900, true), (900, true), (901, false)])
+    func `a header holds for 15 minutes around its signed date`(offset: Int, holds: Bool) throws {
+        let now = Timestamp(milliseconds: Int64(1_369_440_000 + offset) * 1_000)
+        let dates: [[(String, String)]] = [
+            [("Date", Self.date)],
+            [("x-amz-date", "Sat, 25 May 2013 00:00:00 +0000"), ("Date", SigV4Date.text(now))],
+        ]
+        for headers in dates {
+            let claim = try #require(try Self.claim("/b/k", [Self.header] + headers))
+            #expect((claim.timeRefusal(now: now) == nil) == holds)
+        }
+    }
+
+    @Test func `a header needs one valid date, and a URL's expiry is none`() {
+        let dates: [[(String, String)]] = [
+            [], [("Date", "1369440000")], [("x-amz-date", "soon"), ("Date", Self.date)],
+            [("x-amz-date", Self.date), ("x-amz-date", Self.date), ("Date", Self.date)],
+        ]
+        for headers in dates {
+            #expect(throws: SigV4Refusal.missingDate) {
+                try Self.claim("/b/k", [Self.header] + headers)
+            }
+        }
+    }
+
+    @Test func `each spelling of a request covers its date, and only a bucket gains a slash`()
+        throws
+    {
+        let (date, headers) = (Self.date, [Self.header, ("Date", Self.date)])
+        let bucket: [String] = ["GET\n\n\n\(date)\n/b?acl", "GET\n\n\n\(date)\n/b/?acl"]
+        #expect(try Self.claim("/b?acl", headers)?.stringsToSign == bucket)
+        let object: [String] = ["", date].map { "GET\n\n\n\($0)\nx-amz-date:\(date)\n/b/k" }
+        let both = headers + [("x-amz-date", date)]
+        #expect(try Self.claim("/b/k", both)?.stringsToSign == object)
+    }
+
+    @Test func `a body in chunks is refused`() {
+        let chunked = ("x-amz-content-sha256", "STREAMING-AWS4-HMAC-SHA256-PAYLOAD")
+        #expect(throws: SigV4Refusal.notImplemented("aws-chunked with Signature Version 2")) {
+            try Self.claim("/b/k", method: "PUT", [Self.header, ("Date", Self.date), chunked])
+        }
     }
 
     @Test func `a URL signed by an SDK verifies with the secret`() throws {

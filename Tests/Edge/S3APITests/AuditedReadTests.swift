@@ -29,6 +29,9 @@ import Testing
             let url = s3.presign("GET /photos/a")
             try await s3.anonymous.expect(404, "GET \(url)")
             try await s3.anonymous.expect(403, "DELETE \(url)")
+            // Probes try no secret.
+            try await s3.anonymous.expect(501, "GET /photos", headers: ["Authorization": "AWS a:b"])
+            try await s3.anonymous.expect(400, "GET /photos", headers: ["Authorization": "NTLM a"])
             let lines = s3.anonymous.testbed.simulator.trace.lines
             expectEqual(lines.count { $0.contains("invalid S3 key or signature") }, 1)
             let access = lines.filter { $0.contains("path=/photos/a ") }
