@@ -345,6 +345,10 @@ struct PartitionScenarioTests {
             try await testbed.wait("it listens") { $0.cluster.node(on: $0[2]) != nil }
             await expectEqual(testbed.health("/healthz", of: testbed[2]), "200 ok\n")
             await expectEqual(testbed.health("/readyz", of: testbed[2]), "503 starting\n")
+            let edge = try testbed.node(2).identity.configuration.edge
+            let live = await testbed.cluster.fetch("/minio/health/live", from: edge)
+            let ready = await testbed.cluster.fetch("/minio/health/cluster", from: edge)
+            expectEqual([live?.status.rawValue, ready?.status.rawValue], [200, 503])
         }
     }
 
