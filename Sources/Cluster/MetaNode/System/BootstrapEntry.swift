@@ -83,8 +83,12 @@ struct BootstrapEntry: Sendable {
     /// Returns whether the group is still uninitialized, or `nil` if it cannot answer now. A group
     /// whose slots have all moved away counts as initialized.
     private func isMissing(in meta: MetaNode) async -> Bool? {
-        let query =
+        var query =
             self.group == .system ? AnyQuery(ClusterQuery()) : AnyQuery(AppliedQuery())
+        // After a slow election, a duty's command can precede the entry, and must not pass for it.
+        if let own = self.bootstrap.groupTable.slots.first(where: { $0.group == self.group }) {
+            query = AnyQuery(SlotQuery(of: own.slots.first))
+        }
         let request = QueryRequest(group: self.group, freshness: .linearizable, query: query)
         do {
             let answer = try await meta.query(request).answer
