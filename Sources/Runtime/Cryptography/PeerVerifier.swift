@@ -29,6 +29,8 @@ final class PeerVerifier: @unchecked Sendable {
         case client(NodeTrust)
         /// Any certificate whose chain and host name OpenSSL accepts.
         case validChain
+        /// Any certificate at all. The peer stays anonymous.
+        case anybody
     }
 
     private struct Rejection: Error {
@@ -71,6 +73,7 @@ final class PeerVerifier: @unchecked Sendable {
     private func accepts(_ store: OpaquePointer?, of ssl: OpaquePointer) -> Bool {
         do throws(Rejection) {
             switch self.expectation {
+            case .anybody: X509_STORE_CTX_set_error(store, X509_V_OK)
             case .validChain: try Self.verifyChain(store)
             case .server(let expected, let trust): try self.admit(store, as: expected, trust)
             case .client(let trust):

@@ -18,11 +18,14 @@ public protocol SecureChannel: ByteStream {
     var usesHTTP2: Bool { get }
     /// The client, if it has connected to ask for a certificate. `peer` is then `.anonymous`.
     var applicant: Applicant? { get }
+    /// A value that only the two ends of this connection share (RFC 9266), or `nil` without TLS.
+    var binding: [UInt8]? { get }
 }
 
 extension SecureChannel {
     public var usesHTTP2: Bool { false }
     public var applicant: Applicant? { nil }
+    public var binding: [UInt8]? { nil }
 }
 
 /// A client of the peer port that asks for a certificate. It may be anybody.

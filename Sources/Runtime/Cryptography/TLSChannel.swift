@@ -37,6 +37,7 @@ final class TLSChannel: SecureChannel, SealedRecordTransport, @unchecked Sendabl
 
     var peer: PeerIdentity { self.check.identity }
     var applicant: Applicant? { self.check.applicant }
+    var binding: [UInt8]? { self.connection.export("EXPORTER-Channel-Binding", sizeBytes: 32) }
     var sealedRecords: (any SealedRecordTransport)? { self }
     var usesHTTP2: Bool { self.connection.usesHTTP2 }
     var remoteAddress: SocketAddress { self.stream.remoteAddress }

@@ -19,6 +19,7 @@ public struct TLSChannelSecurity: ChannelSecurity {
 
     private enum Purpose: Sendable {
         case peers(NodeTrust)
+        case unverified
         case https
     }
 
@@ -70,6 +71,20 @@ public struct TLSChannelSecurity: ChannelSecurity {
             client: try TLSContext(.client, identity: identity, trust: nil))
     }
 
+    /// Returns the configuration of a node that knows no cluster yet, as a server and for `apply`.
+    /// It accepts any certificate, so the caller must authenticate `SecureChannel.binding`.
+    ///
+    /// - Throws: `CertificateError` if `identity` is unreadable.
+    public static func unverified(
+        identity: CertifiedKey
+    ) throws(CertificateError) -> TLSChannelSecurity {
+        TLSChannelSecurity(
+            purpose: .unverified,
+            server: try TLSContext(
+                .server(requiresClientCertificate: true), identity: identity, trust: nil),
+            client: try TLSContext(.client, identity: identity, trust: nil))
+    }
+
     /// Returns the configuration for HTTPS, where only the server presents a certificate.
     ///
     /// - Parameters:
@@ -118,11 +133,15 @@ public struct TLSChannelSecurity: ChannelSecurity {
         to node: NodeID?, over stream: any ByteStream, deadline: Instant
     ) async throws(StreamError) -> any SecureChannel {
         do throws(StreamError) {
-            guard case .peers(let trust) = self.purpose else { throw Self.mixedPurposes }
+            let expectation: PeerVerifier.Expectation
+            switch self.purpose {
+            case .peers(let trust): expectation = .server(node, trust)
+            case .unverified: expectation = .anybody
+            case .https: throw Self.mixedPurposes
+            }
             let connection = try self.connection(self.client, over: stream)
             try connection.request(serverName: Applicant.serverName)
-            let channel = TLSChannel(
-                connection, check: PeerVerifier(.server(node, trust)), over: stream)
+            let channel = TLSChannel(connection, check: PeerVerifier(expectation), over: stream)
             try await channel.handshake(by: deadline)
             return channel
         } catch {
@@ -142,6 +161,8 @@ public struct TLSChannelSecurity: ChannelSecurity {
             case (.server, .peers(let trust)): .client(trust)
             case (.client(let node), .peers(let trust)): .server(node, trust)
             case (.server, .https), (.clientOfHost, .https): .validChain
+            case (.server, .unverified): .anybody
+            case (.client, .unverified), (.clientOfHost, .unverified): throw Self.mixedPurposes
             case (.client, .https), (.clientOfHost, .peers): throw Self.mixedPurposes
             }
         let context = role == .server ? self.server : self.client
@@ -154,7 +175,7 @@ public struct TLSChannelSecurity: ChannelSecurity {
         _ context: TLSContext?, over stream: any ByteStream
     ) throws(StreamError) -> TLSConnection {
         guard let context else { throw .insecure("no server certificate is configured") }
-        let carriesSealed = if case .peers = self.purpose { true } else { false }
+        let carriesSealed = if case .https = self.purpose { false } else { true }
         return try TLSConnection(context, over: stream, carriesSealed: carriesSealed)
     }
 }

@@ -117,15 +117,20 @@ final class TLSConnection: @unchecked Sendable {
         return .bytes(0)
     }
 
+    /// Returns keying material of the completed handshake (RFC 8446 §7.5).
+    func export(_ label: String, sizeBytes: Int) -> [UInt8]? {
+        var bytes = [UInt8](repeating: 0, count: sizeBytes)
+        let done = SSL_export_keying_material(
+            self.ssl, &bytes, sizeBytes, label, label.utf8.count, nil, 0, 0)
+        return done == 1 ? bytes : nil
+    }
+
     /// Exports a secret for each direction's sealed records (RFC 8446 §7.5). The label is part of
     /// the protocol and must never change.
     private func exportSecrets() -> Bool {
         let size = SealedRecordTags.secretSizeBytes
-        var secrets = [UInt8](repeating: 0, count: 2 * size)
         let label = "EXPERIMENTAL holdfast sealed records"
-        let done = SSL_export_keying_material(
-            self.ssl, &secrets, secrets.count, label, label.utf8.count, nil, 0, 0)
-        guard done == 1 else { return false }
+        guard let secrets = self.export(label, sizeBytes: 2 * size) else { return false }
         let (ofClient, ofServer) = (
             SealedRecordTags(secret: secrets[..<size]), SealedRecordTags(secret: secrets[size...])
         )

@@ -36,6 +36,14 @@ import Testing
         } catch { return error }
     }
 
+    @Test func `only the two ends of one connection share a binding`() throws {
+        let (first, second) = (self.handshake(), self.handshake())
+        let bindings = try [first.client, first.server, second.client].map { try $0.get().binding }
+        #expect(bindings[0]?.count == 32)
+        #expect(bindings[0] == bindings[1])
+        #expect(bindings[0] != bindings[2])
+    }
+
     @Test(arguments: [1_000, 7_777, 300_000])
     func `large transfers in both directions pass through a narrow pipe`(capacity: Int) throws {
         let handshake = self.handshake(capacity: capacity)
