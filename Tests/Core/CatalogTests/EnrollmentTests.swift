@@ -19,6 +19,7 @@ import Testing
         AnyCommand(CreateJoinToken(Self.offer(1))),
         AnyCommand(
             EnrollNode(node: NodeID(9), key: Self.hash(2), secret: Self.hash(1), address: "n:1")),
+        AnyCommand(AdmitNode(key: Self.hash(3), address: "n:2", zone: "z", bootID: "b")),
     ]
 
     static func answer(_ record: NodeRecord) -> CatalogAnswer {
@@ -62,6 +63,28 @@ import Testing
         let record = NodeRecord(
             descriptor: NodeDescriptor(id: node, zone: "z"), address: "new:9201", roles: .store)
         try expectEqual(self.group.view.nodes(), self.founders + [record])
+    }
+
+    private func admit(key: UInt8, zone: String? = nil, bootID: String? = nil) throws -> NodeRecord
+    {
+        let command = AdmitNode(
+            key: Self.hash(key), address: self.founders[0].address, zone: zone, bootID: bootID)
+        let result = try self.group.apply(operation: command)
+        switch try unwrap(result).outcome(of: AdmitNode.self) {
+        case .nodeAdmitted(let record): return record
+        }
+    }
+
+    @Test func `the secret admits each key once, under a new ID whatever its address`() throws {
+        let reserved = try self.invite(Self.offer(1))
+        let first = try self.admit(key: 7, zone: "rack", bootID: "kernel")
+        #expect(first.id > reserved && first.roles == .all)
+        try expectEqual(self.admit(key: 7), first, "a retry adds no node")
+        let second = try self.admit(key: 8, bootID: "kernel")
+        #expect(second.id > first.id && second.descriptor.zone == "rack")
+        try expectEqual(self.group.view.nodes(), self.founders + [first, second])
+        try self.group.apply(operation: RegisterNode(first.with(NodeState.removed)))
+        #expect(try self.admit(key: 7).id > second.id)
     }
 
     @Test func `an expired token admits nobody, and the next token deletes it`() throws {

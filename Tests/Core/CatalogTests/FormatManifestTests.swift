@@ -13,7 +13,7 @@ import Wire
         ClusterVersion.secondRelease.rawValue: [
             "command 147 ", "command 228 ", "command 237 ", "command 238 ", "command 239 ",
             "command 243 ", "command 244 ", "query 243 ", "query 244 ", "row 180", "row 181",
-            "row 182",
+            "row 182", "command 157 ",
         ],
     ]
 

@@ -178,6 +178,7 @@ public enum CommandTable {
         UpdateNodes.self,
         CreateJoinToken.self,
         EnrollNode.self,
+        AdmitNode.self,
         SetEdgePorts.self,
         SetNodeAddress.self,
         SetNodeVersion.self,

@@ -7,7 +7,7 @@ import Wire
 @Wire public enum Enrollment: WireMessage, Equatable {
     /// `CreateJoinToken` has reserved the node's ID. The node has no record yet.
     @Tag(1) case invited(JoinOffer)
-    /// `EnrollNode` has recorded the SHA-256 of the node's public key, which never changes.
+    /// `EnrollNode` or `AdmitNode` has recorded the SHA-256 of the node's key, which never changes.
     @Tag(2) case enrolled(key: TokenHash)
 
     /// Returns whether the holder of `key` is the node, or may become it.
