@@ -27,7 +27,7 @@ package struct AddressSettings: Equatable, Sendable {
     var http = Override()
     var admin = Override()
     var adminHosts: [String] = []
-    /// The zone of a node that creates a cluster.
+    /// The zone of a new node without a join token.
     var zone: String?
     var machineName: String?
     var kernelBootID: String?

@@ -19,6 +19,8 @@ package struct NewCluster: Sendable {
         package var admin: SocketAddress
         /// What the other nodes dial.
         package var address: SocketAddress
+        /// Whether the node has the meta role even if it isn't a voter.
+        package var hasAllRoles = false
 
         package init(
             node: NodeID, zone: String, peer: SocketAddress, edge: SocketAddress,
@@ -81,6 +83,7 @@ package struct NewCluster: Sendable {
 
     /// The default number of data groups. With the system group, each of five nodes leads one.
     package static let defaultDataGroups = 4
+    package static let defaultPartitionBits = 16
     /// The first voters run every group until further sets join, at a few megabytes each.
     package static let dataGroupsRange = 1...400
 
@@ -105,6 +108,7 @@ package struct NewCluster: Sendable {
     /// Generates the keys, certificates and initial state of a cluster.
     ///
     /// - Parameters:
+    ///   - id: The cluster's ID, or `nil` for a random one.
     ///   - password: The password of the first user, an administrator.
     ///   - accessKey: The first access key, or `nil` for a random one.
     ///   - buckets: The buckets with which that key's owner begins.
@@ -112,11 +116,12 @@ package struct NewCluster: Sendable {
     /// - Throws: `Failure.layout` if there are no nodes or exactly two, or `.certificate` if a
     ///   certificate can't be issued.
     package init(
-        nodes: [NodePlan], dataGroups: Int = Self.defaultDataGroups, now: Timestamp,
+        id: ClusterID? = nil, nodes: [NodePlan], dataGroups: Int = Self.defaultDataGroups,
+        partitionBits: Int = Self.defaultPartitionBits, now: Timestamp,
         password: PasswordRecord, accessKey: InitialValues.Key? = nil, buckets: [BucketName] = [],
         randomness: (Int) -> [UInt8]
     ) throws(Failure) {
-        guard let cluster = ClusterID(bytes: randomness(16)),
+        guard let cluster = id ?? ClusterID(bytes: randomness(16)),
             let masterKey = SymmetricKey(bytes: randomness(SymmetricKey.sizeBytes))
         else { brokenInvariant("the random source returns the requested size") }
         self.cluster = cluster
@@ -132,8 +137,7 @@ package struct NewCluster: Sendable {
         self.bootstrap = try Self.bootstrap(
             cluster: cluster, nodes: nodes, dataGroups: dataGroups, accessKey: self.accessKey,
             secret: self.secret, urlKeySeed: randomness(Ed25519PrivateKey.seedSizeBytes),
-            master: master,
-            randomness: randomness)
+            master: master, partitionBits: partitionBits, randomness: randomness)
         let administrator = CreateUser(
             name: Self.administrator, isAdministrator: true, password: password,
             wrappedKey: Self.newKey(of: Self.administrator.drive, master, randomness))
@@ -145,7 +149,7 @@ package struct NewCluster: Sendable {
         let peers = Dictionary(uniqueKeysWithValues: nodes.map { ($0.node, $0.address) })
         var identities: [NodeIdentity] = []
         for plan in nodes {
-            let isMeta = voters.contains(plan.node)
+            let isMeta = plan.hasAllRoles || voters.contains(plan.node)
             let configuration = NodeConfiguration(
                 cluster: cluster, node: plan.node, zone: plan.zone,
                 roles: isMeta ? .all : [.store, .edge], peer: plan.peer, edge: plan.edge,
@@ -178,10 +182,12 @@ package struct NewCluster: Sendable {
             nonce: randomness(MasterKey.nonceSizeBytes))
     }
 
+    static func voterCount(among count: Int) -> Int { count >= 5 ? 5 : count >= 3 ? 3 : 1 }
+
     /// Chooses five voters, or three or one in smaller clusters, and returns them sorted. Each is
     /// taken from a zone with the fewest voters so far.
     package static func voters(of nodes: [NodePlan]) -> [NodeID] {
-        let count = nodes.count >= 5 ? 5 : nodes.count >= 3 ? 3 : 1
+        let count = Self.voterCount(among: nodes.count)
         var votersInZone: [String: Int] = [:]
         var waiting = nodes.sorted { $0.node < $1.node }
         var voters: [NodeID] = []
@@ -205,7 +211,7 @@ package struct NewCluster: Sendable {
     package static func bootstrap(
         cluster: ClusterID, nodes: [NodePlan], dataGroups: Int = Self.defaultDataGroups,
         accessKey: String, secret: String, urlKeySeed: [UInt8], master: MasterKey,
-        partitionBits: Int = 16,
+        partitionBits: Int = Self.defaultPartitionBits,
         randomness: (Int) -> [UInt8]
     ) throws(Failure) -> Bootstrap {
         guard let urlKey = Ed25519PrivateKey(seed: urlKeySeed) else {
@@ -241,7 +247,7 @@ package struct NewCluster: Sendable {
             nodes: zip(nodes, descriptors).map { plan, descriptor in
                 NodeRecord(
                     descriptor: descriptor, address: plan.address.description,
-                    roles: voters.contains(plan.node) ? .all : [.store, .edge])
+                    roles: plan.hasAllRoles || voters.contains(plan.node) ? .all : [.store, .edge])
             },
             layout: layout,
             groupTable: GroupTable(version: 1, dividingSlotsAmong: groups))

@@ -2,6 +2,7 @@
 // whose initializer gives the startup order, and `NodeStartup`, which has the steps. `NodeIdentity`
 // is what a node is, and `NodeSettingGroup` is the table of what an operator can tune.
 // A cache node runs `CacheNodeProcess` instead. `Enrollment/` has joining and certificate renewal.
+// `Founding/` lets identical nodes form a cluster by themselves.
 //
 // The module also has the operator's side: `NewCluster` creates the identities of a cluster, and
 // `ClusterOperator` administers a running one. The caller supplies the `Environment` and the

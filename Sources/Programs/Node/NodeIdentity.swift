@@ -22,6 +22,8 @@ import Wire
 /// - `begun`: records that the node has data; see `DataDirectory`.
 /// - `damaged`: see `DiskFailureRecord`.
 /// - `nodes`: see `KnownNodes`.
+/// - `founders`: see `Founders`.
+/// - `pending.key`, `promise`: see `WaitingNode`. They are deleted before the node first runs.
 /// - `running.conf`: `node.conf` with the settings of the last start applied.
 @Memberwise package struct NodeIdentity: Sendable {
     package var configuration: NodeConfiguration
@@ -85,6 +87,9 @@ extension NodeIdentity {
         package static let nodes = "nodes"
         package static let addresses = "addresses"
         package static let running = "running.conf"
+        package static let founders = "founders"
+        package static let pendingKey = "pending.key"
+        package static let promise = "promise"
     }
 
     /// Reads an identity directory without changing it. Blocks.

@@ -38,6 +38,7 @@ package struct NodeOptions: Sendable {
     package var placement = PlacementSettings()
     package var disk = DiskSpaceSettings()
     package var peers = PeerLimits()
+    package var founding = FoundingSettings()
     /// Changing it sizes the caches and budgets.
     package var memory = MemoryShares() { didSet { self.divideMemory() } }
     package var maintenance = MaintenanceSettings()
@@ -188,6 +189,7 @@ package struct NodeOptions: Sendable {
     /// - Throws: `SettingsError` if a value is malformed, out of range or conflicts with another.
     package mutating func read(_ sources: SettingSources) throws(SettingsError) {
         for setting in NodeSetting.all { try setting.read(sources, &self) }
+        if !self.founding.peers.isEmpty { self.placement.replacesNodes = true }
         if let destination = self.backups.destination {
             do throws(BackupError) {
                 let location = try RepositoryLocation(destination, variables: sources.variables)

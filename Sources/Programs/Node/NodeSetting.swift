@@ -259,6 +259,25 @@ package struct NodeSetting: Sendable {
             convert: { AddressSettings.Override(listener: $0) })
     }
 
+    /// A comma-separated list of `NAME[:PORT]`. A missing port is stored as 0.
+    static func peers(_ name: String, _ path: Path<[SocketAddress]>, _ help: String) -> Self {
+        Self(
+            name, "NAME[:PORT],…", "up to \(FoundingSettings.maxPeers) names or IP addresses", path,
+            help, unset: ["none", ""],
+            format: { (peers: [SocketAddress]) -> String in
+                let names: [String] = peers.map { $0.port == 0 ? $0.host : $0.description }
+                return names.isEmpty ? "none" : names.joined(separator: ",")
+            },
+            convert: { (text: String) -> [SocketAddress]? in
+                var peers: [SocketAddress] = []
+                for item in SettingSources.list(text) {
+                    guard let peer = AddressSettings.Override(advertised: item) else { return nil }
+                    peers.append(peer.applied(to: SocketAddress(host: "", port: 0)))
+                }
+                return peers.count <= FoundingSettings.maxPeers ? peers : nil
+            })
+    }
+
     static func host(
         _ name: String, _ path: Path<AddressSettings.Override>, _ help: String
     ) -> Self {

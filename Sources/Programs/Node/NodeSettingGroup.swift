@@ -19,7 +19,7 @@ package struct NodeSettingGroup: Sendable {
 
     package static let all: [Self] = [
         .general, .addresses, .edge, .diskCache, .acme, .proxy, .storage, .raft, .garbageCollection,
-        .backups, .initial,
+        .backups, .initial, .founding,
     ]
 
     /// Ranges of durations, in seconds. The lower bounds are only sensible for test clusters.
@@ -75,7 +75,7 @@ package struct NodeSettingGroup: Sendable {
                 "Nodes with the same name here are one zone, unless --zone is set."),
             .zone(
                 "zone", \.addresses.zone,
-                "The rack or site of a node that creates a cluster. "
+                "The rack or site of a new node without a token. "
                     + "Later, use holdfast node set-zone."),
         ])
 
@@ -266,6 +266,20 @@ package struct NodeSettingGroup: Sendable {
             .toggle(
                 "for-restore", \.initial.isForRestore,
                 "Ignore these values, since a backup is restored only into an empty cluster."),
+        ])
+
+    private static let founding = Self(
+        topic: "node-peers", title: "Clusters of identical nodes",
+        settings: [
+            .peers(
+                "peers", \.founding.peers,
+                "All nodes that have the cluster secret, including this one. An empty node joins "
+                    + "their cluster, or founds one once all of them answer and are empty. The "
+                    + "default port is that of --peer-listen."),
+            .secret(
+                "cluster-secret", "32 or more characters", \.founding.secret,
+                "The secret by which those nodes recognize each other. It gives full control of "
+                    + "the cluster, so generate it at random: openssl rand -hex 32."),
         ])
 
     private static let garbageCollection = Self(

@@ -2,6 +2,7 @@ import Catalog
 import IORuntime
 import Placement
 import Primitives
+import Wire
 
 /// What `holdfast server` does before and after it starts the node: it finds the identity, and
 /// obtains one at the first start, by creating a cluster or joining one.
@@ -34,18 +35,30 @@ package struct NodeSetup: Sendable {
 
     var directory: String { self.options.identityDirectory }
 
-    /// Returns the node's identity, with the address settings applied.
+    /// Returns the node's identity, with the address settings applied. An empty node with peers
+    /// waits for them without a limit.
     ///
     /// - Parameter token: A join token. It is ignored if the node has an identity.
     /// - Throws: `NodeError` if there is data without an identity, or only part of an identity.
     package func identity(joining token: String?) async throws -> NodeIdentity {
-        if let marker = try await self.environment.withFiles({ try self.begin($0) }) {
+        let marker = try await self.environment.withFiles { files in
+            try self.begin(hasToken: token != nil, files)
+        }
+        if let marker {
             defer { marker.close() }
-            if let token { try await self.join(token) } else { try await self.createCluster() }
+            if let token {
+                try await self.join(token)
+            } else if try await self.hasPeers() {
+                try await WaitingNode.open(self).run()
+            } else {
+                try await self.createCluster()
+            }
         }
         var identity = try await self.environment.withFiles { files in
             try DataDirectory.checkFormat(of: self.options.dataDirectory, files)
-            try self.removeMarker(files)
+            // With the pending key, a node that has lost its data could get its ID and vote again.
+            let names = [NodeIdentity.File.pendingKey, NodeIdentity.File.promise, Self.markerFile]
+            try IdentityFiles.remove(names, from: self.directory, files)
             return try NodeIdentity.read(self.directory, files)
         }
         identity.configuration = self.options.addresses.applied(
@@ -55,7 +68,7 @@ package struct NodeSetup: Sendable {
 
     /// Records the addresses of a node that has started, for operator commands.
     ///
-    /// - Returns: The first user's password, if this node generated it and hasn't run yet.
+    /// - Returns: The first user's password, if it was generated and this founder hasn't run yet.
     package func started(with configuration: NodeConfiguration) async throws -> String? {
         try await self.environment.withFiles { files in
             let running = self.path(NodeIdentity.File.running)
@@ -67,21 +80,35 @@ package struct NodeSetup: Sendable {
         }
     }
 
-    /// Returns the locked marker, or `nil` if the identity exists.
-    private func begin(_ files: any FileSystem) throws -> (any File)? {
+    /// Returns whether other nodes may count on this one, so that it must not start alone.
+    private func hasPeers() async throws -> Bool {
+        if !self.options.founding.peers.isEmpty || self.options.founding.secret != nil {
+            return true
+        }
+        let promise = self.path(NodeIdentity.File.promise)
+        return try await self.environment.withFiles { try $0.exists(promise) }
+    }
+
+    /// Returns the locked marker, or `nil` if the identity exists and stays.
+    private func begin(hasToken: Bool, _ files: any FileSystem) throws -> (any File)? {
         func first(_ paths: [String]) throws -> String? {
             try paths.first { try files.exists($0) }
         }
         let configuration = self.path(NodeIdentity.File.configuration)
         let marker = self.path(Self.markerFile)
-        guard try !files.exists(configuration) else { return nil }
+        func isSetUp() throws -> Bool {
+            try files.exists(configuration) && (hasToken || !self.needsNewIdentity(files))
+        }
+        guard try !isSetUp() else { return nil }
         let data = self.options.dataDirectory
-        guard try first(Self.dataFiles.map { data + "/" + $0 }) == nil else {
+        guard try !self.hasData(files) else {
             throw NodeError.file(
                 "\(data) has a node's data, but \(configuration) is missing. Pass the node's "
                     + "identity directory with --identity, or restore it from your copy")
         }
-        if try !files.exists(marker), let found = try first(Self.identityFiles.map(self.path)) {
+        if try first([marker, configuration]) == nil,
+            let found = try first(Self.identityFiles.map(self.path))
+        {
             throw NodeError.file(
                 "\(found) exists, but \(configuration) is missing. Restore that file, or pass "
                     + "another directory with --identity")
@@ -90,50 +117,94 @@ package struct NodeSetup: Sendable {
         let file = try files.open(marker, .openOrCreate)
         let isLocked = try file.tryLock()
         try files.syncDirectory(self.directory)
-        guard isLocked, try !files.exists(configuration) else {
+        guard isLocked, try !isSetUp() else {
             file.close()
             throw NodeError.file("\(self.directory) is in use by another process")
         }
         return file
     }
 
-    private func removeMarker(_ files: any FileSystem) throws {
-        guard try files.exists(self.path(Self.markerFile)) else { return }
-        try files.remove(self.path(Self.markerFile))
-        try files.syncDirectory(self.directory)
+    /// Returns whether the node has an identity but has lost its data, and can join as a new one.
+    private func needsNewIdentity(_ files: any FileSystem) throws -> Bool {
+        // Separate chunk disks would still belong to the former node.
+        guard self.options.founding.secret != nil, self.options.listedPeers.count > 1,
+            self.options.disks.isEmpty, try files.exists(self.path(NodeIdentity.File.begun)),
+            try !self.hasData(files)
+        else { return false }
+        return try NodeIdentity.read(self.directory, files).configuration.roles == .all
     }
 
-    private func createCluster() async throws {
-        let initial = try await InitialValues(self.options.initial, in: self.environment)
-        let node = NodeID(1)
+    private func hasData(_ files: any FileSystem) throws -> Bool {
+        try Self.dataFiles.contains { try files.exists(self.options.dataDirectory + "/" + $0) }
+    }
+
+    /// Returns the addresses of a node that has no identity yet.
+    ///
+    /// - Parameter name: The node's name in its list of peers.
+    func provisionalConfiguration(as name: SocketAddress? = nil) -> NodeConfiguration {
         guard let placeholder = ClusterID(bytes: [UInt8](repeating: 0, count: 16)) else {
             brokenInvariant("a cluster's ID has 16 bytes")
         }
-        // The stored addresses are the defaults, so that a setting ends when it is removed.
-        var stored = NodeConfiguration(
-            cluster: placeholder, node: node,
-            zone: self.options.addresses.zone ?? NodeDescriptor.ownZone(of: node), roles: .all,
-            peers: [:], voters: [node], groups: NewCluster.groups())
-        let current = self.options.addresses.applied(to: stored, machine: self.machine)
-        var plan = NewCluster.NodePlan(
-            node: node, zone: current.zone, peer: current.peer, edge: current.edge,
-            https: current.https, admin: current.admin)
-        plan.address = current.address
+        var bare = NodeConfiguration(
+            cluster: placeholder, node: NodeID(1), zone: "", roles: .all, peers: [:], voters: [],
+            groups: [])
+        bare.peers[bare.node] = name
+        return self.options.addresses.applied(to: bare, machine: self.machine)
+    }
+
+    /// Creates a cluster, and writes the identity of its node 1.
+    ///
+    /// - Parameter founders: The listed peers, beginning with this node, or none if it is alone.
+    func createCluster(_ id: ClusterID? = nil, founders: [EmptyPeer] = []) async throws {
+        let initial = try await InitialValues(self.options.initial, in: self.environment)
         let cluster: NewCluster
         do throws(NewCluster.Failure) {
             cluster = try NewCluster(
-                nodes: [plan], now: self.environment.wallClock, password: initial.record,
+                id: id, nodes: self.plans(of: founders),
+                dataGroups: self.options.founding.dataGroups,
+                partitionBits: self.options.founding.partitionBits,
+                now: self.environment.wallClock, password: initial.record,
                 accessKey: initial.accessKey, buckets: initial.buckets,
                 randomness: self.environment.randomBytes)
         } catch { throw NodeError.stopped("cannot create the cluster: \(error)") }
-        stored.cluster = cluster.cluster
         var identity = cluster.identities[0]
-        identity.configuration = stored
+        // The stored addresses are the defaults, so that a setting ends when it is removed.
+        identity.configuration = Founders.configuration(of: NodeID(1), in: cluster.bootstrap)
+        identity.configuration.peers[NodeID(1)] = self.options.listedPeers.first
         try await self.environment.withFiles { [identity] files in
+            try IdentityFiles.clear(self.directory, files)
             try cluster.writeOperatorFiles(
                 password: initial.generatedPassword, into: self.directory, files)
+            if !founders.isEmpty {
+                let keys = Founders(keys: founders.map { $0.key })
+                try files.replace(self.path(NodeIdentity.File.founders), with: keys.encoded)
+            }
             try identity.write(into: self.directory, files)
         }
+    }
+
+    private func plans(of founders: [EmptyPeer]) -> [NewCluster.NodePlan] {
+        let own = self.provisionalConfiguration()
+        var first = NewCluster.NodePlan(
+            node: own.node,
+            zone: self.options.addresses.zone ?? NodeDescriptor.ownZone(of: own.node),
+            peer: own.peer, edge: own.edge, https: own.https, admin: own.admin)
+        first.address = own.address
+        first.hasAllRoles = true
+        var plans: [NewCluster.NodePlan] = []
+        for founder in founders {
+            var plan = first
+            plan.node = NodeID(UInt32(plans.count + 1))
+            plan.address = SocketAddress(founder.address) ?? self.options.listedPeers[plans.count]
+            // Nodes on one machine fail together.
+            let neighbor = founders.prefix(plans.count).firstIndex {
+                $0.bootID != nil && $0.bootID == founder.bootID
+            }
+            let shared: String? = neighbor.map { plans[$0].zone }
+            plan.zone = founder.zone ?? shared ?? NodeDescriptor.ownZone(of: plan.node)
+            plans.append(plan)
+        }
+        return plans.isEmpty ? [first] : plans
     }
 
     /// Obtains an identity from the cluster that issued `token`, and writes it, `node.conf` last.
@@ -146,10 +217,7 @@ package struct NodeSetup: Sendable {
             throw NodeError.cannotJoin(
                 "the token sets the zone; pass --zone to `holdfast node add` instead")
         }
-        let bare = NodeConfiguration(
-            cluster: token.cluster, node: token.node, zone: "", roles: .all, peers: [:], voters: [],
-            groups: [])
-        let own = self.options.addresses.applied(to: bare, machine: self.machine)
+        let own = self.provisionalConfiguration()
         try await JoiningNode(token, identityDirectory: self.directory, in: self.environment)
             .join(address: own.address, serverNames: own.serverNames, bootID: own.bootID)
     }

@@ -198,10 +198,29 @@ struct NodeStartup: Sendable {
             credentials: credentials, configuration: self.configuration,
             directory: self.options.identityDirectory, known: self.security.known,
             environment: self.environment, logger: self.logger)
-        let issuer = cluster.map { CertificateIssuer(renewal: renewal, cluster: $0, meta: meta) }
+        let secret = await self.readClusterSecret()
+        let issuer = cluster.map {
+            CertificateIssuer(renewal: renewal, cluster: $0, meta: meta, secret: secret)
+        }
         await renewal.renewLocally()
         self.loop.spawn { await renewal.run(issuer: meta == nil ? nil : issuer) }
+        if let sponsor = issuer?.sponsor {
+            self.loop.spawn { await sponsor.fetchAuthority(from: self.options.listedPeers) }
+        }
         return issuer
+    }
+
+    /// A member needs the secret only to admit others, so a bad one doesn't stop it.
+    private func readClusterSecret() async -> ClusterSecret? {
+        guard let setting = self.options.founding.secret else { return nil }
+        guard self.configuration.roles == .all else {
+            self.logger.warning("only nodes with all roles may have the cluster secret; remove it")
+            return nil
+        }
+        do { return try await ClusterSecret.read(setting, in: self.environment) } catch {
+            self.logger.error("cannot use the cluster secret", ["reason": "\(error)"])
+            return nil
+        }
     }
 
     private func watchServerCertificate() {
@@ -220,12 +239,20 @@ struct NodeStartup: Sendable {
         let responder = AdminAPI(
             source: source, purge: purge, host: self.configuration.admin.host,
             names: EdgeHosts(domains: []) { names.contains($0) }, logger: self.logger)
+        return try await Self.startAdmin(
+            responder, on: self.configuration.admin, self.options, in: self.environment)
+    }
+
+    static func startAdmin(
+        _ responder: any HTTPResponder, on address: SocketAddress, _ options: NodeOptions,
+        in environment: any Environment
+    ) async throws -> HTTPServer {
         var settings = HTTPServerSettings()
-        settings.connectionLimit = self.options.peers.maxUnauthenticated
+        settings.connectionLimit = options.peers.maxUnauthenticated
         let admin = HTTPServer(
-            self.environment, loops: [self.environment.loopRoles.admin], settings: settings,
+            environment, loops: [environment.loopRoles.admin], settings: settings,
             responder: responder)
-        do throws(StreamError) { _ = try await admin.start(on: self.configuration.admin) } catch {
+        do throws(StreamError) { _ = try await admin.start(on: address) } catch {
             throw NodeError.cannotListen(option: "--admin-listen", error)
         }
         return admin

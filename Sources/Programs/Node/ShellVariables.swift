@@ -40,7 +40,7 @@ package struct ShellVariables: Equatable, Sendable {
         var line: String { self.beginning + ShellVariables.quoted(self.value) }
     }
 
-    private static let fileName = "env"
+    static let fileName = "env"
 
     private let variables: [Variable]
 

@@ -58,6 +58,20 @@ import Testing
         return options
     }
 
+    @Test func `the order, case and repetitions of peers don't matter`() throws {
+        let options = try Self.options("--peers B,a:7,b:9300,[::1]:8 --peer-listen 9300")
+        expectEqual(options.listedPeers.map { $0.description }, ["[::1]:8", "a:7", "b:9300"])
+        #expect(throws: SettingsError.self) { try Self.options("--peers a,,b") }
+    }
+
+    @Test func `an empty node with peers needs the secret, but a member doesn't`() throws {
+        let machine = Machine()
+        #expect(throws: SettingsError.self) { try machine.start("--peers a,b,c") }
+        let created = try #require(try machine.start()).0
+        let restarted = try #require(try machine.start("--peers a,b,c")).0
+        expectEqual(restarted.configuration, created.configuration)
+    }
+
     @Test func `the first start creates a cluster, and a setting lasts only while it is given`()
         throws
     {

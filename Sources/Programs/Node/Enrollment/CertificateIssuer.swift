@@ -13,12 +13,16 @@ import Wire
 /// recognizes them by their keys. Any other node passes the application on to one.
 struct CertificateIssuer: Sendable {
     /// Shorter than the applicant's timeout, so that it learns the reason of a failure.
-    private static let clusterTimeout: Duration = .seconds(3)
+    static let clusterTimeout: Duration = .seconds(3)
+    static let noIntermediate = EnrollmentError.unavailable(
+        "the cluster has no intermediate certificate; run `holdfast key rotate-intermediate`")
 
     let renewal: CertificateRenewal
     let cluster: ClusterClient
     let meta: MetaNode?
+    let secret: ClusterSecret?
 
+    var sponsor: Sponsor? { self.secret.map { Sponsor(issuer: self, secret: $0) } }
     var masterKeys: MasterKeyRing? { self.meta?.masterKeys.ring }
     private var environment: any Environment { self.renewal.environment }
 
@@ -32,6 +36,10 @@ struct CertificateIssuer: Sendable {
                     }
                     try await self.renewal.install(Credentials(intermediate: intermediate))
                     return EnrollmentResponse(result: .success(Credentials()))
+                case .founding(let proven):
+                    guard let sponsor = self.sponsor else { return ProvenAnswer.refusal }
+                    return await sponsor.respond(
+                        to: proven, from: applicant, binding: channel.binding)
                 case .describe:
                     guard applicant.certifiedNode == OperatorIdentity.node else {
                         throw .refused("only the operator may ask")
@@ -61,10 +69,8 @@ struct CertificateIssuer: Sendable {
         _ application: Application, from applicant: Applicant, isForwarded: Bool = false
     ) async throws(EnrollmentError) -> Credentials {
         let intermediate = self.renewal.credentials.intermediate
-        let missing = EnrollmentError.unavailable(
-            "the cluster has no intermediate certificate; run `holdfast key rotate-intermediate`")
         // Checked first, so that the token isn't used up.
-        guard intermediate != nil || application.secret == nil else { throw missing }
+        guard intermediate != nil || application.secret == nil else { throw Self.noIntermediate }
         let record = try await self.authenticate(application, applicant, isForwarded: isForwarded)
         var credentials = Credentials()
         if let intermediate {
@@ -84,7 +90,7 @@ struct CertificateIssuer: Sendable {
             credentials.root = self.renewal.credentials.rootPEM
             credentials.configuration = try await self.configuration(of: record).text
         }
-        guard intermediate != nil || credentials != Credentials() else { throw missing }
+        guard intermediate != nil || credentials != Credentials() else { throw Self.noIntermediate }
         return credentials
     }
 
@@ -173,7 +179,7 @@ struct CertificateIssuer: Sendable {
     }
 
     /// Returns the `node.conf` of a joining node. A cache node knows only the edges.
-    private func configuration(
+    func configuration(
         of record: NodeRecord
     ) async throws(EnrollmentError) -> NodeConfiguration {
         try await self.calling { () async throws(ClusterError) in

@@ -50,7 +50,7 @@ enum EnrollmentExchange {
 
     /// Answers the request on a connection, and closes it.
     static func serve(
-        _ channel: any SecureChannel, _ answer: (EnrollmentRequest) async -> EnrollmentResponse
+        _ channel: any SecureChannel, _ answer: (EnrollmentRequest) async -> any WireMessage
     ) async {
         defer { channel.close() }
         let deadline = channel.loop.now + Self.timeout
@@ -65,8 +65,8 @@ enum EnrollmentExchange {
         }
     }
 
-    private static func write(
-        _ message: some WireMessage, to channel: any SecureChannel, by deadline: Instant
+    static func write(
+        _ message: any WireMessage, to channel: any SecureChannel, by deadline: Instant
     ) async throws(StreamError) {
         let bytes = message.encoded
         var writer = ByteWriter()
@@ -74,7 +74,7 @@ enum EnrollmentExchange {
         try await channel.write(writer.bytes + bytes, by: deadline)
     }
 
-    private static func read<Message: WireMessage>(
+    static func read<Message: WireMessage>(
         from channel: any SecureChannel, _ limitBytes: Int, by deadline: Instant
     ) async throws(StreamError) -> Message {
         let count = try await Self.read(4, from: channel, by: deadline)

@@ -14,6 +14,8 @@ private let maxTextBytes: Int = EnrollmentExchange.responseLimitBytes
     @Tag(2) @Limit(maxTextBytes) case install(intermediate: String)
     /// Asks for the node's configuration, with its peers' current addresses. Only the operator may.
     @Tag(3) case describe
+    /// Comes from a node with a cluster secret. The response is a `ProvenAnswer`.
+    @Tag(4) case founding(ProvenRequest)
 }
 
 /// What a node has. The answer is whatever it lacks.

@@ -1,0 +1,124 @@
+import Catalog
+import ClusterClient
+import Cryptography
+import IORuntime
+import Primitives
+import Telemetry
+import Wire
+
+/// A member's side of founding and joining: it gives identities and `authority/` to the nodes that
+/// have proven the cluster secret.
+struct Sponsor: Sendable {
+    private typealias Name = NodeIdentity.File
+
+    /// The pause between attempts to fetch `authority/` doubles.
+    private static let minPause: Duration = .seconds(1)
+    private static let maxPause: Duration = .seconds(30)
+
+    let issuer: CertificateIssuer
+    let secret: ClusterSecret
+
+    private var renewal: CertificateRenewal { self.issuer.renewal }
+    private var environment: any Environment { self.renewal.environment }
+
+    func respond(
+        to proven: ProvenRequest, from applicant: Applicant, binding: [UInt8]?
+    ) async -> ProvenAnswer {
+        await self.secret.respond(to: proven, binding: binding) { request in
+            do {
+                switch request {
+                case .state: return .member(self.renewal.configuration.cluster)
+                case .authority: return .files(try await self.read(IdentityFiles.authority))
+                case .identity(let wanted):
+                    return .files(try await self.identity(wanted, for: applicant.publicKey))
+                }
+            } catch { return .unavailable("\(error)") }
+        }
+    }
+
+    private func identity(_ request: IdentityRequest, for publicKey: [UInt8]) async throws
+        -> IdentityFiles
+    {
+        guard request.cluster == self.renewal.configuration.cluster else {
+            throw EnrollmentError.refused("it belongs to another cluster")
+        }
+        guard let intermediate = self.renewal.credentials.intermediate else {
+            throw CertificateIssuer.noIntermediate
+        }
+        let (key, now) = (TokenHash(of: publicKey), self.environment.wallClock)
+        var granted = try await self.read(IdentityFiles.shared + [NewCluster.passwordFile])
+        granted[text: Name.serverCertificate] = try intermediate.certify(
+            request.serverKey, serverNames: request.serverNames, now: now)
+        let founders = try granted.contents[Name.founders].map { try Founders(decoding: $0) }
+        let configuration: NodeConfiguration
+        if let node = founders?.node(withKey: key), !self.renewal.known.removed.contains(node) {
+            // This needs no quorum: there is none until most founders have their identities.
+            let bootstrap = try Bootstrap(decoding: granted.contents[Name.bootstrap] ?? [])
+            configuration = Founders.configuration(of: node, in: bootstrap)
+        } else {
+            configuration = try await self.admit(request.applicant, key: key)
+            // The new node would print a password that may have changed long ago.
+            granted.contents[NewCluster.passwordFile] = nil
+        }
+        granted[text: Name.configuration] = configuration.text
+        granted[text: Name.nodeCertificate] = try intermediate.certify(
+            publicKey, node: configuration.node, roles: configuration.roles, now: now)
+        return granted
+    }
+
+    /// Commits a new node to group 0, and returns its `node.conf`.
+    private func admit(_ peer: EmptyPeer, key: TokenHash) async throws -> NodeConfiguration {
+        let cluster = self.issuer.cluster
+        let deadline = self.environment.now + CertificateIssuer.clusterTimeout
+        guard try await cluster.hasReached(.secondRelease, by: deadline) else {
+            throw EnrollmentError.unavailable(
+                "the cluster's upgrade is unfinished; run `holdfast upgrade confirm`")
+        }
+        let command = AdmitNode(
+            key: key, address: peer.address, zone: peer.zone, bootID: peer.bootID)
+        switch try await cluster.submitIdempotent(command, deadline: deadline) {
+        case .nodeAdmitted(let record):
+            self.renewal.logger.info(
+                "admitted a new node", ["peer": record.id, "address": record.address])
+            return try await self.issuer.configuration(of: record)
+        }
+    }
+
+    private func read(_ names: [String]) async throws -> IdentityFiles {
+        try await self.environment.withFiles {
+            try IdentityFiles.read(names, in: self.renewal.directory, $0)
+        }
+    }
+
+    /// Returns once this node has `authority/`, which it lacks if it has joined by a token. Call it
+    /// on the environment's first loop.
+    func fetchAuthority(from peers: [SocketAddress]) async {
+        var pause = Self.minPause
+        while !peers.isEmpty {
+            do {
+                guard try await self.read([IdentityFiles.rootKey]).contents.isEmpty else { return }
+                for peer in peers {
+                    if try await self.copyAuthority(from: peer) { return }
+                }
+            } catch {
+                self.renewal.logger.warning("cannot save authority/", ["reason": "\(error)"])
+            }
+            do { try await self.environment.loops[0].sleep(for: pause) } catch { return }
+            pause = min(pause * 2, Self.maxPause)
+        }
+    }
+
+    private func copyAuthority(from peer: SocketAddress) async throws -> Bool {
+        // The node's own TLS configuration accepts only members of its cluster.
+        let answer = await self.secret.send(
+            .authority, to: peer, self.renewal.credentials.security, in: self.environment)
+        guard case .files(let copy) = answer,
+            IdentityFiles.authority.allSatisfy({ copy.contents[$0] != nil })
+        else { return false }
+        try await self.environment.withFiles {
+            try copy.write(IdentityFiles.authority, into: self.renewal.directory, $0)
+        }
+        self.renewal.logger.info("received authority/", ["from": peer])
+        return true
+    }
+}
