@@ -1,6 +1,5 @@
 internal import COpenSSL
 internal import COpenSSLShim
-internal import IORuntime
 internal import Primitives
 
 /// An X.509 certificate. `@unchecked Sendable`: it is immutable once signed or parsed, and
@@ -50,7 +49,9 @@ struct CertificateBuilder {
     /// Sets a random 16-byte serial number, which is unique without a counter (RFC 5280 §4.1.2.2
     /// allows 20 bytes).
     private func setSerialNumber() throws(CertificateError) {
-        var bytes = RealEnvironment.randomBytes(16)
+        var bytes = [UInt8](repeating: 0, count: 16)
+        OpenSSLRandom.reseed()
+        guard RAND_bytes(&bytes, 16) == 1 else { throw .lastError(from: "RAND_bytes") }
         bytes[0] = bytes[0] & 0x7f | 0x01
         let number = BN_bin2bn(bytes, Int32(bytes.count), nil)
         defer { BN_free(number) }
