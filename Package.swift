@@ -111,6 +111,7 @@ let special: [Target] = [
     shim("CChecksum", links: ["isal"]),
     shim("CHooks"),
     shim("CSimulation", "CHooks COpenSSLShim"),
+    shim("CSeededRandom", "COpenSSL", links: ["crypto"]),
     shim("CFuzzing"),
     shim("CThumbnail"),
     shim("CCurlShim"),
@@ -237,10 +238,10 @@ let table = """
     Sources/Testing/Linearizability: Formats Primitives
     Sources/Testing/SimulatedRuntime: CHooks CSimulation Cryptography IORuntime OrderedStorage
         Primitives
-    Sources/Testing/Simulation: APITesting CacheNode Catalog ChunkProtocol ChunkStore ClusterClient
-        Consensus Cryptography EdgeNode FileClient HTTPTransport Health IORuntime Linearizability
-        Mail MetaNode Node ObjectAccess OrderedStorage Placement Primitives Signing SimulatedRuntime
-        StoreNode Telemetry Wire
+    Sources/Testing/Simulation: APITesting CSeededRandom CacheNode Catalog ChunkProtocol ChunkStore
+        ClusterClient Consensus Cryptography EdgeNode FileClient HTTPTransport Health IORuntime
+        Linearizability Mail MetaNode Node ObjectAccess OrderedStorage Placement Primitives Settings
+        Signing SimulatedRuntime StoreNode Telemetry Wire
     Sources/Testing/Workloads: APIDocuments APITesting Backup Catalog ClusterClient Cryptography
         Export FileClient Formats HTTPSyntax Health IORuntime MetaNode Node ObjectAccess Primitives
         SimulatedRuntime Simulation SyncAgent Telemetry

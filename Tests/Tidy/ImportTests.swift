@@ -74,6 +74,11 @@ struct ImportTests {
         #expect(Set(definitions.map(\.path)) == ["Sources/C/CSimulation/Hooks.c"])
     }
 
+    @Test func `only simulations can make OpenSSL predictable`() {
+        let importers = self.modules.filter { $0.dependencies.contains("CSeededRandom") }
+        #expect(importers.map(\.name) == ["Simulation"])
+    }
+
     @Test func `roles and APIs don't import their siblings`() {
         let roles: Set = ["EdgeNode", "MetaNode", "StoreNode"]
         let apis: Set = ["S3API", "SignedURLs", "FilesAPI", "WebDAV", "WebUI"]

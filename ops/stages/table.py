@@ -92,6 +92,11 @@ def stages_of(tier, logs):
     add("fuzz-framing", "our HTTP parser against llhttp", compute, [tests, llhttp],
         run("holdfast-fuzz --target llhttp --seconds 30"))
     add("old-seeds", "every seed that has ever failed", compute, [tests], run("holdfast-simulate --list chaos/seeds"))
+    foundings = ["--scenario founding-of-three --sample 10", "--scenario founding --sample 4",
+                 "--scenario lost-volumes --sample 2", "--scenario lost-data --sample 2",
+                 "--fault empty-volumes --seeds 12"]
+    add("founding", "faults while identical nodes form a cluster", compute, [tests],
+        lambda: [Job([product(kind, "holdfast-simulate"), *line.split()]) for line in foundings])
     add("bug-hunt", "bugs planted in the simulator", compute, [tests], run("holdfast-simulate --bug all"))
     add("planted-bugs", "bugs planted in the sync planner", compiler, [packages], run("ops/plant-bugs"), is_background=True)
     return stages, stages if tier == "long" else standard

@@ -45,11 +45,4 @@ extension CrashPoint.Mode {
         case .allPowerCut: "all-power-cut"
         }
     }
-
-    package init?(name: String, nodeCount: Int) {
-        guard let mode = Self.all(nodeCount: nodeCount).first(where: { $0.name == name }) else {
-            return nil
-        }
-        self = mode
-    }
 }

@@ -47,7 +47,7 @@ package final class SimulatedCache: Sendable {
         environment.simulatedLoops[0].spawn {
             do {
                 let process = try await CacheNodeProcess(
-                    self.identity, self.cluster.nodeOptions,
+                    self.identity, self.cluster.settings.nodeOptions,
                     security: self.cluster.security(of: self.identity), in: environment,
                     stores: SimulatedStoreFactory(self.machine))
                 self.started.withLock { $0 = (environment, process) }

@@ -2,7 +2,8 @@
 // Start with `SimulatedCluster` and `SimulatedClient`, on which tests build their own scenarios.
 // `SimulationRun` runs a random workload under random faults for one seed, and `CrashRun` runs a
 // short `CrashScenario` with a crash at a chosen step. The checkers are `LinearizabilityChecker`,
-// `ReplicaChecker`, `DurabilityChecker`, `AnswerChecker` and `StoreChecker`.
+// `ReplicaChecker`, `DurabilityChecker`, `AnswerChecker` and `StoreChecker`. In `Founding/`,
+// `IdenticalNodes` start without identities, and form their cluster themselves.
 
 import Catalog
 import ClusterClient
@@ -24,7 +25,7 @@ import Telemetry
 /// `cluster/up`.
 ///
 /// Everything above `Environment` is the production code. TLS is replaced by `PlaintextChannel`,
-/// because OpenSSL's randomness cannot be seeded, and RocksDB by `SimulatedStore`.
+/// which is much faster, and RocksDB by `SimulatedStore`.
 package final class SimulatedCluster: Sendable {
     package let simulator: Simulator
     /// The machine on which clients run. It never fails.
@@ -180,27 +181,6 @@ package final class SimulatedCluster: Sendable {
         environment.simulatedLoops[0].spawn { await self.runNode(machine, in: environment) }
     }
 
-    var nodeOptions: NodeOptions {
-        var options = NodeOptions(
-            identityDirectory: Self.identityDirectory, dataDirectory: Self.dataDirectory)
-        options.access = self.settings.access
-        options.edge = self.settings.edge
-        options.acme = self.settings.cacheCertificate
-        options.log = self.settings.log
-        options.logLevel = self.settings.logLevel
-        options.segmentBytes = self.settings.segmentBytes
-        options.reserveBytes = self.settings.reserveBytes
-        options.sweep = self.settings.sweep
-        options.slotMoves = self.settings.slotMoves
-        options.placement = self.settings.placement
-        options.disk = self.settings.disk
-        options.disks = self.settings.chunkDisks.indices.map {
-            "\(SimulatedNode.mountDirectory)/\($0 + 1)"
-        }
-        options.maintenance = self.settings.maintenance
-        return options
-    }
-
     func security(of identity: NodeIdentity) -> NodeSecurity {
         let configuration = identity.configuration
         let peer = PeerIdentity.node(
@@ -213,7 +193,7 @@ package final class SimulatedCluster: Sendable {
     private func runNode(_ machine: SimulatedNode, in environment: SimulatedEnvironment) async {
         guard let member = self.member(on: machine) else { return }
         let (identity, security) = (member.identity, self.security(of: member.identity))
-        var options = self.nodeOptions
+        var options = self.settings.nodeOptions
         options.maxClusterVersion = (member.release ?? self.settings.release).rawValue
         do {
             let node = try await Node.start(
@@ -409,5 +389,27 @@ package struct SimulatedClusterSettings: Sendable {
         self.maintenance.firstHoldingsCheck = .seconds(2)
         self.maintenance.holdingsCheckPeriod = .seconds(60)
         self.maintenance.chunksPerStep = 16
+    }
+
+    var nodeOptions: NodeOptions {
+        var options = NodeOptions(
+            identityDirectory: SimulatedCluster.identityDirectory,
+            dataDirectory: SimulatedCluster.dataDirectory)
+        options.access = self.access
+        options.edge = self.edge
+        options.acme = self.cacheCertificate
+        options.log = self.log
+        options.logLevel = self.logLevel
+        options.segmentBytes = self.segmentBytes
+        options.reserveBytes = self.reserveBytes
+        options.sweep = self.sweep
+        options.slotMoves = self.slotMoves
+        options.placement = self.placement
+        options.disk = self.disk
+        options.disks = self.chunkDisks.indices.map {
+            "\(SimulatedNode.mountDirectory)/\($0 + 1)"
+        }
+        options.maintenance = self.maintenance
+        return options
     }
 }

@@ -21,7 +21,7 @@ struct SimulatedIdentities {
     static let httpsPort: UInt16 = 9400
 
     /// Enough partitions for every set of three homes among five nodes.
-    private static let partitionBits = 8
+    static let partitionBits = 8
 
     let credentials = SimulatedCredentials(
         accessKey: "HF0123456789ABCDEF", secret: "secretOfTheSimulatedCluster")

@@ -42,7 +42,8 @@ enum HoldfastSimulate {
         (clone), or all clocks are wrong for a while (wrong-clocks). Afterwards files, their
         history, backups and synced folders are checked. With slow-upload, forced-drain,
         restored-store, dying-stores or nearly-full, stores are replaced or lost, and the disks must
-        confirm whatever status, ok-to-stop and drains call safe.
+        confirm whatever status, ok-to-stop and drains call safe. With empty-volumes, identical
+        nodes form a cluster while they crash, are cut off and lose their volumes.
 
         With --scenario, one client runs a short script on five nodes, and machines crash just
         before a chosen step: a sync, a directory change, a write batch or a message. After
@@ -54,6 +55,10 @@ enum HoldfastSimulate {
           --sample N       crash at N evenly spaced steps, in every mode
           --at MODE:STEPS  crash at one step or at each step of a range: n3-killed:117,
                            n1-power-cut:1-20, all-power-cut:9
+
+        The scenarios founding, founding-of-three, lost-volumes and lost-data start identical nodes
+        from empty volumes, and are not part of all. They have further modes, such as n1-isolated,
+        n1-emptied and minority-orphaned. There must never be a second cluster or a second vote.
 
         With --raft, each seed runs 50 Raft groups without the rest of a node, and checks Raft's
         safety properties after every step.

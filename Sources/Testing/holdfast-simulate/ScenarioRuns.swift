@@ -1,6 +1,5 @@
 import IORuntime
 import Settings
-import SimulatedRuntime
 import Simulation
 
 /// Runs the requested crash scenarios: given crash points in this process, or sweeps over many
@@ -9,7 +8,7 @@ struct ScenarioRuns {
     private enum Extent {
         /// Runs without a crash, and reports the step counts.
         case baseline
-        case at(CrashPoint.Mode, ClosedRange<Int>)
+        case at(mode: Int, ClosedRange<Int>)
         /// Crashes at `sampleCount` steps in each mode, or at all steps if it is `nil`.
         case sweeps(sampleCount: Int?)
     }
@@ -17,7 +16,10 @@ struct ScenarioRuns {
     /// The number of crash points per worker, which balances its memory against its startup cost.
     private static let stepsPerWorker = 10
 
-    private let scenarios: [CrashScenario]
+    private static let crashes: [any SteppedScenario] = CrashScenario.allCases
+    private static let foundings: [any SteppedScenario] = FoundingScenario.allCases
+
+    private let scenarios: [any SteppedScenario]
     private let seeds: [UInt64]
     private let extent: Extent
     private let options: ParsedOptions
@@ -30,38 +32,40 @@ struct ScenarioRuns {
         ]
         try options.forbid(forSeeds, with: "scenario")
         let name = options.value("scenario") ?? "all"
-        let scenario = CrashScenario(rawValue: name)
+        let scenario = (Self.crashes + Self.foundings).first { $0.rawValue == name }
         guard scenario != nil || name == "all" else {
             throw UsageError(reason: "unknown scenario '\(name)'")
         }
-        self.scenarios = scenario.map { [$0] } ?? CrashScenario.allCases
+        if let scenario { self.scenarios = [scenario] } else { self.scenarios = Self.crashes }
         self.seeds = try options.seeds(defaultCount: 1)
-        self.extent = try Self.extent(options)
+        self.extent = try Self.extent(options, modes: self.scenarios[0].modes)
         self.options = options
         self.workers = workers
     }
 
-    private static func extent(_ options: ParsedOptions) throws(UsageError) -> Extent {
+    private static func extent(_ options: ParsedOptions, modes: [String]) throws(UsageError)
+        -> Extent
+    {
         let sample = try options.number("sample", in: 1...1_000_000)
         let given = [sample != nil, options.flag("every-step"), options.isGiven("at")]
         guard given.count(where: { $0 }) <= 1 else {
             throw UsageError(reason: "--every-step, --sample and --at are mutually exclusive")
         }
-        if let crashPoint = options.value("at") { return try Self.crashPoint(crashPoint) }
+        if let crashPoint = options.value("at") { return try Self.crashPoint(crashPoint, modes) }
         if let sample { return .sweeps(sampleCount: Int(sample)) }
         return options.flag("every-step") ? .sweeps(sampleCount: nil) : .baseline
     }
 
-    private static func crashPoint(_ text: String) throws(UsageError) -> Extent {
+    private static func crashPoint(_ text: String, _ modes: [String]) throws(UsageError) -> Extent {
         let parts = text.split(separator: ":", maxSplits: 1).map(String.init)
         let ends = parts.last?.split(separator: "-", maxSplits: 1).map { Int($0) } ?? []
         guard parts.count == 2,
-            let mode = CrashPoint.Mode(name: parts[0], nodeCount: CrashRun.nodeCount),
+            let mode = modes.firstIndex(of: parts[0]),
             let first = ends.first ?? nil, let last = ends.last ?? nil, first > 0, first <= last
         else {
             throw UsageError(reason: "--at: invalid value '\(text)': expected e.g. n3-killed:117")
         }
-        return .at(mode, first...last)
+        return .at(mode: mode, first...last)
     }
 
     /// Returns whether every run passed.
@@ -71,11 +75,11 @@ struct ScenarioRuns {
             for seed in self.seeds {
                 switch self.extent {
                 case .baseline:
-                    passed = self.runOnce(scenario, seed, nil)?.passed == true && passed
+                    passed = self.runOnce(scenario, seed, nil)?.violations.isEmpty == true && passed
                 case .at(let mode, let steps):
                     for step in steps {
-                        let report = self.runOnce(scenario, seed, CrashPoint(mode, step: step))
-                        passed = report?.passed == true && passed
+                        let report = self.runOnce(scenario, seed, (mode: mode, step: step))
+                        passed = report?.violations.isEmpty == true && passed
                     }
                 case .sweeps(let sampleCount):
                     passed = await self.sweep(scenario, seed, sampleCount) && passed
@@ -85,39 +89,42 @@ struct ScenarioRuns {
         return passed
     }
 
-    private func runOnce(_ scenario: CrashScenario, _ seed: UInt64, _ point: CrashPoint?)
-        -> CrashReport?
+    private func runOnce(
+        _ scenario: any SteppedScenario, _ seed: UInt64, _ point: (mode: Int, step: Int)?
+    )
+        -> StepReport?
     {
         do {
-            let run = try CrashRun(scenario, seed: seed, point)
-            run.simulator.trace.echo = self.options.traceEcho
-            let report = try run.run()
+            let report = try scenario.run(seed: seed, at: point, echo: self.options.traceEcho)
             HoldfastSimulate.show(report.line, report.violations)
-            if !report.passed { Self.showCommand(scenario, seed, point) }
+            if !report.violations.isEmpty { Self.showCommand(scenario, seed, point) }
             return report
         } catch {
-            Terminal.write("\(scenario) seed=\(seed): could not run: \(error)\n", to: .output)
+            Terminal.write(
+                "\(scenario.rawValue) seed=\(seed): could not run: \(error)\n", to: .output)
             return nil
         }
     }
 
-    private static func showCommand(_ scenario: CrashScenario, _ seed: UInt64, _ point: CrashPoint?)
-    {
+    private static func showCommand(
+        _ scenario: any SteppedScenario, _ seed: UInt64, _ point: (mode: Int, step: Int)?
+    ) {
         HoldfastSimulate.showCommand(
             ["--scenario", scenario.rawValue, "--seed", String(seed)]
-                + (point.map { ["--at", "\($0.mode.name):\($0.step)"] } ?? []))
+                + (point.map { ["--at", "\(scenario.modes[$0.mode]):\($0.step)"] } ?? []))
     }
 
     // MARK: Sweeps
 
-    private func sweep(_ scenario: CrashScenario, _ seed: UInt64, _ sampleCount: Int?) async -> Bool
+    private func sweep(_ scenario: any SteppedScenario, _ seed: UInt64, _ sampleCount: Int?) async
+        -> Bool
     {
-        guard let baseline = self.runOnce(scenario, seed, nil), baseline.passed else {
+        guard let baseline = self.runOnce(scenario, seed, nil), baseline.violations.isEmpty else {
             return false
         }
         var passed = true
-        for mode in CrashPoint.Mode.all(nodeCount: CrashRun.nodeCount) {
-            let parts = Self.parts(of: baseline.stepCount(of: mode), sampleCount)
+        for (mode, stepCount) in baseline.stepCounts.enumerated() {
+            let parts = Self.parts(of: stepCount, sampleCount)
             passed = await self.sweep(scenario, seed, mode, parts) && passed
         }
         return passed
@@ -137,13 +144,14 @@ struct ScenarioRuns {
     }
 
     private func sweep(
-        _ scenario: CrashScenario, _ seed: UInt64, _ mode: CrashPoint.Mode,
+        _ scenario: any SteppedScenario, _ seed: UInt64, _ mode: Int,
         _ parts: [ClosedRange<Int>]
     ) async -> Bool {
+        let name = scenario.modes[mode]
         let jobs = parts.map { steps in
             [
                 "--scenario", scenario.rawValue, "--seed", String(seed),
-                "--at", "\(mode.name):\(steps.lowerBound)-\(steps.upperBound)",
+                "--at", "\(name):\(steps.lowerBound)-\(steps.upperBound)",
             ]
         }
         var runCount = 0
@@ -164,13 +172,13 @@ struct ScenarioRuns {
                 failed += 1
                 let step = parts[index].lowerBound + runs
                 Terminal.write(
-                    "\(scenario.rawValue) seed=\(seed) \(mode.name) step=\(step) FAILED: "
+                    "\(scenario.rawValue) seed=\(seed) \(name) step=\(step) FAILED: "
                         + "the process \(abnormalExit)\n", to: .output)
-                Self.showCommand(scenario, seed, CrashPoint(mode, step: step))
+                Self.showCommand(scenario, seed, (mode: mode, step: step))
             }
         }
         Terminal.write(
-            "\(scenario.rawValue) seed=\(seed) \(mode.name): \(runCount) runs, \(failed) failed\n",
+            "\(scenario.rawValue) seed=\(seed) \(name): \(runCount) runs, \(failed) failed\n",
             to: .output)
         return failed == 0
     }

@@ -14,6 +14,8 @@ struct SeedRuns {
         "fault": ["sync", "raft", "nodes", "minutes", "workload", "no-rare-paths"],
     ]
 
+    private static let foundingName = "empty-volumes"
+
     private let options: ParsedOptions
     private let workers: WorkerProcesses
     private let seeds: [UInt64]
@@ -57,8 +59,8 @@ struct SeedRuns {
         if let name = options.value("fault") {
             self.fault = RecoveryRun.Fault(rawValue: name)
             self.scenario = SafetyScenario(rawValue: name)
-            if self.fault != nil { try options.forbid(["bug"], with: "fault") }
-            if self.fault == nil, self.scenario == nil {
+            if self.scenario == nil { try options.forbid(["bug"], with: "fault") }
+            if self.fault == nil, self.scenario == nil, name != Self.foundingName {
                 throw UsageError(reason: "unknown fault '\(name)'")
             }
         }
@@ -104,6 +106,9 @@ struct SeedRuns {
 
     private func report(of seed: UInt64) throws -> (line: String, violations: [String]) {
         if self.options.flag("raft") { return RaftRun.report(of: seed, bug: self.settings.bug) }
+        if self.options.value("fault") == Self.foundingName {
+            return FoundingRun.report(of: seed, echo: self.options.traceEcho)
+        }
         if let fault = self.fault {
             let run = try RecoveryRun(fault, seed: seed)
             run.simulator.trace.echo = self.options.traceEcho

@@ -1,0 +1,173 @@
+"""Nodes with the same list of peers and the same secret form one cluster, whatever happens to their volumes."""
+
+import contextlib
+import http.client
+import json
+import os
+import secrets
+import shutil
+import subprocess
+
+import pytest
+
+from support.cluster import PROGRAM, Cluster, free_base_port, wait_for
+
+PASSWORD = "correct horse battery"
+LISTENERS = {"http": 0, "admin": 100, "peer": 200, "https": 400}
+
+
+class IdenticalNodes(Cluster):
+    """Nodes that differ only in their ports and machines' names. None runs at first."""
+
+    def __init__(self, directory, nodes):
+        super().__init__(directory, nodes)
+        self.base = free_base_port()
+        self.node_env = os.environ | {
+            "HOLDFAST_PEERS": ",".join(self.address(node, "peer") for node in self.nodes),
+            "HOLDFAST_CLUSTER_SECRET": secrets.token_hex(32), "HOLDFAST_INITIAL_ADMIN_PASSWORD": PASSWORD}
+        for node in self.nodes:
+            self.home(node).mkdir()
+            options = [f"--{name}-listen {self.address(node, name)}" for name in LISTENERS]
+            (self.home(node) / "options").write_text(" ".join([*options, f"--machine m{node}"]))
+
+    def __enter__(self):
+        return self
+
+    def home(self, node):
+        return self.directory / f"node-{node}"
+
+    def address(self, node, listener):
+        return f"127.0.0.1:{self.base + LISTENERS[listener] + node}"
+
+    def get(self, node, path):
+        """The status and text from the admin port, which is closed for a moment when a node gets its identity."""
+        assert self.processes[node].poll() is None, self.log_tails()
+        with contextlib.closing(http.client.HTTPConnection(self.address(node, "admin"), timeout=10)) as admin:
+            try:
+                admin.request("GET", path)
+                response = admin.getresponse()
+                return response.status, response.read().decode()
+            except OSError:
+                return None, ""
+
+    def is_ready(self, node):
+        return self.get(node, "/readyz")[0] == 200 and (self.home(node) / "identity/running.conf").exists()
+
+    def empty(self, node, volumes=("data", "identity")):
+        self.kill(node)
+        for volume in volumes:
+            shutil.rmtree(self.home(node) / volume)
+
+    def expect_waiting(self, node, reason):
+        wait_for(f"node {node} says '{reason}'", lambda: reason in self.get(node, "/readyz")[1], seconds=60)
+        assert [self.get(node, path)[0] for path in ("/healthz", "/readyz", "/startupz")] == [200, 503, 503]
+        assert not (self.home(node) / "identity/node.conf").exists()
+
+    def settle(self):
+        """Waits until the nodes are the only members and voters of one cluster, and returns their IDs."""
+        for node in self.nodes:
+            wait_for(f"node {node} has caught up",
+                     lambda: self.is_ready(node) and self.get(node, "/startupz")[0] == 200, seconds=240)
+        assert len({self.setting(node, "cluster") for node in self.nodes}) == 1
+        ids = [int(self.setting(node, "node")) for node in self.nodes]
+
+        def is_complete():
+            status = json.loads(self.get(1, "/status/cluster")[1])
+            lists = [[member["id"] for member in status["nodes"]], *(group["voters"] for group in status["groups"])]
+            return all(sorted(found) == sorted(ids) for found in lists)
+
+        wait_for(f"the members and voters are {ids}", is_complete, seconds=120)
+        return ids
+
+    def operate(self, node, *arguments):
+        """Runs an operator's command with one node's identity volume."""
+        subprocess.run([PROGRAM, *arguments, "--dir", self.home(node) / "identity"], check=True, timeout=60)
+
+    def store(self):
+        """Stores a file, and returns a function that checks it through every node."""
+        admin, content = self.sign_in("admin", PASSWORD), os.urandom(1_000_000)
+        admin.send("PUT", "content/admin/file", content, status=201)
+
+        def check():
+            for node in self.nodes:
+                assert admin.at(node - 1).send("GET", "content/admin/file") == content
+
+        return check
+
+
+def test_five_empty_nodes_wait_for_the_last_and_serve_within_15_seconds(tmp_path):
+    with IdenticalNodes(tmp_path, 5) as cluster:
+        cluster.start(4, 1, 5, 2, wait=False)
+        for node in (4, 1, 5, 2):
+            cluster.expect_waiting(node, cluster.address(3, "peer"))
+        cluster.start(3, wait=False)
+        wait_for("all nodes are ready", lambda: all(map(cluster.is_ready, cluster.nodes)), seconds=15)
+        assert len({cluster.setting(node, "cluster") for node in cluster.nodes}) == 1
+        cluster.store()()
+        for node in cluster.nodes:
+            cluster.operate(node, "user", "list")
+            assert cluster.node_env["HOLDFAST_CLUSTER_SECRET"] not in (cluster.home(node) / "log").read_text()
+
+
+@pytest.mark.long
+def test_the_first_node_returns_empty_as_a_new_node_and_only_with_a_quorum(tmp_path):
+    with IdenticalNodes(tmp_path, 5) as cluster:
+        cluster.start(*cluster.nodes)
+        assert cluster.settle() == [1, 2, 3, 4, 5]
+        check = cluster.store()
+        for node in (2, 3, 4, 5):
+            cluster.kill(node)
+        cluster.empty(1)
+        cluster.start(1, wait=False)
+        cluster.expect_waiting(1, cluster.address(2, "peer"))
+        cluster.start(2, 3, wait=False)
+        cluster.expect_waiting(1, "cannot admit this node")
+        cluster.start(4, 5)
+        assert cluster.settle() == [6, 2, 3, 4, 5]
+        cluster.operate(1, "user", "list")
+
+        cluster.empty(2, volumes=["data"])
+        cluster.start(2)
+        assert cluster.settle() == [6, 7, 3, 4, 5]
+        check()
+
+
+@pytest.mark.long
+def test_a_founding_resumes_after_all_nodes_are_killed_and_members_need_no_secret(tmp_path):
+    with IdenticalNodes(tmp_path, 3) as cluster:
+        for line in ("promised to found a cluster", "founded a cluster"):
+            cluster.start(*cluster.nodes, wait=False)
+            wait_for(line, lambda: line in (cluster.home(1) / "log").read_text())
+            for node in cluster.nodes:
+                cluster.kill(node)
+        cluster.start(*cluster.nodes)
+        check = cluster.store()
+        for node in cluster.nodes:
+            cluster.kill(node)
+        del cluster.node_env["HOLDFAST_CLUSTER_SECRET"]
+        cluster.start(*cluster.nodes)
+        assert cluster.settle() == [1, 2, 3]
+        check()
+
+
+@pytest.mark.long
+def test_a_member_without_the_authority_fetches_it(tmp_path):
+    with IdenticalNodes(tmp_path, 3) as cluster:
+        cluster.start(*cluster.nodes)
+        cluster.empty(3, volumes=["identity/authority"])
+        cluster.start(3)
+        wait_for("node 3 has the root key", (cluster.home(3) / "identity/authority/ca.key").exists)
+        cluster.operate(3, "user", "list")
+
+
+def test_a_short_secret_is_refused_and_a_wrong_one_counts_as_silence(tmp_path):
+    with IdenticalNodes(tmp_path, 3) as cluster:
+        cluster.start(1, 2, wait=False)
+        cluster.node_env["HOLDFAST_CLUSTER_SECRET"] = "short"
+        cluster.start(3, wait=False)
+        assert cluster.processes[3].wait(timeout=20) != 0
+        assert "HOLDFAST_CLUSTER_SECRET is too short" in (cluster.home(3) / "log").read_text()
+        cluster.node_env["HOLDFAST_CLUSTER_SECRET"] = secrets.token_hex(32)
+        cluster.start(3, wait=False)
+        for node in cluster.nodes:
+            cluster.expect_waiting(node, "another cluster secret")
