@@ -96,7 +96,7 @@ def stages_of(tier, logs):
                  "--scenario lost-volumes --sample 2", "--scenario lost-data --sample 2",
                  "--fault empty-volumes --seeds 12"]
     add("founding", "faults while identical nodes form a cluster", compute, [tests],
-        lambda: [Job([product(kind, "holdfast-simulate"), *line.split()]) for line in foundings])
+        lambda: [Job([product(kind, "holdfast-simulate"), *line.split()], line.split()[1]) for line in foundings])
     add("bug-hunt", "bugs planted in the simulator", compute, [tests], run("holdfast-simulate --bug all"))
     add("planted-bugs", "bugs planted in the sync planner", compiler, [packages], run("ops/plant-bugs"), is_background=True)
     return stages, stages if tier == "long" else standard
