@@ -1,6 +1,6 @@
 # See ops/guide/kubernetes.md.
 
-# 1, or at least 3. Three nodes tolerate the loss of one, and five of two.
+# 1, or 3 to 99. Three nodes tolerate the loss of one, and five of two.
 replicaCount: 5
 # A lower replicaCount is refused unless this repeats it. Drain the nodes first.
 confirmShrinkTo: 0
@@ -121,12 +121,14 @@ securityContext:
 startupProbe:
   httpGet: {path: /startupz, port: admin}
   periodSeconds: 2
-  timeoutSeconds: 2
+  timeoutSeconds: 5
   failureThreshold: 1000000000
+# Probes on a client port tell the node that it is behind a load balancer. Only then does it ask
+# clients to close their connections before it stops.
 readinessProbe:
-  httpGet: {path: /readyz, port: admin}
+  httpGet: {path: /readyz, port: http}
   periodSeconds: 2
-  timeoutSeconds: 2
+  timeoutSeconds: 5
   failureThreshold: 2
 livenessProbe:
   httpGet: {path: /healthz, port: admin}
