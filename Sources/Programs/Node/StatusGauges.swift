@@ -66,6 +66,13 @@ struct StatusGauges {
         ).set(growth)
     }
 
+    private func add(_ operation: LongOperation) {
+        self.set(
+            "holdfast_cluster_operation_state", ["operation": operation.name],
+            to: operation.isStalled ? 3 : operation.reason == nil ? 1 : 2,
+            "A long operation, such as a repair or a backup. 1: running; 2: waiting; 3: stalled.")
+    }
+
     /// - Parameter status: `nil` before the first check.
     func add(_ status: ClusterStatus?) {
         for check in HealthCheck.allCases {
@@ -86,6 +93,7 @@ struct StatusGauges {
                 "holdfast_coding_saved_bytes", to: counts.bytesSaved,
                 "The disk space saved, compared with three copies.")
         }
+        for operation in status?.operations ?? [] { self.add(operation) }
         let down = nodes.count { $0.state == .down }
         for (state, count) in [("up", nodes.count - down), ("down", down)] {
             self.set(

@@ -332,6 +332,11 @@ def test_an_outage_raises_its_alert(nodes, prometheus, name):
 def test_every_query_of_the_dashboard_has_a_result(nodes, prometheus):
     upload(nodes)
     back_up(nodes)
+    # An operation has a series only while it lasts, and this repair waits for the node.
+    nodes.kill(3)
+    upload(nodes)
+    waiting = 'holdfast_cluster_operation_state{operation="repair and rebalancing"} == 2'
+    wait_for(waiting, lambda: prometheus.query(waiting), seconds=60)
     for panel in json.loads((MONITORING / "dashboard.json").read_text())["panels"]:
         for target in panel["targets"]:
             expression = target["expr"].replace("$job", "holdfast").replace("$__rate_interval", "1m")
