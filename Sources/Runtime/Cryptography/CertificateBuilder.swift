@@ -168,7 +168,7 @@ enum PEM {
         var start: UnsafePointer<CChar>?
         let count = holdfast_bio_contents(bio, &start)
         let bytes = UnsafeBufferPointer(start: start, count: count)
-        return String(repairing: bytes.map { UInt8(bitPattern: $0) })
+        return String(repairing: bytes.map { UInt8(truncatingIfNeeded: $0) })
     }
 }
 

@@ -108,6 +108,6 @@ public enum NodeURI {
         var text = [CChar](repeating: 0, count: Self.lengthLimit)
         let count = holdfast_certificate_uri(certificate, &text, text.count)
         guard count >= 0 else { return nil }
-        return String(checking: text[..<count].map { UInt8(bitPattern: $0) })
+        return String(checking: text[..<count].map { UInt8(truncatingIfNeeded: $0) })
     }
 }

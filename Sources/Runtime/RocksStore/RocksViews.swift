@@ -69,7 +69,7 @@ final class RocksCursor: OrderedCursor {
         snapshot?.pin(self.reads)
         self.bound = range.end.map { end in
             let bound = UnsafeMutableBufferPointer<CChar>.allocate(capacity: end.count)
-            _ = bound.initialize(from: end.lazy.map { CChar(bitPattern: $0) })
+            _ = bound.initialize(from: end.lazy.map { CChar(truncatingIfNeeded: $0) })
             return bound
         }
         if let bound = self.bound {
