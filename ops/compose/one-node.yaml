@@ -3,6 +3,8 @@
 services:
   node1:
     image: holdfast:0.2.0
+    build: {context: ../.., dockerfile: ops/packaging/Containerfile}
+    pull_policy: never
     hostname: node1
     ports: ["9401:9401"]
     environment:
@@ -13,9 +15,6 @@ services:
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
-    healthcheck:
-      test: [CMD, curl, -fsS, "http://127.0.0.1:9101/readyz"]
-      interval: 5s
 
 volumes:
   node1:

@@ -3,6 +3,8 @@
 services:
   node1:
     image: holdfast:0.2.0
+    build: {context: ../.., dockerfile: ops/packaging/Containerfile}
+    pull_policy: never
     hostname: node1
     # The engine binds the low ports, so the node needs no capability.
     ports: ["80:9001", "443:9401"]
@@ -15,9 +17,6 @@ services:
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
-    healthcheck:
-      test: [CMD, curl, -fsS, "http://127.0.0.1:9101/readyz"]
-      interval: 5s
 
 volumes:
   node1:

@@ -59,7 +59,10 @@ def stages_of(tier, logs):
         add("unit", "the fastest Swift suites", compute, [tests], lambda: swift_jobs(kind, "unit"))
         return stages, stages
 
-    add("clients", "real clients, browsers and the guides' commands", clock, [python, program],
+    old = add("build-old", "builds the last release, unless HOLDFAST_OLD_PROGRAM names it", compiler, [packages],
+              run("ops/setup/build-last-release"), is_setup=True, is_background=True)
+    add("clients", "real clients, browsers and the guides' commands", clock,
+        [python, program, old] if tier == "long" else [python, program],
         lambda: client_jobs(kind, logs / "clients", is_long=tier == "long"))
     # These are the longest single jobs, so they come first. One second means one round, with a tenth of the inputs.
     add("fuzz", "mutated inputs for every parser", compute, [tests],
@@ -75,7 +78,7 @@ def stages_of(tier, logs):
     add("fuzz-log", "mutated commands of the recorded log", compute, [tests], run(
         "holdfast-fuzz --target wire.Catalog.CatalogCommand --seconds 3 --samples Tests/Core/CatalogTests/Recordings/log.txt"))
     add("formats", "the recorded encodings", compute, [tests], run("holdfast-fuzz --formats Tests/Formats/messages.txt"))
-    standard = list(stages)
+    standard = [stage for stage in stages if stage is not old]
 
     quick = builds("build-quick", "builds the quick program", [program], "--quick holdfast holdfast-chaos",
                    is_background=True)
@@ -85,8 +88,6 @@ def stages_of(tier, logs):
         lambda: client_jobs("quick", logs / "clients-quick", is_long=False))
     add("chunk-disks", "failing disks, as root", clock, [program], run("holdfast-chaos chunk-disks"))
     add("coding", "erasure coding under kills", clock, [program], run("holdfast-chaos erasure-coding"))
-    old = add("build-old", "builds the last release, unless HOLDFAST_OLD_PROGRAM names it", compiler, [packages],
-              run("ops/setup/build-last-release"), is_setup=True, is_background=True)
     add("upgrade", "a rolling upgrade from the last release", clock, [program, old], lambda: upgrade_jobs(kind))
     llhttp = add("build-llhttp", "builds llhttp", compiler, [packages], run("ops/setup/build-llhttp"), is_setup=True)
     add("fuzz-framing", "our HTTP parser against llhttp", compute, [tests, llhttp],

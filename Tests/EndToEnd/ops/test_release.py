@@ -10,11 +10,14 @@ import subprocess
 import time
 
 import pytest
+import yaml
 
+from files.test_thumbnails import PDF
 from support.cluster import PIXEL, PROGRAM, ROOT, WEAK_HASHES, wait_for
 from support.containers import Compose, Machine, run
 
 SUITE = platform.freedesktop_os_release().get("VERSION_CODENAME")
+NODES = [f"node{number}" for number in range(1, 6)]
 RETRY = ["--retry", "30", "--retry-delay", "1", "--retry-all-errors"]
 
 
@@ -22,7 +25,18 @@ def test_the_changelog_and_compose_files_name_the_version():
     version = re.fullmatch(r"holdfast (\S+) \(commit [0-9a-f]{12}, (quick|full) build\)\n", run(PROGRAM, "--version"))[1]
     assert re.search(r"(?m)^## (\S+)", (ROOT / "CHANGELOG.md").read_text())[1] == version
     for file in (ROOT / "ops/compose").glob("*.yaml"):
-        assert re.findall(r"image: holdfast:(.*)", file.read_text()) == [version]
+        assert set(re.findall(r"image: holdfast:(.*)", file.read_text())) == {version}
+
+
+def test_each_compose_file_builds_the_image_once_and_never_pulls_it():
+    files = list((ROOT / "ops/compose").glob("*.yaml"))
+    assert ROOT / yaml.safe_load((ROOT / "compose.yaml").read_text())["include"][0] in files
+    for file in files:
+        services = yaml.safe_load(file.read_text())["services"].values()
+        ours = [service for service in services if service["image"].startswith("holdfast:")]
+        assert {service.get("pull_policy") for service in ours} == {"never"}, file
+        [build] = [service["build"] for service in ours if "build" in service]
+        assert (file.parent / build["context"]).samefile(ROOT) and (ROOT / build["dockerfile"]).is_file()
 
 
 def test_an_installed_program_refuses_weak_password_hashes(tmp_path):
@@ -74,6 +88,8 @@ def bundle(dist, tmp_path_factory):
     image = run(*buildah, "pull", "--quiet", f"docker-archive:{next(dist.glob('*.image.tar'))}").strip()
     run(*buildah, "push", image, f"oci:{directory}/oci:image")
     run("umoci", "unpack", "--image", f"{directory}/oci:image", directory / "bundle")
+    configuration = json.loads(run(*buildah, "inspect", "--type", "image", image))["Docker"]
+    (directory / "bundle/image.json").write_text(json.dumps(configuration))
     yield directory / "bundle"
     shutil.rmtree(directory)
 
@@ -92,13 +108,13 @@ class Administrator:
         return subprocess.run([*self.curl, *options, f"{self.url}/v1/{path}"], input=body, stdout=subprocess.PIPE,
                               check=True, timeout=90).stdout
 
-    def upload_image(self):
+    def upload_image(self, name="pixel.png", content=PIXEL):
         """Also checks that the thumbnail's sandbox works inside the service's own."""
-        file = json.loads(self.send("content/admin/pixel.png", "-XPUT", "--data-binary", "@-", body=PIXEL))
+        file = json.loads(self.send(f"content/admin/{name}", "-XPUT", "--data-binary", "@-", body=content))
         assert self.send(f"files/{file['id']}/thumbnail").startswith((b"\xff\xd8", b"RIFF"))
 
-    def has_image(self):
-        return self.send("content/admin/pixel.png") == PIXEL
+    def has_image(self, name="pixel.png"):
+        return self.send(f"content/admin/{name}") == PIXEL
 
 
 @pytest.mark.long
@@ -188,50 +204,120 @@ def test_the_archive_serves_alone_and_uses_libraries_that_are_installed_later(su
         admin.upload_image()
 
 
+def sign_in(compose):
+    return Administrator(compose, "https://localhost:9401", compose.directory / "volume-node1/identity",
+                         "--connect-to", f"::{compose.addresses.get('proxy', compose.addresses['node1'])}:")
+
+
+def bring_up(compose):
+    """Starts all services, waits until their nodes are one healthy cluster, and signs in."""
+    nodes = [name for name in NODES if name in compose.services]
+
+    def is_complete():
+        status = compose.attempt("node1", "holdfast", "status", "--json")
+        return status.returncode == 0 and json.loads(status.stdout).get("toleratedLosses") == len(nodes) // 2
+
+    compose.up()
+    compose.await_health(*nodes)
+    wait_for("all nodes vote", is_complete, seconds=120)
+    return sign_in(compose)
+
+
 @pytest.mark.long
 def test_one_container_serves_without_root_and_keeps_its_files(bundle, tmp_path):
     with Compose(ROOT / "ops/compose/one-node.yaml", bundle, tmp_path) as compose:
-        def up():
-            compose.up()
-            wait_for("the container is healthy", lambda: compose.is_healthy("node1"), seconds=60)
-            return Administrator(compose, "https://localhost:9401", tmp_path / "volume-node1/identity",
-                                 "--connect-to", f"::{compose.addresses['node1']}:")
-
-        up().upload_image()
+        bring_up(compose).upload_image()
         assert compose.attempt("node1", "id", "-u").stdout == "10001\n"
+        assert compose.attempt("node1", "cat", "/etc/debian_version").stdout.startswith("13.")
         assert compose.attempt("node1", "holdfast", "user", "add", "ada").returncode == 0
         assert compose.stop("node1") == [0]
-        assert up().has_image()
+        assert bring_up(compose).has_image()
+
+
+@pytest.mark.long
+def test_the_images_decoders_work_in_the_sandbox(bundle, tmp_path):
+    run("ffmpeg", "-f", "lavfi", "-i", "testsrc2=d=0.2", "-c:v", "libx264", tmp_path / "video.mp4")
+    photos = [tmp_path / f"photo.{suffix}" for suffix in ("jpg", "webp", "gif", "tiff", "avif")]
+    for photo in photos:
+        run("vips", "black", photo, 64, 64, "--bands", 3)
+    with Compose(ROOT / "ops/compose/one-node.yaml", bundle, tmp_path) as compose:
+        admin = bring_up(compose)
+        admin.upload_image("page.pdf", PDF)
+        for file in *photos, tmp_path / "video.mp4", ROOT / "Tests/EndToEnd/files/upright.heic":
+            admin.upload_image(file.name, file.read_bytes())
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("address", ["8101", "0.0.0.0:8101"])
+def test_the_health_check_follows_the_admin_port_and_ignores_a_proxy(bundle, tmp_path, address):
+    with Compose(ROOT / "ops/compose/one-node.yaml", bundle, tmp_path) as compose:
+        compose.services["node1"]["environment"] |= {"HOLDFAST_ADMIN_LISTEN": address, "http_proxy": "http://127.0.0.1:1"}
+        compose.up()
+        compose.await_health("node1")
 
 
 @pytest.mark.long
 def test_the_public_container_listens_behind_ports_80_and_443(bundle, tmp_path):
     with Compose(ROOT / "ops/compose/public.yaml", bundle, tmp_path) as compose:
         compose.up()
-        wait_for("the container is healthy", lambda: compose.is_healthy("node1"), seconds=60)
+        compose.await_health("node1")
         for url in "http://{}:9001/readyz", "https://{}:9401/readyz":
             run(*compose.in_network, "curl", "-fsSk", "--noproxy", "*", url.format(compose.addresses["node1"]))
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("name", ["minio", "object_store"])
+def test_a_container_serves_another_under_its_service_name(bundle, tmp_path, name):
+    example = (ROOT / "ops/compose/replace-minio.yaml").read_text()
+    (tmp_path / "compose.yaml").write_text(example.replace("minio", name))
+    with Compose(tmp_path / "compose.yaml", bundle, tmp_path) as compose:
+        compose.up()
+        assert compose.processes["app"].wait(60) == 0
+        assert "Hello from S3" in (tmp_path / "app/log").read_text()
+
+
+@pytest.mark.long
 def test_five_containers_form_one_cluster_that_tolerates_two_failures(bundle, tmp_path):
     with Compose(ROOT / "ops/compose/five-nodes.yaml", bundle, tmp_path) as compose:
-        def sign_in():
-            return Administrator(compose, "https://localhost:9401", tmp_path / "volume-node1/identity",
-                                 "--connect-to", f"::{compose.addresses['proxy']}:")
-
-        def tolerates_two():
-            status = compose.attempt("node1", "holdfast", "status", "--json")
-            return status.returncode == 0 and json.loads(status.stdout).get("toleratedLosses") == 2
-
-        compose.up()
-        wait_for("five nodes vote", tolerates_two, seconds=60)
-        admin = sign_in()
+        compose.up("node5", "node1", "node4", "node2")
+        wait_for("node1 names the missing node",
+                 lambda: "node3" in compose.attempt("node1", "curl", "http://127.0.0.1:9101/readyz").stdout)
+        assert not compose.is_healthy("node1")
+        admin = bring_up(compose)
         admin.upload_image()
         assert b'"172.29.94.1"' in admin.send("audit"), "the nodes see the client's address"
+        assert compose.attempt("node4", "holdfast", "user", "add", "ada").returncode == 0
 
         compose.stop(*compose.processes)
-        compose.up()
-        wait_for("the cluster restarts", tolerates_two, seconds=60)
+        bring_up(compose)
         compose.stop("node1", "node2")
-        assert sign_in().has_image()
+        assert sign_in(compose).has_image()
+
+        shutil.rmtree(tmp_path / "volume-node1")
+        compose.up()
+        compose.await_health(*NODES)
+        assert "ada" in compose.attempt("node1", "holdfast", "user", "list").stdout, "node1 joined the same cluster"
+
+
+@pytest.fixture(scope="module")
+def first_release(tmp_path_factory):
+    """The unpacked archive of release 0.1.0, with its Compose files."""
+    directory = tmp_path_factory.mktemp("first-release")
+    program = subprocess.check_output(ROOT / "ops/setup/build-last-release", text=True).strip()
+    run("tar", "-xf", run(ROOT / "ops/packaging/build-archive", program, directory).strip(), cwd=directory)
+    for name in "one-node.yaml", "five-nodes.yaml", "haproxy.cfg":
+        (directory / "holdfast-0.1.0" / name).write_text(run("git", "show", f"c2e6397c0d28:ops/compose/{name}", cwd=ROOT))
+    return directory / "holdfast-0.1.0"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", ["one-node.yaml", "five-nodes.yaml"])
+def test_the_volumes_of_the_first_release_start_and_can_go_back(bundle, first_release, tmp_path, name):
+    with Compose(first_release / name, bundle, tmp_path, first_release) as old:
+        bring_up(old).upload_image()
+    with Compose(ROOT / "ops/compose" / name, bundle, tmp_path) as new:
+        admin = bring_up(new)
+        assert admin.has_image()
+        admin.upload_image("new.png")
+    with Compose(first_release / name, bundle, tmp_path, first_release) as old:
+        assert bring_up(old).has_image("new.png")

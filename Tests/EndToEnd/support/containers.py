@@ -64,14 +64,15 @@ class Machine:
 class Compose:
     """Runs the services of a Compose file with crun, on a bridge, with their names in DNS.
 
-    `bundle` is our image as unpacked by umoci. This machine's HAProxy stands in for the proxy's image.
+    `bundle` is our image as unpacked by umoci, with its configuration in `image.json`. `program` is an unpacked
+    archive that replaces the image's. This machine's HAProxy stands in for the proxy's image.
     """
 
-    def __init__(self, file, bundle, directory):
+    def __init__(self, file, bundle, directory, program=None):
         self.services = yaml.safe_load(run("docker-compose", "--file", file, "config").replace("$$", "$"))["services"]
         self.bundle, self.directory, self.project = bundle, directory, unique("holdfast")
         self.in_network = ["ip", "netns", "exec", self.project]
-        self.processes = {}
+        self.program, self.processes = program, {}
         self.addresses = {
             name: service.get("networks", {}).get("default", {}).get("ipv4_address", f"172.29.94.{130 + index}")
             for index, (name, service) in enumerate(self.services.items()) if "network_mode" not in service}
@@ -112,6 +113,8 @@ class Compose:
                 self.up(other)
                 if rule["condition"] == "service_completed_successfully":
                     assert self.processes[other].wait(120) == 0
+                elif rule["condition"] == "service_healthy":
+                    self.await_health(other)
             if name not in self.processes:
                 (self.directory / name).mkdir(exist_ok=True)
                 command = self.proxy_command() if name == "proxy" else self.container_command(name)
@@ -134,7 +137,12 @@ class Compose:
 
     def is_healthy(self, name):
         assert self.processes[name].poll() is None, f"{name} exited"
-        return self.attempt(name, *self.services[name]["healthcheck"]["test"][1:]).returncode == 0
+        default = json.loads((self.bundle / "image.json").read_text())["config"]["Healthcheck"]["Test"]
+        form, *command = self.services[name].get("healthcheck", {}).get("test", default)
+        return self.attempt(name, *{"CMD": [], "CMD-SHELL": ["/bin/sh", "-c"]}[form], *command).returncode == 0
+
+    def await_health(self, *names):
+        wait_for(f"{names} are healthy", lambda: all(map(self.is_healthy, names)), seconds=60)
 
     @property
     def crun(self):
@@ -153,14 +161,16 @@ class Compose:
         spec |= {"root": {"path": str(root), "readonly": service["read_only"]}, "hostname": service.get("hostname", "")}
         process = spec["process"]
         process |= {"terminal": False, "capabilities": {}, "rlimits": [], "cwd": service.get("working_dir", "/"),
-                    "args": service.get("entrypoint", process["args"])}
+                    "args": service.get("entrypoint", process["args"]) + service.get("command", [])}
         process["env"] += [f"{key}={value}" for key, value in service.get("environment", {}).items()]
         process["env"].append("HOLDFAST_SPACE_WARNING_PERCENT=100")
         network = next(namespace for namespace in spec["linux"]["namespaces"] if namespace["type"] == "network")
         network["path"] = f"/run/netns/{self.project}-{service.get('network_mode', name).removeprefix('service:')}"
         spec["mounts"].append(
             {"source": str(self.directory / "resolv.conf"), "destination": "/etc/resolv.conf", "options": ["bind"]})
-        for volume, destination, mode in (text.split(":") for text in service["volumes"]):
+        if self.program:
+            spec["mounts"].append({"source": str(self.program), "destination": "/opt/holdfast", "options": ["bind"]})
+        for volume, destination, mode in (text.split(":") for text in service.get("volumes", [])):
             source = self.directory / f"volume-{volume}"
             if not source.exists():
                 run("cp", "--archive", f"{root}{destination}", source)  # As Docker fills a new volume.
