@@ -57,8 +57,8 @@ public struct SigV2Claim: Equatable, Sendable {
         }
         return SigV2Claim(
             accessKey: accessKey, isPresigned: true, time: Timestamp(milliseconds: seconds * 1_000),
-            stringsToSign: Self.texts(of: request, query, dates: [expires]), signature: signature,
-            payload: .unsigned)
+            stringsToSign: try Self.texts(of: request, query, dates: [expires]),
+            signature: signature, payload: .unsigned)
     }
 
     /// Returns a refusal if the URL has expired, or the header's date is over 15 minutes off.
@@ -93,7 +93,7 @@ public struct SigV2Claim: Equatable, Sendable {
         if let date = request.only("date"), Self.parseDate(date) != nil { dates.append(date) }
         return SigV2Claim(
             accessKey: String(repairing: credential[..<colon]), isPresigned: false, time: time,
-            stringsToSign: Self.texts(of: request, query, dates: dates), signature: signature,
+            stringsToSign: try Self.texts(of: request, query, dates: dates), signature: signature,
             payload: try Self.readPayload(of: request))
     }
 
@@ -113,7 +113,10 @@ public struct SigV2Claim: Equatable, Sendable {
 
     private static func texts(
         of request: SignableRequest, _ query: QueryParameters, dates: [String]
-    ) -> [String] {
+    ) throws(SigV4Refusal) -> [String] {
+        guard !query.parameters.contains(where: Self.hidesParameter) else {
+            throw .malformedQuery("A value that contains a subresource requires Version 4")
+        }
         let path: [UInt8] = request.bucketPrefix + request.rawPath
         var paths = [String(repairing: path)]
         // boto requests `/bucket`, but signs `/bucket/`, which is the same resource.
@@ -133,8 +136,9 @@ public struct SigV2Claim: Equatable, Sendable {
     /// The end of the year 9999, after which times can't be formatted.
     private static let latestExpirySeconds: Int64 = 253_402_300_799
 
+    /// Joins repeated headers, so that adding a second one breaks the signature.
     private static func value(_ name: String, of request: SignableRequest) -> String {
-        request.values(of: name).first.map { String(repairing: $0) } ?? ""
+        request.values(of: name).map { String(repairing: $0) }.joined(separator: ",")
     }
 
     /// Returns the canonicalized `x-amz-` headers: sorted by name, one per line, with values
@@ -157,6 +161,20 @@ public struct SigV2Claim: Equatable, Sendable {
         "response-expires", "restore", "select", "select-type", "storageClass", "tagging",
         "torrent", "uploadId", "uploads", "versionId", "versioning", "versions", "website",
     ]
+
+    /// Values are signed unescaped, so `response-expires=0%26versionId=1` has the signature of a
+    /// request for one version, but would read the current one.
+    private static func hidesParameter(_ parameter: QueryParameters.Parameter) -> Bool {
+        guard Self.signedParameters.contains(String(repairing: parameter.name)),
+            let start = parameter.value.firstIndex(of: UInt8(ascii: "&"))
+        else { return false }
+        let pieces: [ArraySlice<UInt8>] = parameter.value[start...].split(
+            separator: UInt8(ascii: "&"))
+        return pieces.contains { piece in
+            let name: ArraySlice<UInt8> = piece.prefix { $0 != UInt8(ascii: "=") }
+            return Self.signedParameters.contains(String(repairing: name))
+        }
+    }
 
     private static func subresources(of query: QueryParameters) -> String {
         let signed = query.parameters.map {

@@ -57,6 +57,22 @@ import Testing
         #expect(try Self.claim("/b/k", both)?.stringsToSign == object)
     }
 
+    @Test(arguments: ["Content-MD5", "Content-Type"])
+    func `a repeated header changes what is signed`(name: String) throws {
+        let headers = [Self.header, ("Date", Self.date), (name, "a")]
+        let once = try Self.claim("/b/k", headers)
+        let twice = try Self.claim("/b/k", headers + [(name, "b")])
+        #expect(once?.stringsToSign != twice?.stringsToSign)
+    }
+
+    @Test func `a signed parameter can't be hidden in the value of another`() throws {
+        let target = "/b/k?\(Self.parameters)&response-content-disposition=Q%26"
+        #expect(try Self.claim(target + "A.pdf&prefix=a%26acl") != nil)
+        for hidden in ["versionId%3D1", "tagging"] {
+            #expect(throws: SigV4Refusal.self) { try Self.claim(target + hidden) }
+        }
+    }
+
     @Test func `a body in chunks is refused`() {
         let chunked = ("x-amz-content-sha256", "STREAMING-AWS4-HMAC-SHA256-PAYLOAD")
         #expect(throws: SigV4Refusal.notImplemented("aws-chunked with Signature Version 2")) {
