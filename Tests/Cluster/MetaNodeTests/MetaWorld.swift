@@ -44,6 +44,7 @@ final class MetaWorld: Sendable {
     /// Whether membership follows group 0's table, or stays fixed.
     private let followsTable: Bool
     let bootstrap: Bootstrap
+    private let initialCommands: [AnyCommand]
     let cluster: ClusterID
     let masterKey: MasterKey
     private let preferredLeaders: [GroupID: NodeID]
@@ -53,10 +54,11 @@ final class MetaWorld: Sendable {
     private let tuneLog: @Sendable (inout MetaLogSettings) -> Void
     init(
         seed: UInt64 = 1, nodes count: Int = 3, voters: Int? = nil,
-        preferredLeaders: [GroupID: NodeID] = [:],
+        preferredLeaders: [GroupID: NodeID] = [:], initialCommands: [AnyCommand] = [],
         sweep: SweepSettings = SweepSettings(),
         tuneLog: @escaping @Sendable (inout MetaLogSettings) -> Void = { _ in }
     ) throws {
+        self.initialCommands = initialCommands
         self.sweep = sweep
         self.tuneLog = tuneLog
         let simulator = Simulator(seed: seed)
@@ -100,11 +102,11 @@ final class MetaWorld: Sendable {
     // MARK: Processes
 
     /// Starts the role on a machine's running process. `process` returns it once it is open.
-    func start(_ machine: SimulatedNode) {
+    func start(_ machine: SimulatedNode, isBootstrapping: Bool = true) {
         let environment = machine.environment
         environment.simulatedLoops[0].spawn {
             do throws(MetaError) {
-                let process = try await self.open(machine, in: environment)
+                let process = try await self.open(machine, in: environment, isBootstrapping)
                 self.processes.withLock { $0[machine.index] = process }
                 do throws(ClusterError) { try await process.client.start() } catch {
                     environment.log("did not join: \(error)")
@@ -114,7 +116,7 @@ final class MetaWorld: Sendable {
     }
 
     private func open(
-        _ machine: SimulatedNode, in environment: SimulatedEnvironment
+        _ machine: SimulatedNode, in environment: SimulatedEnvironment, _ isBootstrapping: Bool
     ) async throws(MetaError) -> Process {
         let node = self.nodes[machine.index]
         let loop = environment.loops[0]
@@ -128,7 +130,8 @@ final class MetaWorld: Sendable {
         var settings = MetaSettings(
             node: node, directory: "/meta", groups: Self.groups, voters: self.voters,
             preferredLeaders: self.preferredLeaders,
-            bootstrap: self.voters.contains(node) ? self.bootstrap : nil)
+            bootstrap: isBootstrapping && self.voters.contains(node) ? self.bootstrap : nil)
+        settings.initialCommands = self.initialCommands
         settings.sweep = self.sweep
         settings.log.flushBytes = 8 << 10
         settings.log.entriesKept = 8
@@ -180,11 +183,15 @@ final class MetaWorld: Sendable {
     // MARK: Scenarios
 
     /// Starts every machine, runs the scenario once all have joined, and compares the final states.
-    func run(_ scenario: @escaping @Sendable () async throws -> Void) throws {
-        for machine in self.machines { self.start(machine) }
+    ///
+    /// - Parameter isBootstrapping: If not, no node can join until a leader has been restarted.
+    func run(
+        isBootstrapping: Bool = true, _ scenario: @escaping @Sendable () async throws -> Void
+    ) throws {
+        for machine in self.machines { self.start(machine, isBootstrapping: isBootstrapping) }
         self.simulator.spawn("scenario") {
             do {
-                try await self.allJoin()
+                if isBootstrapping { try await self.allJoin() }
                 try await scenario()
                 try await self.allJoin()
             } catch { Issue.record(error) }
