@@ -135,6 +135,14 @@ def test_health_urls_and_a_public_bucket_answer_to_a_service_name(server):
     assert fetch(f"{server.url}/uploads/none").status == 403
 
 
+def test_a_bucket_named_minio_keeps_its_keys(server):
+    s3, name = server.s3(), {"Bucket": "minio", "Key": "health/live"}
+    s3.create_bucket(Bucket="minio")
+    s3.put_object(**name, Body=b"content")
+    assert read(s3, *name.values()) == fetch(s3.generate_presigned_url("get_object", name)).body == b"content"
+    assert fetch(f"{server.url}/minio/health/live").body == b"ok\n"
+
+
 def test_boto3_signs_with_version_2(server):
     s3, name = server.s3("s3"), {"Bucket": "backups", "Key": "ü +a"}
     upload = name | {"UploadId": s3.create_multipart_upload(**name, Metadata={"a": "b"})["UploadId"]}
@@ -200,6 +208,7 @@ def test_mc_waits_for_the_node_and_its_probes_are_no_failed_sign_ins(server, too
         tool(mc, "anonymous", "set", "download", f"{alias}/{alias}")
         tool(mc, "mirror", "files", f"{alias}/{alias}")
         wait_for("the file is public", lambda: fetch(f"{server.url}/{alias}/a").body == b"content")
+        assert fetch(f"{server.url}/{alias}/none").status == 404
     assert "is ready" in tool(mc, "ready", "new")
     assert "is ready" in tool(mc, "ready", "--cluster-read", "new")
     assert "status=ok" in tool(mc, "ping", "--count", "1", "new")
