@@ -58,24 +58,34 @@ extension ClusterStatus {
         }
         for group in self.groups where assigned.contains(group.id) {
             guard let leader = self.leaderReplica(of: group),
-                let replica = member.report?.replica(of: group.id),
+                let replica = member.report?.replica(of: group.id), !replica.isFenced,
                 Self.hasCaughtUp(replica, with: leader)
             else { return "catching up with group \(group.id)" }
             guard leader.voters.contains(member.id), !leader.isReconfiguring else {
                 return "becoming a voter of group \(group.id)"
             }
         }
+        // An edge that can't reach the leader either is at fault itself, and would hold up all.
+        let systemLeader: UInt32? = self.groups.first(where: { $0.id == 0 })?.leader
+        for edge in self.nodes where edge.isCurrent && edge.roles.contains("edge") {
+            if edge.cannotReach(member.id), !edge.cannotReach(systemLeader) {
+                return "waiting for node \(edge.id) to connect"
+            }
+        }
+        // A repair or an operator can take hours, during which some node must serve the clients.
+        let edges = self.stores.filter { $0.isResponding && $0.roles.contains("edge") }
+        let canWait = edges.contains { $0.obstacle == nil && !successors.values.contains($0.id) }
+        if let cause = member.obstacle { return canWait ? "\(cause); see holdfast status" : nil }
         // No layout has two stores, so the second one gets its share only with the third.
         let stores = self.stores.filter { !$0.isDraining }.map(\.id)
         if member.share == .uncounted, stores.count > 2, stores.contains(member.id) {
             return "waiting for a share of the layout"
         }
         if member.isCheckingHoldings { return "checking that it has all of its chunks" }
-        // A repair can take hours, during which some node must serve the clients.
-        let canWait = self.stores.contains {
-            $0.isCurrent && $0.roles.contains("edge") && !successors.values.contains($0.id)
+        // No amount of waiting brings a lost chunk back, so then the repair of the rest is enough.
+        let replaced = successors.filter {
+            $0.value == member.id && !(self.keepsReplacedNodes && self.hasTakenOver(from: $0.key))
         }
-        let replaced = successors.filter { $0.value == member.id }
         guard canWait, let first = replaced.keys.min() else { return nil }
         return "replacing node \(first); see holdfast status"
     }
@@ -83,9 +93,17 @@ extension ClusterStatus {
     /// Returns whether others have taken over all votes and copies of a node that is down. Its
     /// removal still needs a census.
     public func hasRecovered(from node: UInt32) -> Bool {
+        !self.keepsReplacedNodes && self.hasTakenOver(from: node)
+    }
+
+    /// Whether any node might have the last copy of a chunk, although no row says so.
+    private var keepsReplacedNodes: Bool {
+        self.isRestoring == true || self.repairs.chunksWithoutCopy > 0
+    }
+
+    private func hasTakenOver(from node: UInt32) -> Bool {
         guard let member = self.nodes.first(where: { $0.id == node }), member.state == .down,
-            member.share != .assigned, self.hasCountedCopies, self.isRestoring != true,
-            self.repairs.copiesPending == 0, self.repairs.chunksWithoutCopy == 0
+            member.share != .assigned, self.hasCountedCopies, self.repairs.copiesPending == 0
         else { return false }
         return self.groups.allSatisfy {
             !$0.voters.contains(node) && self.leaderReplica(of: $0)?.isReconfiguring == false
@@ -132,5 +150,24 @@ extension ClusterStatus {
         if !loss.keepsData { return "isn't known to be safe now" }
         if !loss.keepsEdge { return "leaves no edge" }
         return loss.uploads == .safe ? nil : "stops uploads"
+    }
+}
+
+extension ClusterStatus.Member {
+    /// What may keep the node from catching up until an operator helps.
+    fileprivate var obstacle: String? {
+        let faulty = self.disks.count(where: { $0.isFaulty })
+        if faulty > 0, faulty == self.disks.count { return "its chunk disks have failed" }
+        guard self.isCheckingHoldings else {
+            return self.report?.lacksMasterKey == true ? "a master key is missing" : nil
+        }
+        // The check waits for an offline disk, and needs space to report a lost chunk.
+        if self.disks.contains(where: { $0.state == .offline }) { return "a chunk disk is offline" }
+        return self.report?.disk?.isFull == true ? "its metadata disk is full" : nil
+    }
+
+    fileprivate func cannotReach(_ node: UInt32?) -> Bool {
+        guard let node, let links = self.report?.links else { return false }
+        return links.contains { $0.node == node && $0.state == .down }
     }
 }

@@ -90,7 +90,6 @@ final class MemberStatus: AdminSource {
                     || cluster.systemVoters.contains(cluster.node)
                 let status =
                     isMonitor ? await monitor.check(asMonitor: true) : await monitor.follow()
-                if isMonitor { self.checkStartup(by: status) }
                 let stalls = (status.operations ?? []).compactMap(\.stall).prefix(64)
                 self.stalls.withLock { $0 = stalls.map(NodeReport.text) }
                 if !self.isStopping.load(ordering: .relaxed) {
@@ -249,13 +248,7 @@ final class MemberStatus: AdminSource {
     func startingReason() async -> String? {
         if self.hasCaughtUp.load(ordering: .relaxed) { return nil }
         if let reason = await self.notReadyReason() { return reason }
-        return self.checkStartup(by: await HealthMonitor(self.cluster).check())
-    }
-
-    /// Returns what the node has yet to catch up with, and remembers if that is nothing.
-    @discardableResult
-    private func checkStartup(by status: ClusterStatus) -> String? {
-        if self.hasCaughtUp.load(ordering: .relaxed) { return nil }
+        let status = await HealthMonitor(self.cluster).check()
         let groups = self.cluster.groupTable?.groups ?? []
         let assigned = groups.filter { $0.voters.contains(self.cluster.node) }.map(\.id.rawValue)
         let reason = status.startingReason(
