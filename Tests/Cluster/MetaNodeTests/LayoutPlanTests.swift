@@ -64,6 +64,16 @@ struct LayoutPlanTests {
         try expectEqual(Self.plan(without, Self.five, heard: [5]), Self.five)
     }
 
+    @Test func `replaced stores lose their shares, however many they are`() throws {
+        let layout = try Self.layout([.active, .active, .silent, .silent, .active])
+        let nodes = LayoutPlan.nodes(
+            after: layout, for: (UInt32(1)...6).map { Self.record($0) },
+            diskBytes: Self.disks([(6, 100)]), silent: [],
+            replaced: [NodeID(3), NodeID(4), NodeID(5)])
+        let expected: [NodeState]? = [.active, .active, .silent, .silent, .silent, .active]
+        expectEqual(nodes?.map(\.state), expected)
+    }
+
     @Test func `unreachable stores keep their shares if too few others remain`() throws {
         let three = [NodeState](repeating: .active, count: 3)
         try expectNil(Self.plan(three, three, silent: [3]))

@@ -23,10 +23,11 @@ package enum LayoutPlan {
     /// - Parameters:
     ///   - diskBytes: The disk sizes of the stores seen recently.
     ///   - silent: The nodes that have been unreachable for long.
+    ///   - replaced: The nodes whose addresses others have taken. They are no sign of a partition.
     ///   - isNearlyFull: Whether any store is short of space.
     package static func nodes(
         after layout: Layout, for records: [NodeRecord], diskBytes: [NodeID: UInt64],
-        silent: Set<NodeID>, isNearlyFull: Bool = false
+        silent: Set<NodeID>, replaced: Set<NodeID> = [], isNearlyFull: Bool = false
     ) -> [NodeDescriptor]? {
         // The weight of a new store until disk sizes are known.
         let defaultWeight = layout.nodes.map(\.weight).max() ?? 1
@@ -36,7 +37,8 @@ package enum LayoutPlan {
             let node = record.descriptor.with(weight: known?.weight ?? defaultWeight)
             switch (node.state, known?.state) {
             case (.active, .active):
-                nodes.append(node.with(silent.contains(record.id) ? .silent : .active))
+                let isSilent = silent.contains(record.id) || replaced.contains(record.id)
+                nodes.append(node.with(isSilent ? .silent : .active))
             case (.active, _) where diskBytes[record.id] != nil: nodes.append(node)
             // The store is still unreachable, or has not been seen yet.
             case (.active, let known?): nodes.append(node.with(known))
@@ -45,7 +47,8 @@ package enum LayoutPlan {
             }
         }
         var active = nodes.count { $0.state == .active }
-        if active < Self.minStores || active <= nodes.count(where: { $0.state == .silent }) {
+        let unreachable = nodes.count { $0.state == .silent && !replaced.contains($0.id) }
+        if active < Self.minStores || active <= unreachable {
             nodes = nodes.map { node in
                 guard node.state == .silent, layout.descriptor(of: node.id)?.state == .active else {
                     return node

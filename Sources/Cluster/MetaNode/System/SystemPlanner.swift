@@ -163,8 +163,8 @@ final class SystemPlanner {
         // One layout exchanges both stores, or the chunks would first move to the other ones.
         let replaced = self.successors(among: records).filter { diskBytes[$0.value] != nil }
         let wanted = LayoutPlan.nodes(
-            after: layout, for: records, diskBytes: diskBytes, silent: overdue.union(replaced.keys),
-            isNearlyFull: HealthMonitor(self.cluster).isNearlyFull)
+            after: layout, for: records, diskBytes: diskBytes, silent: overdue,
+            replaced: Set(replaced.keys), isNearlyFull: HealthMonitor(self.cluster).isNearlyFull)
         guard let nodes = wanted else { return }
         let stored =
             layout.nodes.contains(where: \.state.mayReturn)
