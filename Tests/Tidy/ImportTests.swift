@@ -74,9 +74,11 @@ struct ImportTests {
         #expect(Set(definitions.map(\.path)) == ["Sources/C/CSimulation/Hooks.c"])
     }
 
-    @Test func `only simulations can make OpenSSL predictable`() {
+    @Test func `only simulations can make OpenSSL predictable`() throws {
         let importers = self.modules.filter { $0.dependencies.contains("CSeededRandom") }
         #expect(importers.map(\.name) == ["Simulation"])
+        let replacements = try SourceTree.search(#"RAND_set_\w+\("#, in: ["Sources"])
+        #expect(Set(replacements.map(\.path)) == ["Sources/C/CSeededRandom/SeededRandom.c"])
     }
 
     @Test func `roles and APIs don't import their siblings`() {

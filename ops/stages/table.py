@@ -93,7 +93,7 @@ def stages_of(tier, logs):
     add("fuzz-framing", "our HTTP parser against llhttp", compute, [tests, llhttp],
         run("holdfast-fuzz --target llhttp --seconds 30"))
     add("old-seeds", "every seed that has ever failed", compute, [tests], run("holdfast-simulate --list chaos/seeds"))
-    foundings = ["--scenario founding-of-three --sample 10", "--scenario founding --sample 4",
+    foundings = ["--scenario founding-of-three --every-step", "--scenario founding --sample 4",
                  "--scenario lost-volumes --sample 2", "--scenario lost-data --sample 2",
                  "--fault empty-volumes --seeds 12"]
     add("founding", "faults while identical nodes form a cluster", compute, [tests],

@@ -245,10 +245,11 @@ package final class Simulator: @unchecked Sendable {
     /// Starts counting the steps of some machines, and optionally crashes them before one step. It
     /// replaces any earlier watch.
     package func watchSteps(
-        of machines: [SimulatedNode], until crash: StepWatch.Crash? = nil
+        of machines: [SimulatedNode], until crash: StepWatch.Crash? = nil,
+        counting filter: StepWatch.Filter? = nil
     ) -> StepWatch {
         self.confine()
-        let watch = StepWatch(machines, crash)
+        let watch = StepWatch(machines, crash, filter)
         self.stepWatch = watch
         return watch
     }

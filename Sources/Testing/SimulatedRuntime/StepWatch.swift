@@ -33,6 +33,10 @@ package enum MachineStep: Int, Sendable, CaseIterable, CustomStringConvertible {
 ///
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 package final class StepWatch: @unchecked Sendable {
+    /// Returns whether a step counts. It gets the indexes of the machine and, for a message that is
+    /// sent, of the receiver.
+    package typealias Filter = (_ step: MachineStep, _ machine: Int, _ receiver: Int?) -> Bool
+
     /// A crash to inject.
     package struct Crash: Sendable, Equatable {
         /// The first step that is not taken, counted from 1.
@@ -58,11 +62,13 @@ package final class StepWatch: @unchecked Sendable {
 
     private let machines: [SimulatedNode]
     private let crash: Crash?
+    private let filter: Filter?
     private var isOver = false
 
-    init(_ machines: [SimulatedNode], _ crash: Crash?) {
+    init(_ machines: [SimulatedNode], _ crash: Crash?, _ filter: Filter?) {
         self.machines = machines
         self.crash = crash
+        self.filter = filter
         self.countsByMachine = [Int](repeating: 0, count: machines.count)
     }
 
@@ -70,9 +76,10 @@ package final class StepWatch: @unchecked Sendable {
     package func end() { self.isOver = true }
 
     /// Counts a step of `machine`. If it is the chosen one, all watched machines crash first.
-    func willTake(_ step: MachineStep, of machine: SimulatedNode) {
+    func willTake(_ step: MachineStep, of machine: SimulatedNode, to receiver: Int?) {
         guard !self.isOver, let position = self.machines.firstIndex(where: { $0 === machine })
         else { return }
+        if let filter = self.filter, !filter(step, machine.index, receiver) { return }
         self.count += 1
         self.countsByMachine[position] += 1
         self.countsByKind[step.rawValue] += 1
@@ -85,8 +92,8 @@ package final class StepWatch: @unchecked Sendable {
 
 extension SimulatedNode {
     /// Reports an imminent step, and returns whether the process is still alive to take it.
-    func survives(_ step: MachineStep) -> Bool {
-        if self.isRunning { self.simulator.stepWatch?.willTake(step, of: self) }
+    func survives(_ step: MachineStep, to receiver: Int? = nil) -> Bool {
+        if self.isRunning { self.simulator.stepWatch?.willTake(step, of: self, to: receiver) }
         return self.isRunning
     }
 }

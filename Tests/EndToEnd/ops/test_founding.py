@@ -135,9 +135,10 @@ def test_the_first_node_returns_empty_as_a_new_node_and_only_with_a_quorum(tmp_p
 @pytest.mark.long
 def test_a_founding_resumes_after_all_nodes_are_killed_and_members_need_no_secret(tmp_path):
     with IdenticalNodes(tmp_path, 3) as cluster:
-        for line in ("promised to found a cluster", "founded a cluster"):
+        home = cluster.home(1)
+        for is_due in (lambda: "promised to found" in (home / "log").read_text(), (home / "identity/node.conf").exists):
             cluster.start(*cluster.nodes, wait=False)
-            wait_for(line, lambda: line in (cluster.home(1) / "log").read_text())
+            wait_for("the first node's next step", is_due)
             for node in cluster.nodes:
                 cluster.kill(node)
         cluster.start(*cluster.nodes)

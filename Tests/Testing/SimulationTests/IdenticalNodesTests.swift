@@ -5,8 +5,8 @@ import Simulation
 import TestSupport
 import Testing
 
-/// Tests nodes that start with empty volumes and the same settings. `ops/check --long founding` has
-/// more faults, and `holdfast-simulate --scenario founding --every-step` all of them.
+/// Tests nodes that start with empty volumes and the same settings. `ops/check --long founding`
+/// interrupts their founding at every step.
 struct IdenticalNodesTests {
     @Test func `a founding ends although its first node is emptied, and repeats exactly`() throws {
         let scenario = FoundingScenario.foundingOfThree

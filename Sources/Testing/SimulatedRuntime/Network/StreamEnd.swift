@@ -77,7 +77,8 @@ final class StreamEnd: @unchecked Sendable {
         let offered = buffers.reduce(0) { $0 + $1.count }
         let available = min(offered, self.outgoing.availableBytes)
         guard available > 0 else { return 0 }
-        guard self.process.node.survives(.messageSent) else { throw .closed }
+        let receiver = self.outgoing.path.to
+        guard self.process.node.survives(.messageSent, to: receiver) else { throw .closed }
         let count = self.network.transferSize(of: available)
         var bytes: [UInt8] = []
         bytes.reserveCapacity(count)

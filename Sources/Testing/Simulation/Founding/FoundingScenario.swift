@@ -3,7 +3,7 @@ import SimulatedRuntime
 /// The start of empty `IdenticalNodes`, until all have reached their cluster.
 ///
 /// Runs with the same seed are identical up to the fault, so a run without one enumerates the
-/// steps: each sync, directory change, write batch and message.
+/// steps; see `Interruption.distinctSteps`.
 package enum FoundingScenario: String, CaseIterable, Sendable {
     case founding
     case foundingOfThree = "founding-of-three"
@@ -16,7 +16,9 @@ package enum FoundingScenario: String, CaseIterable, Sendable {
     private static let startLimit: Duration = .seconds(15)
     private static let downtime: Duration = .seconds(1)
     /// Long enough for the requests in progress to time out.
-    private static let partitionTime: Duration = .seconds(12)
+    private static let partitionTime: Duration = .seconds(6)
+    /// Long enough for that, and for a founding afterwards.
+    private static let observationTime: Duration = .seconds(9)
 
     private var nodeCount: Int { self == .foundingOfThree ? 3 : 5 }
     package var interruptions: [Interruption] { Interruption.all(nodeCount: self.nodeCount) }
@@ -41,7 +43,7 @@ package enum FoundingScenario: String, CaseIterable, Sendable {
                 } else {
                     let counts = try self.countSteps(on: nodes)
                     report.line += " steps=" + counts.map { String($0) }.joined(separator: ",")
-                    report.stepCounts = self.interruptions.map { counts[$0.victims].reduce(0, +) }
+                    report.stepCounts = counts
                 }
             } catch { report.violations = ["\(error)"] }
             let verdict = report.violations.isEmpty ? "ok" : "FAILED"
@@ -58,22 +60,31 @@ package enum FoundingScenario: String, CaseIterable, Sendable {
         try nodes.start(nodes.machines)
     }
 
-    /// Returns the number of each machine's steps.
+    /// Returns the number of steps for each of `interruptions`.
     private func countSteps(on nodes: IdenticalNodes) throws -> [Int] {
         try self.begin(on: nodes)
-        let watch = nodes.simulator.watchSteps(of: nodes.machines)
+        let filters: [StepWatch.Filter] = self.interruptions.map { $0.distinctSteps(of: nodes) }
+        var counts = [Int](repeating: 0, count: filters.count)
+        let tally: StepWatch.Filter = { step, machine, receiver in
+            for (mode, filter) in filters.enumerated() where filter(step, machine, receiver) {
+                counts[mode] += 1
+            }
+            return true
+        }
+        let watch = nodes.simulator.watchSteps(of: nodes.machines, counting: tally)
         try nodes.pass(Self.startLimit) { nodes.haveJoined }
         watch.end()
         guard nodes.haveJoined else { throw FoundingViolation("the nodes did not join in time") }
+        guard !counts.contains(0) else { throw FoundingViolation("a mode has no steps: \(counts)") }
         try nodes.settle()
-        return watch.countsByMachine
+        return counts
     }
 
     private func play(on nodes: IdenticalNodes, _ interruption: Interruption, at step: Int) throws {
         try self.begin(on: nodes)
-        guard try interruption.strike(nodes, at: step, within: Self.startLimit) else {
-            throw FoundingViolation("step \(step) was not reached")
-        }
+        let filter = interruption.distinctSteps(of: nodes)
+        guard try interruption.strike(nodes, at: step, counting: filter, within: Self.startLimit)
+        else { throw FoundingViolation("step \(step) was not reached") }
         switch interruption.kind {
         case .killed, .powerCut, .emptied:
             try nodes.pass(Self.downtime)
@@ -82,14 +93,15 @@ package enum FoundingScenario: String, CaseIterable, Sendable {
             try nodes.pass(Self.partitionTime)
             try nodes.settle()
         case .orphaned:
-            try nodes.pass(Self.partitionTime)
+            // A founder may wait for the victims in two rounds before it gets its identity.
+            try nodes.pass(Self.partitionTime * 2)
             for machine in nodes.machines where !interruption.victims.contains(machine.index) {
                 try nodes.empty(machine)
             }
             nodes.simulator.network.heal()
             try nodes.start(nodes.machines)
             // A cluster that has lost its majority makes no progress, so only safety is checked.
-            try nodes.pass(Self.partitionTime + Self.startLimit)
+            try nodes.pass(Self.observationTime) { nodes.haveJoined }
         }
     }
 }

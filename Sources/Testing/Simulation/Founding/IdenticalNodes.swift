@@ -37,6 +37,8 @@ package final class IdenticalNodes: TestCluster, @unchecked Sendable {
     private var checker: VolumeChecker
     /// The node of each machine's last process, once that has started.
     private var nodes: [Node?]
+    /// The indexes of the machines whose last process has yet to get or read its identity.
+    private(set) var waiting: Set<Int> = []
     /// The acknowledged objects. Their keys are their indexes.
     private var bodies: [[UInt8]] = []
 
@@ -84,6 +86,7 @@ package final class IdenticalNodes: TestCluster, @unchecked Sendable {
         let options = read
         for machine in machines where !machine.isRunning {
             self.nodes[machine.index] = nil
+            self.waiting.insert(machine.index)
             machine.restart().loops[0].spawn { await self.serve(on: machine, options) }
         }
     }
@@ -93,6 +96,7 @@ package final class IdenticalNodes: TestCluster, @unchecked Sendable {
         let setup = NodeSetup(options, machine: machine.name, in: environment)
         do {
             let identity = try await setup.identity(joining: nil)
+            self.waiting.remove(machine.index)
             let security = try NodeSecurity(identity, in: environment)
             let node = try await Node.start(
                 identity, options, security: security, in: environment,

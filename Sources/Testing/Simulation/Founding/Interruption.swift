@@ -37,11 +37,34 @@ package struct Interruption: Sendable {
         return all
     }
 
+    /// Selects the steps of a founding that make a difference to this fault.
+    func distinctSteps(of nodes: IdenticalNodes) -> StepWatch.Filter {
+        return { (step: MachineStep, machine: Int, receiver: Int?) -> Bool in
+            guard self.victims.contains(machine) else { return false }
+            // Just before a sync, a power cut can leave any state since the previous one.
+            if self.kind == .powerCut { return step == .sync }
+            switch step {
+            // A kill keeps unsynced data, and a received message matters only by a later step.
+            case .sync, .messageArrived: return false
+            // A partition doesn't interrupt the disk, and emptying discards it.
+            case .name, .extent: return self.kind == .killed
+            // The first votes and log entries, which stand for the messages between members.
+            case .batch: return true
+            case .messageSent:
+                guard let receiver, receiver != machine else { return false }
+                return nodes.waiting.contains(machine) || nodes.waiting.contains(receiver)
+            }
+        }
+    }
+
     /// Runs until the victims' chosen step, counted from 1, and injects the fault. A crash comes
     /// just before the step, and a partition just after it.
     ///
     /// - Returns: `false` if the limit has passed first.
-    func strike(_ nodes: IdenticalNodes, at step: Int, within limit: Duration) throws -> Bool {
+    func strike(
+        _ nodes: IdenticalNodes, at step: Int, counting filter: StepWatch.Filter? = nil,
+        within limit: Duration
+    ) throws -> Bool {
         let victims = Array(nodes.machines[self.victims])
         let crash: StepWatch.Crash?
         switch self.kind {
@@ -49,7 +72,7 @@ package struct Interruption: Sendable {
         case .powerCut: crash = StepWatch.Crash(beforeStep: step, .powerCut)
         case .isolated, .orphaned: crash = nil
         }
-        let watch = nodes.simulator.watchSteps(of: victims, until: crash)
+        let watch = nodes.simulator.watchSteps(of: victims, until: crash, counting: filter)
         try nodes.pass(limit) { watch.count >= step }
         watch.end()
         guard watch.count >= step else { return false }
