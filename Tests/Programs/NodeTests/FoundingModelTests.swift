@@ -80,7 +80,8 @@ import Testing
             if let cluster = peer.cluster { return .member(cluster) }
             return .empty(
                 EmptyPeer(
-                    key: peer.key, list: self.list, address: "n:1", promised: peer.promise?.cluster)
+                    key: peer.key, list: self.list, address: "n\(node):1",
+                    promised: peer.promise?.cluster)
             )
         }
 
