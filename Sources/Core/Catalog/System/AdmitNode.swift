@@ -17,7 +17,7 @@ import Wire
     @Limit(NodeRecord.bootIDBytes) public private(set) var bootID: String?
 
     @Wire public enum Outcome: CommandOutcome {
-        @Tag(157) case nodeAdmitted(NodeRecord)
+        @Tag(153) case nodeAdmitted(NodeRecord)
     }
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
