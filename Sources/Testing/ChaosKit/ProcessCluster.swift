@@ -165,15 +165,18 @@ package actor ProcessCluster: TestCluster {
             [self.program(of: node), "server", "--identity", directory + "/identity"]
             + ["--data", directory + "/data", "--space-warning-percent", "100"]
             + self.plan.nodeArguments
+        // The nodes share this machine.
+        var defaults = ["HOLDFAST_MEMORY": "1G"]
+        if self.plan.oldProgram != nil {
+            // chaos/tools/upgrade-steps tries to join with it.
+            defaults["HOLDFAST_CLUSTER_SECRET"] = "the-secret-of-the-upgrade-scenario"
+        }
         // Only a process itself can ask to die with its parent. setpriv does that, so the program
         // under test needs no support for it.
         let command = ChildCommand(
             program: "setpriv",
             arguments: ["--pdeathsig", "KILL"] + self.plan.launcher + server + arguments,
-            // The nodes share this machine.
-            environment: ProgramEnvironment.variables.merging(["HOLDFAST_MEMORY": "1G"]) { own, _ in
-                own
-            },
+            environment: ProgramEnvironment.variables.merging(defaults) { own, _ in own },
             workingDirectory: self.plan.launcher.isEmpty ? nil : directory,
             output: .appended(path: log), errors: .appended(path: log))
         self.processes[node] = try await self.environment.start(command)
