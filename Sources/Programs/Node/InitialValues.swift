@@ -39,10 +39,7 @@ package struct InitialValues: Sendable {
         let settings = chosen.isForRestore ? InitialSettings() : chosen
         let key = try await environment.withFiles { try Self.readKey(settings, $0) }
         let buckets = try await environment.withFiles { try Self.readBuckets(settings, $0) }
-        let given = try await environment.withFiles { files -> String? in
-            guard let setting = settings.password else { return nil }
-            return try Self.read(setting, bytes: Accounts.passwordBytes, files)
-        }
+        let given = try await environment.withFiles { try Self.readPassword(settings, $0) }
         let passwords = PasswordHashing(environment)
         let password = given ?? passwords.generatePassword()
         let record: PasswordRecord
@@ -53,6 +50,21 @@ package struct InitialValues: Sendable {
         self.buckets = buckets
         self.record = record
         self.generatedPassword = given == nil ? password : nil
+    }
+
+    /// Throws as `init` would, without the cost of hashing. Blocks.
+    static func check(_ settings: InitialSettings, _ files: any FileSystem) throws {
+        guard !settings.isForRestore else { return }
+        _ = try Self.readKey(settings, files)
+        _ = try Self.readBuckets(settings, files)
+        _ = try Self.readPassword(settings, files)
+    }
+
+    private static func readPassword(
+        _ settings: InitialSettings, _ files: any FileSystem
+    ) throws -> String? {
+        guard let setting = settings.password else { return nil }
+        return try Self.read(setting, bytes: Accounts.passwordBytes, files)
     }
 
     private static func readKey(

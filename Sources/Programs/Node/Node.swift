@@ -52,13 +52,13 @@ package final class Node: Sendable {
     package static func start(
         _ identity: NodeIdentity, _ options: NodeOptions, security: NodeSecurity,
         in environment: any Environment, stores: any StoreFactory,
-        mail: (any MailTransport)? = nil
+        mail: (any MailTransport)? = nil, admin: AdminPort = AdminPort()
     ) async throws -> Node {
         let startup = NodeStartup(
             identity, options, security: security, in: environment, stores: stores, mail: mail)
         let versions = VersionGuard(startup: startup)
         let saved = try await versions.checkSavedVersion()
-        let node = try await Node(startup)
+        let node = try await Node(startup, admin: admin)
         node.loop.spawn { await versions.follow(node.cluster, from: saved) }
         node.loop.spawn { await node.joinCluster() }
         var uploads = [node.access.counters.writes.bytesPut]
@@ -70,7 +70,7 @@ package final class Node: Sendable {
         return node
     }
 
-    private init(_ startup: NodeStartup) async throws {
+    private init(_ startup: NodeStartup, admin: AdminPort) async throws {
         let recoveries = startup.registry.counter(
             "holdfast_disk_failure_recoveries_total",
             help: "Automatic recoveries from a disk failure at startup.")
@@ -114,7 +114,7 @@ package final class Node: Sendable {
             maintenance: maintenance, certificate: started?.certificate,
             readiness: edge?.health ?? HealthEndpoints(cluster))
         router.serve(status: status)
-        self.admin = try await startup.startAdmin(status) { await access.blocks.purge() }
+        self.admin = try await startup.startAdmin(status, on: admin) { await access.blocks.purge() }
         (self.maintenance, self.status) = (maintenance, status)
         (self.identity, self.registry) = (startup.identity, startup.registry)
         (self.loop, self.logger) = (startup.loop, startup.logger)

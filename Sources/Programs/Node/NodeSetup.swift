@@ -15,6 +15,8 @@ package struct NodeSetup: Sendable {
     /// The machine's host name.
     let machine: String
     let environment: any Environment
+    /// Pass it to `Node.start`: it is open if the node has waited for its peers.
+    package let admin = AdminPort()
 
     private static let markerFile = "incomplete"
     /// Files of which a node has at least one once it has stored anything.

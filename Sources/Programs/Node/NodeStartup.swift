@@ -232,29 +232,15 @@ struct NodeStartup: Sendable {
     }
 
     func startAdmin(
-        _ source: any AdminSource, purge: @escaping @Sendable () async -> Bool
+        _ source: any AdminSource, on port: AdminPort = AdminPort(),
+        purge: @escaping @Sendable () async -> Bool
     ) async throws -> HTTPServer {
         let own = [self.configuration.admin, self.configuration.peers[self.configuration.node]]
         let names = self.options.addresses.adminHosts + own.compactMap { $0?.host.lowercased() }
         let responder = AdminAPI(
             source: source, purge: purge, host: self.configuration.admin.host,
             names: EdgeHosts(domains: []) { names.contains($0) }, logger: self.logger)
-        return try await Self.startAdmin(
+        return try await port.serve(
             responder, on: self.configuration.admin, self.options, in: self.environment)
-    }
-
-    static func startAdmin(
-        _ responder: any HTTPResponder, on address: SocketAddress, _ options: NodeOptions,
-        in environment: any Environment
-    ) async throws -> HTTPServer {
-        var settings = HTTPServerSettings()
-        settings.connectionLimit = options.peers.maxUnauthenticated
-        let admin = HTTPServer(
-            environment, loops: [environment.loopRoles.admin], settings: settings,
-            responder: responder)
-        do throws(StreamError) { _ = try await admin.start(on: address) } catch {
-            throw NodeError.cannotListen(option: "--admin-listen", error)
-        }
-        return admin
     }
 }

@@ -46,6 +46,7 @@ struct ServerCommand {
 
     private struct Running {
         var stop: Stop?
+        var failure: (any Error)?
     }
 
     private static let drainTimeout: Duration = .seconds(10)
@@ -91,23 +92,32 @@ struct ServerCommand {
         let end = environment.loopRoles.watchdog.spawn {
             // The stream also ends when the start fails, whose error must not be hidden.
             guard await signals.next() != nil else { return }
+            Self.limitDrain(signals, environment)
             // Exiting is safe: the node hasn't acknowledged anything, and its files are crash-safe.
             guard let stop = running.withLock({ $0.stop }) else {
-                environment.terminate(status: 1, reason: "stopped by a signal while starting")
+                return ErrorLine.note("stopped by a signal while starting")
             }
-            Self.limitDrain(signals, environment)
             let deadline = environment.now + Self.drainTimeout
             await environment.loops[0].spawn { await stop(deadline) }.finished()
         }
-        let stop = try await self.start(in: environment)
-        running.withLock { $0.stop = stop }
+        // An empty node may wait for its peers without a limit.
+        environment.loops[0].spawn {
+            do {
+                let stop = try await self.start(in: environment)
+                running.withLock { $0.stop = stop }
+            } catch {
+                running.withLock { $0.failure = error }
+                signals.close()
+            }
+        }
         await end.finished()
+        if let failure = running.withLock({ $0.failure }) { throw failure }
     }
 
     private func start(in environment: RealEnvironment) async throws -> Stop {
         let setup = NodeSetup(self.options, machine: ProgramEnvironment.hostName, in: environment)
         let identity = try await setup.identity(joining: self.token)
-        let stop = try await self.start(identity, in: environment)
+        let stop = try await self.start(identity, admin: setup.admin, in: environment)
         var password: String?
         // A full or read-only disk must not stop a node that can serve.
         do {
@@ -120,7 +130,7 @@ struct ServerCommand {
     }
 
     private func start(
-        _ identity: NodeIdentity, in environment: RealEnvironment
+        _ identity: NodeIdentity, admin: AdminPort, in environment: RealEnvironment
     ) async throws -> Stop {
         let security: NodeSecurity
         do throws(CertificateError) { security = try NodeSecurity(identity, in: environment) } catch
@@ -145,7 +155,7 @@ struct ServerCommand {
         await DiskSet.awaitRelease(of: options.dataDirectory, in: environment)
         let node = try await Node.start(
             identity, options, security: security, in: environment, stores: stores,
-            mail: CurlMailTransport())
+            mail: CurlMailTransport(), admin: admin)
         return { await node.stop(by: $0) }
     }
 

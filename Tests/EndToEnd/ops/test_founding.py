@@ -40,7 +40,7 @@ class IdenticalNodes(Cluster):
         return f"127.0.0.1:{self.base + LISTENERS[listener] + node}"
 
     def get(self, node, path):
-        """The status and text from the admin port, which is closed for a moment when a node gets its identity."""
+        """The status and text from the admin port, or `None` while it is closed."""
         assert self.processes[node].poll() is None, self.log_tails()
         with contextlib.closing(http.client.HTTPConnection(self.address(node, "admin"), timeout=10)) as admin:
             try:
@@ -101,7 +101,12 @@ def test_five_empty_nodes_wait_for_the_last_and_serve_within_15_seconds(tmp_path
         for node in (4, 1, 5, 2):
             cluster.expect_waiting(node, cluster.address(3, "peer"))
         cluster.start(3, wait=False)
-        wait_for("all nodes are ready", lambda: all(map(cluster.is_ready, cluster.nodes)), seconds=15)
+
+        def are_ready():
+            assert [cluster.get(node, "/healthz")[0] for node in (4, 1, 5, 2)] == [200] * 4
+            return all(map(cluster.is_ready, cluster.nodes))
+
+        wait_for("all nodes are ready", are_ready, seconds=15)
         assert len({cluster.setting(node, "cluster") for node in cluster.nodes}) == 1
         cluster.store()()
         for node in cluster.nodes:
@@ -172,3 +177,50 @@ def test_a_short_secret_is_refused_and_a_wrong_one_counts_as_silence(tmp_path):
         cluster.start(3, wait=False)
         for node in cluster.nodes:
             cluster.expect_waiting(node, "another cluster secret")
+        cluster.processes[1].terminate()
+        assert cluster.processes[1].wait(timeout=5) == 0
+
+
+def test_an_invalid_initial_value_stops_every_founder(tmp_path):
+    with IdenticalNodes(tmp_path, 3) as cluster:
+        cluster.node_env["HOLDFAST_INITIAL_BUCKETS"] = "My_Bucket"
+        cluster.start(*cluster.nodes, wait=False)
+        for node in cluster.nodes:
+            assert cluster.processes[node].wait(timeout=30) != 0
+            assert "HOLDFAST_INITIAL_BUCKETS" in (cluster.home(node) / "log").read_text()
+            assert not (cluster.home(node) / "identity/promise").exists()
+
+
+@pytest.mark.long
+def test_the_emptied_first_node_of_a_cluster_without_the_secret_founds_nothing(tmp_path):
+    with IdenticalNodes(tmp_path, 3) as cluster:
+        settings, cluster.node_env = cluster.node_env, None
+        cluster.start(1)
+        for node in (2, 3):
+            command = subprocess.check_output(
+                [PROGRAM, "node", "add", "--dir", cluster.home(1) / "identity"], text=True)
+            cluster.node_env = os.environ | {"HOLDFAST_JOIN": command.split()[-1]}
+            cluster.start(node)
+        cluster.empty(1)
+        cluster.node_env = settings
+        cluster.start(1, wait=False)
+        cluster.expect_waiting(1, "another cluster secret, or none")
+
+
+@pytest.mark.long
+def test_a_removed_node_returns_only_with_empty_volumes(tmp_path):
+    with IdenticalNodes(tmp_path, 4) as cluster:
+        cluster.start(*cluster.nodes)
+        cluster.operate(1, "node", "drain", "4")
+        cluster.operate(1, "node", "remove", "4")
+        cluster.kill(4)
+        running = cluster.home(4) / "identity/running.conf"
+        running.unlink()
+        cluster.start(4, wait=False)
+        # It exits only if it has learned of its removal.
+        wait_for("node 4 starts or exits", lambda: running.exists() or cluster.processes[4].poll() is not None)
+        assert cluster.setting(4, "node") == "4"
+        cluster.empty(4)
+        cluster.node_env["HOLDFAST_INITIAL_BUCKETS"] = "Only_Founders_Read_This"
+        cluster.start(4)
+        assert cluster.setting(4, "node") == "5"

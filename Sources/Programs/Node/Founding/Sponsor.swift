@@ -28,7 +28,12 @@ struct Sponsor: Sendable {
             do {
                 switch request {
                 case .state: return .member(self.renewal.configuration.cluster)
-                case .authority: return .files(try await self.read(IdentityFiles.authority))
+                case .authority:
+                    // A removed node that still runs would go on asking for the root key.
+                    guard let node = applicant.certifiedNode,
+                        !self.renewal.known.removed.contains(node)
+                    else { return .unavailable("only members may ask") }
+                    return .files(try await self.read(IdentityFiles.authority))
                 case .identity(let wanted):
                     return .files(try await self.identity(wanted, for: applicant.publicKey))
                 }
@@ -47,6 +52,10 @@ struct Sponsor: Sendable {
         }
         let (key, now) = (TokenHash(of: publicKey), self.environment.wallClock)
         var granted = try await self.read(IdentityFiles.shared + [NewCluster.passwordFile])
+        // With a missing or damaged file, the new node would keep an identity that never starts.
+        _ = try MasterKeyRing(text: granted[text: Name.masterKeys] ?? "")
+        granted[text: Name.authority] = self.renewal.credentials.rootPEM
+        granted[text: Name.intermediate] = intermediate.text
         granted[text: Name.serverCertificate] = try intermediate.certify(
             request.serverKey, serverNames: request.serverNames, now: now)
         let founders = try granted.contents[Name.founders].map { try Founders(decoding: $0) }

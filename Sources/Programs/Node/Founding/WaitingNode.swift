@@ -1,9 +1,6 @@
 import Catalog
 import ClusterClient
 import Cryptography
-import EdgeNode
-import HTTPSyntax
-import HTTPTransport
 import IORuntime
 import PeerTransport
 import Primitives
@@ -14,13 +11,12 @@ import Wire
 
 /// A node without data that founds or joins a cluster with its listed peers. It carries out the
 /// steps of `FoundingRound`, and meanwhile answers on the peer port and the admin port.
-final class WaitingNode: HTTPResponder {
+final class WaitingNode: Sendable {
     private typealias Name = NodeIdentity.File
 
     /// The pause between rounds doubles while nothing advances.
     private static let minPause: Duration = .milliseconds(100)
     private static let maxPause: Duration = .seconds(1)
-    private static let drainTimeout: Duration = .milliseconds(250)
 
     private let setup: NodeSetup
     private let environment: any Environment
@@ -32,7 +28,6 @@ final class WaitingNode: HTTPResponder {
     private let former: ClusterID?
     private let logger: Logger
     private let promise = Mutex<FoundingPromise?>(nil)
-    private let reason = Mutex<String>("no peer has answered yet")
 
     /// Loads or creates the node's key. The caller must hold the identity directory's lock.
     ///
@@ -83,13 +78,13 @@ final class WaitingNode: HTTPResponder {
         } catch { throw NodeError.cannotListen(option: "--peer-listen", error) }
         defer { listener.close() }
         loop.spawn { await self.accept(from: listener) }
-        let admin = try await NodeStartup.startAdmin(
-            self, on: own.admin, self.setup.options, in: self.environment)
+        _ = try await self.setup.admin.serve(
+            nil, on: own.admin, self.setup.options, in: self.environment)
         if self.former != nil {
             self.logger.warning("the data directory is empty, so this node joins as a new one")
         }
         try await self.runRounds()
-        await admin.drain(by: loop.now + Self.drainTimeout)
+        self.setup.admin.reason = "starting"
     }
 
     // MARK: Asking
@@ -106,6 +101,7 @@ final class WaitingNode: HTTPResponder {
             switch round.step {
             case .wait(let reason): self.report(reason)
             case .promise(let promise):
+                try await self.checkInitialValues()
                 try await self.environment.withFiles {
                     try $0.replace(self.setup.path(Name.promise), with: promise.encoded)
                 }
@@ -123,6 +119,18 @@ final class WaitingNode: HTTPResponder {
         }
     }
 
+    /// Stops a founder whose initial values are invalid. A node that joins never reads them.
+    private func checkInitialValues() async throws {
+        let settings = self.setup.options.initial
+        do {
+            try await self.environment.withFiles { try InitialValues.check(settings, $0) }
+        } catch {
+            // If it left at once, the other founders would report its silence and not the cause.
+            try await self.environment.loops[0].sleep(for: Self.maxPause * 3)
+            throw error
+        }
+    }
+
     /// Asks one member after another for an identity, and returns whether one was installed.
     private func join(
         _ cluster: ClusterID, through members: [SocketAddress], as name: SocketAddress
@@ -132,23 +140,30 @@ final class WaitingNode: HTTPResponder {
             cluster: cluster, applicant: self.state(as: name),
             serverKey: try CertificateChain(pem: server.certificatePEM).publicKey,
             serverNames: self.setup.provisionalConfiguration(as: name).serverNames)
+        var refusals: [String] = []
         for member in members {
             let answer = await self.send(.identity(request), to: member)
             if case .unavailable(let reason) = answer {
-                self.report("\(member) cannot admit this node: \(reason)")
+                refusals.append("\(member) cannot admit this node: \(reason)")
             }
             guard case .files(var granted) = answer else { continue }
             var stored = try NodeConfiguration(text: granted[text: Name.configuration] ?? "")
             stored.peers[stored.node] = name
             granted[text: Name.configuration] = stored.text
             granted[text: Name.nodeKey] = self.pair.keyPEM
-            granted[text: Name.serverKey] = server.keyPEM
+            if self.former == nil {
+                granted[text: Name.serverKey] = server.keyPEM
+            } else {
+                // The present HTTPS certificate may be the operator's own.
+                granted.contents[Name.serverCertificate] = nil
+            }
             try await self.environment.withFiles { [granted] files in
                 try granted.install(into: self.setup.directory, files)
             }
             self.logger.info("received an identity", ["cluster": cluster, "node": stored.node])
             return true
         }
+        self.report(refusals.joined(separator: "; "))
         return false
     }
 
@@ -157,8 +172,9 @@ final class WaitingNode: HTTPResponder {
     }
 
     private func report(_ reason: String) {
-        guard self.reason.withLock({ $0 }) != reason else { return }
-        self.reason.withLock { $0 = reason }
+        let text = "waiting for peers: \(reason)"
+        guard self.setup.admin.reason != text else { return }
+        self.setup.admin.reason = text
         self.logger.info("waiting for peers", ["reason": reason])
     }
 
@@ -214,13 +230,5 @@ final class WaitingNode: HTTPResponder {
                 return .empty(self.state(as: SocketAddress(name)))
             }
         }
-    }
-
-    /// Serves the admin port: the process is alive, and everything else is unavailable.
-    func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async {
-        let isLiveness = String(repairing: request.head.path) == "/healthz"
-        let reason = self.reason.withLock { $0 }
-        await HealthEndpoints.respond(
-            notReady: isLiveness ? nil : "waiting for peers: \(reason)", exchange)
     }
 }

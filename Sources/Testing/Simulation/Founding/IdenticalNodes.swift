@@ -100,7 +100,7 @@ package final class IdenticalNodes: TestCluster, @unchecked Sendable {
             let security = try NodeSecurity(identity, in: environment)
             let node = try await Node.start(
                 identity, options, security: security, in: environment,
-                stores: SimulatedStoreFactory(machine))
+                stores: SimulatedStoreFactory(machine), admin: setup.admin)
             _ = try await setup.started(with: identity.configuration)
             self.nodes[machine.index] = node
         } catch {

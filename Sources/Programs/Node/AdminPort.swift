@@ -1,0 +1,55 @@
+import EdgeNode
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import Primitives
+import Synchronization
+
+/// The admin listener of a process. A node that waits for its peers opens it early, and it stays
+/// open while that node starts, so that no liveness probe fails in between.
+package final class AdminPort: Sendable {
+    /// Until there is an API, the process is alive and everything else is unavailable.
+    private final class Responder: HTTPResponder {
+        let api = Mutex<AdminAPI?>(nil)
+        let reason = Mutex<String>("starting")
+
+        func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async {
+            if let api = self.api.withLock({ $0 }) {
+                return await api.respond(to: request, exchange)
+            }
+            let isLiveness = String(repairing: request.head.path) == "/healthz"
+            let reason = self.reason.withLock { $0 }
+            await HealthEndpoints.respond(notReady: isLiveness ? nil : reason, exchange)
+        }
+    }
+
+    private let responder = Responder()
+    private let server = Mutex<HTTPServer?>(nil)
+
+    package init() {}
+
+    /// Listens, unless the port is open already, and serves `api` from now on.
+    func serve(
+        _ api: AdminAPI?, on address: SocketAddress, _ options: NodeOptions,
+        in environment: any Environment
+    ) async throws -> HTTPServer {
+        self.responder.api.withLock { $0 = api }
+        if let server = self.server.withLock({ $0 }) { return server }
+        var settings = HTTPServerSettings()
+        settings.connectionLimit = options.peers.maxUnauthenticated
+        let started = HTTPServer(
+            environment, loops: [environment.loopRoles.admin], settings: settings,
+            responder: self.responder)
+        do throws(StreamError) { _ = try await started.start(on: address) } catch {
+            throw NodeError.cannotListen(option: "--admin-listen", error)
+        }
+        self.server.withLock { $0 = started }
+        return started
+    }
+
+    /// Why there is no API yet.
+    var reason: String {
+        get { self.responder.reason.withLock { $0 } }
+        set { self.responder.reason.withLock { $0 = newValue } }
+    }
+}
