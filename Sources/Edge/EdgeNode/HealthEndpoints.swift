@@ -88,19 +88,17 @@ package final class HealthEndpoints: Sendable {
         if self.isBootstrapped.load(ordering: .relaxed) { return true }
         let cluster = self.cluster
         guard let table = cluster.groupTable else { return false }
-        let (query, deadline) = (AnyQuery(AppliedQuery()), cluster.loop.now + Self.leaderTimeout)
-        func hasCommands(_ answer: CatalogAnswer?) -> Bool {
-            answer?.found(by: AppliedQuery.self)?.isBeforeCommands == false
-        }
-        let owners = Set(table.slots.map(\.group))
-        for group in table.groups where owners.contains(group.id) {
-            guard group.voters.contains(cluster.node),
-                !hasCommands(cluster.queryLocalReplica(query, in: group.id)?.answer)
+        let deadline = cluster.loop.now + Self.leaderTimeout
+        func hasSlot(_ answer: CatalogAnswer?) -> Bool { answer?.found(by: SlotQuery.self) != nil }
+        for group in table.groups where group.voters.contains(cluster.node) {
+            guard let own = table.slots.first(where: { $0.group == group.id }) else { continue }
+            let query = AnyQuery(SlotQuery(of: own.slots.first))
+            guard !hasSlot(cluster.queryLocalReplica(query, in: group.id)?.answer)
             else { continue }
             // A replica that waits for a snapshot is empty too, but its node can serve.
             do throws(ClusterError) {
                 let leader = try await cluster.queryLeader(query, in: group.id, deadline: deadline)
-                guard hasCommands(leader.answer) else { return false }
+                guard hasSlot(leader.answer) else { return false }
             } catch { return false }
         }
         self.isBootstrapped.store(true, ordering: .relaxed)
