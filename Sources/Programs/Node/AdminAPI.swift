@@ -1,3 +1,4 @@
+import ClusterClient
 import EdgeNode
 import Formats
 import HTTPSyntax
@@ -18,12 +19,12 @@ protocol AdminSource: Sendable {
     func report() async -> NodeReport
     func clusterStatus() async -> ClusterStatus
     /// Returns where a client's downloads go and why, or `nil` if this node isn't an edge.
-    func explainRoute(of client: IPAddress) -> [String]?
+    func route(of client: IPAddress) -> CacheRoute?
 }
 
 extension AdminSource {
     func startingReason() async -> String? { await self.notReadyReason() }
-    func explainRoute(of client: IPAddress) -> [String]? { nil }
+    func route(of client: IPAddress) -> CacheRoute? { nil }
 }
 
 /// The operator's endpoints: `/metrics` (Prometheus), `/healthz`, `/readyz`, `/startupz`, `/status`
@@ -71,7 +72,8 @@ struct AdminAPI: HTTPResponder {
                 await HealthEndpoints.respond(notReady: self.source.startingReason(), exchange)
             case "/log-level":
                 try await Self.send(exchange, "text/plain", self.logger.level.name + "\n")
-            case "/cache/route": try await self.explainRoute(request, exchange)
+            case "/cache/route", "/cache/destinations":
+                try await self.explainRoute(request, exchange, isJSON: path != "/cache/route")
             case "/status":
                 var report = await self.source.report()
                 if !self.isLocal(request) { report.tenants = [] }
@@ -104,16 +106,24 @@ struct AdminAPI: HTTPResponder {
         return await self.purge() ? .noContent : .unavailable
     }
 
-    /// Handles `GET /cache/route?ADDRESS`.
+    /// Handles `GET /cache/route?ADDRESS`, and `/cache/destinations?ADDRESS` for JSON.
     private func explainRoute(
-        _ request: HTTPRequest, _ exchange: HTTPExchange
+        _ request: HTTPRequest, _ exchange: HTTPExchange, isJSON: Bool
     ) async throws(HTTPExchangeError) {
         guard let client = IPAddress(String(repairing: request.head.query ?? [])) else {
             return try await exchange.respond(OutgoingResponse(.badRequest))
         }
-        guard let lines = self.source.explainRoute(of: client) else {
+        guard let route = self.source.route(of: client) else {
             return try await exchange.respond(OutgoingResponse(.notFound))
         }
+        if isJSON {
+            var urls: [String: String] = [:]
+            for kind in DownloadKind.allCases {
+                urls["\(kind)"] = route.url(for: kind) ?? "cluster"
+            }
+            return try await Self.send(exchange, json: urls)
+        }
+        let lines = route.explanation
         try await Self.send(exchange, "text/plain", lines.joined(separator: "\n") + "\n")
     }
 

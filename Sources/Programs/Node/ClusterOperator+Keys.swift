@@ -46,13 +46,13 @@ extension ClusterOperator {
     /// Creates an access key for an owner, who doesn't need to exist yet. The secret can't be
     /// retrieved again.
     ///
-    /// - Throws: `OperatorError.refused` if the owner is a deleted user.
+    /// - Throws: `OperatorError.refused` if the owner is a deleted user, or the ID is taken.
     package func createAccessKey(
-        for owner: OwnerID, scope: KeyScope? = nil
+        for owner: OwnerID, id chosen: AccessKeyID? = nil, scope: KeyScope? = nil
     ) async throws(OperatorError) -> (id: AccessKeyID, secret: String) {
         let name =
             AccessKeyID.operatorPrefix + Hex.encode(self.environment.randomBytes(8)).uppercased()
-        guard let id = AccessKeyID(name) else {
+        guard let id = chosen ?? AccessKeyID(name) else {
             brokenInvariant("\(name) is a valid access key ID")
         }
         let epoch = try await self.undeletedUser(owner)?.keyEpoch ?? 0
@@ -64,7 +64,7 @@ extension ClusterOperator {
             switch try await self.submit(CreateAccessKey(key)) {
             case .accessKeyCreated: return true
             case .wrongMasterKey: return false
-            case .accessKeyTaken: throw Self.concurrentKey
+            case .accessKeyTaken: throw .refused("the access key ID \(id) is already in use")
             case .limitReached:
                 throw .refused(
                     "the limit of \(CatalogLimits.masterKeys) master keys in use is reached; "
@@ -96,9 +96,14 @@ extension ClusterOperator {
     // MARK: - URL signing keys
 
     /// Creates the key pair that signs new URLs. Older keys remain valid for verification.
-    package func rotateURLKey() async throws(OperatorError) -> URLKey {
+    ///
+    /// - Parameter old: Refuses unless this key is the current one.
+    package func rotateURLKey(replacing old: Int? = nil) async throws(OperatorError) -> URLKey {
         let keys = try await self.urlKeys()
         let greatest = keys.compactMap { UInt32($0.id) }.max() ?? 0
+        if let old, old != Int(greatest) {
+            throw .refused("the current URL signing key is \(greatest), not \(old)")
+        }
         let id = String(greatest + 1)
         func key(_ made: GeneratedCredential) -> URLKey {
             URLKey(

@@ -36,25 +36,39 @@ extension ClusterOperator {
         if let obstacle = layout.coding?.policy.code.obstacle(on: layout.nodes) {
             lines.append(obstacle)
         }
+        return try await lines + self.replication(in: layout, skipping: silent).lines
+    }
+
+    /// How far the chunks have their copies. Scripts depend on the names.
+    package enum Replication: String, Sendable {
+        case complete, unconfirmed, pending, missing, unknown
+    }
+
+    /// Returns the state of replication, with the totals of the groups that aren't `silent`.
+    package func replication(in layout: Layout, skipping silent: [GroupID])
+        async throws(OperatorError) -> (state: Replication, count: RepairCount, lines: [String])
+    {
+        let ledgers = try await self.ledgers(skipping: silent)
+        let count = ledgers.reduce(into: RepairCount()) { $0 += $1.count }
+        let known = Self.progress(ledgers, by: layout.version) ?? Self.missing(ledgers)
         guard silent.isEmpty else {
-            let others = try await self.ledgers(skipping: silent)
-            let known = Self.progress(others, by: layout.version) ?? Self.missing(others)
             let unknown = "replication is unknown for the chunks of \(silent.phrase)"
-            return lines + [known, unknown].compactMap { $0 }
+            return (.unknown, count, [known, unknown].compactMap { $0 })
         }
-        let ledgers = try await self.ledgers()
-        let verdict =
-            await HealthMonitor(self.cluster).check().hasFullRedundancy
-            ? "all chunks are fully replicated"
-            : "no copies are pending, but some are unconfirmed; see `holdfast status`"
-        lines.append(Self.progress(ledgers, by: layout.version) ?? Self.missing(ledgers) ?? verdict)
-        return lines
+        if let known { return (count.chunksWithoutCopy > 0 ? .missing : .pending, count, [known]) }
+        guard await HealthMonitor(self.cluster).check().hasFullRedundancy else {
+            let doubt = "no copies are pending, but some are unconfirmed; see `holdfast status`"
+            return (.unconfirmed, count, [doubt])
+        }
+        return (.complete, count, ["all chunks are fully replicated"])
     }
 
     /// Computes the layout for the current nodes, and describes the data that it would move.
     ///
     /// - Returns: `nil` if the current layout is already that layout.
-    package func plannedLayout() async throws(OperatorError) -> (next: Layout, lines: [String])? {
+    package func plannedLayout() async throws(OperatorError) -> (
+        next: Layout, movedBytes: UInt64, lines: [String]
+    )? {
         let layout = try await self.currentLayout()
         let records = self.cluster.nodes
         var stores: [NodeID: StoreStatus] = [:]
@@ -79,7 +93,7 @@ extension ClusterOperator {
         } catch { throw .refused("cannot compute a layout for these nodes: \(error)") }
         let coded = layout.coding == nil ? 0 : Double(try await self.repairCount().codedDiskBytes)
         let stored = Double(stores.values.reduce(0) { $0 + $1.sealedBytes })
-        let bytes = max(0, stored - coded) * change.fractionMoved
+        var bytes = max(0, stored - coded) * change.fractionMoved
         var lines = [
             "layout \(change.from) -> \(change.to): moves \(Self.percent(change.fractionMoved)) "
                 + "of all copies, about \(UInt64(bytes) >> 20) MiB"
@@ -88,6 +102,7 @@ extension ClusterOperator {
             let partitions = (0..<UInt32(layout.partitionCount)).map { Partition($0) }
             let count = partitions.reduce(0) { $0 + Set(new[$1]).subtracting(old[$1]).count }
             let moved = Double(count) / Double(new.replicaCount * partitions.count)
+            bytes += coded * moved
             lines.append(
                 "and \(Self.percent(moved)) of all fragments, "
                     + "about \(UInt64(coded * moved) >> 20) MiB"
@@ -97,7 +112,7 @@ extension ClusterOperator {
             "node \(node.node): gains \(node.copiesGained) and loses \(node.copiesLost) partitions"
         }
         lines += ["before: " + Self.odds(change.before), "after: " + Self.odds(change.after)]
-        return (next, lines)
+        return (next, UInt64(bytes), lines)
     }
 
     package func currentLayout() async throws(OperatorError) -> Layout {

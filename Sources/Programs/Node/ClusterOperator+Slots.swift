@@ -75,7 +75,7 @@ extension ClusterOperator {
         }
     }
 
-    private func groupTable() async throws(OperatorError) -> GroupTable {
+    package func groupTable() async throws(OperatorError) -> GroupTable {
         try await self.read(GroupTableQuery(), in: .system)
     }
 

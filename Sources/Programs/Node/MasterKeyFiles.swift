@@ -49,7 +49,7 @@ package struct MasterKeyFiles: Sendable {
 
     package var paths: [String] { self.held.map(\.path) }
 
-    private var areEqual: Bool { self.held.allSatisfy { $0.ring.ids == self.held[0].ring.ids } }
+    package var areEqual: Bool { self.held.allSatisfy { $0.ring.ids == self.held[0].ring.ids } }
 
     package enum Rotation: Equatable, Sendable {
         /// A new key was added to all files.

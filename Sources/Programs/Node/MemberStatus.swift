@@ -237,10 +237,10 @@ final class MemberStatus: AdminSource {
         return status
     }
 
-    func explainRoute(of client: IPAddress) -> [String]? {
+    func route(of client: IPAddress) -> CacheRoute? {
         guard self.startup.configuration.roles.contains(.edge) else { return nil }
         let isSecure = self.startup.options.edge.publicURL?.isSecure == true
-        return CacheRoute(for: client, isSecure: isSecure, in: self.cluster).explanation
+        return CacheRoute(for: client, isSecure: isSecure, in: self.cluster)
     }
 
     func notReadyReason() async -> String? { await self.readiness.notReadyReason() }

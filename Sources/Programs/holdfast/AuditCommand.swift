@@ -24,6 +24,7 @@ enum AuditCommand {
             """,
         parser: ClientCommand.parser(
             flags: ["json"], values: ["last"], operands: 0...1, operandName: "DRIVE"),
+        isForOperators: true,
         run: { options, environment in
             let drive = options.operands.first
             if let drive, drive.containsByte("/") || drive.contains(":") {

@@ -29,13 +29,15 @@ enum BucketCommand {
         verbs: Self.verbs, shared: ClientSettings.optionNames)
 
     private static let verbs: [Verb] = [
-        Verb("list", "[--json]") { call in
+        Verb("list") { call in
             let buckets = try await BucketClient(call.drives()).buckets()
             try call.list(buckets, json: \.self, cells: Self.bucketCells)
         },
         Verb("create", "BUCKET") { call in
             try await BucketClient(call.drives()).create(call.operands[0])
             try OutputLine.report("created the private bucket \(call.operands[0])")
+        }.unless(.alreadyExists) { call in
+            try await BucketClient(call.drives()).buckets().contains { $0.name == call.operands[0] }
         },
         Verb("public", "BUCKET", help: "let anyone download its objects, but not list them") {
             call in
@@ -55,21 +57,23 @@ enum BucketCommand {
             help: "permanently delete objects DAYS after their upload, including existing ones, "
                 + "and old versions DAYS after they were replaced",
             run: Self.expire),
-        Verb("key create", "BUCKET [OPTIONS] [--json]", also: KeyCommand.scopeOptions) { call in
+        Verb("key create", "BUCKET [OPTIONS]", also: KeyCommand.scopeOptions) { call in
             let now = call.environment.wallClock
             let scope = try KeyCommand.scope(in: call.operands[0], call.options, from: now)
             let key = try await BucketClient(call.drives()).createKey(
                 bucket: scope.bucket.text, prefix: scope.prefix, access: scope.access.name,
                 lifetimeSeconds: scope.expires.map { Int($0.seconds - now.seconds) })
-            KeyCommand.report((key.id, key.secret), nil, isJSON: call.options.flag("json"))
+            KeyCommand.report((key.id, key.secret), nil)
         },
-        Verb("key list", "[--json]") { call in
+        Verb("key list") { call in
             let keys = try await BucketClient(call.drives()).keys()
             try call.list(keys, json: \.self, cells: Self.keyCells)
         },
         Verb("key delete", "ID") { call in
             try await BucketClient(call.drives()).deleteKey(call.operands[0])
             try OutputLine.report("deleted access key \(call.operands[0])")
+        }.unless(.alreadyAbsent) { call in
+            try await BucketClient(call.drives()).keys().allSatisfy { $0.id != call.operands[0] }
         },
     ]
 

@@ -1,6 +1,7 @@
 import Catalog
 import FileClient
 import Gateway
+import Health
 import IORuntime
 import Node
 import Primitives
@@ -61,8 +62,9 @@ enum CacheCommand {
         let results = await client.views(at: try await self.addresses(call))
         let table = CacheTable(results.compactMap { try? $0.get() })
         guard !table.isEmpty else {
-            throw CommandError.failed("no edge or cache node is responding")
+            throw CommandError.failed("no edge or cache node is responding", code: .unavailable)
         }
+        if Report.isJSON { return try call.list(table.caches, json: { $0 }, cells: { _ in [] }) }
         for line in table.lines { OutputLine.write(line) }
     }
 
@@ -74,6 +76,16 @@ enum CacheCommand {
         }
         let client = StatusClient(call.environment, loop: call.environment.loops[0])
         let nodes = try await self.addresses(call)
+        if Report.isJSON {
+            var hasAnswer = false
+            for (node, result) in zip(nodes, await client.destinations(of: address, at: nodes)) {
+                guard case .success(let destinations) = result else { continue }
+                Report.write(json: ["admin": node.description, "destinations": destinations])
+                hasAnswer = true
+            }
+            if hasAnswer { return }
+            throw CommandError.failed("no edge is responding", code: .unavailable)
+        }
         let results = await nodes.concurrentResults { node throws(NodeStatusError) -> [String] in
             try await client.route(of: address, at: node)
         }
@@ -86,7 +98,9 @@ enum CacheCommand {
                 answers.append(("\(node)", lines))
             }
         }
-        guard !answers.isEmpty else { throw CommandError.failed("no edge is responding") }
+        guard !answers.isEmpty else {
+            throw CommandError.failed("no edge is responding", code: .unavailable)
+        }
         for answer in answers {
             if answers.count > 1 { OutputLine.write("According to \(answer.edges):") }
             for line in answer.lines { OutputLine.write(line) }
@@ -99,7 +113,7 @@ enum CacheCommand {
         for address in try await self.addresses(call) {
             do throws(NodeStatusError) {
                 try await client.purgeCache(at: address)
-                OutputLine.write("purged the cache of \(address)")
+                Report.write("purged the cache of \(address)", json: ["admin": address.description])
             } catch {
                 var hint = ""
                 if error == .refused(status: 403) { hint = "; run this on its machine" }
@@ -144,7 +158,19 @@ enum CacheCommand {
             if let attractsUsers { site.attractsUsers = attractsUsers }
             if let redirects { site.redirectsLinks = redirects }
         }
-        OutputLine.write("node \(node): \(site.summary)")
+        Report.write(
+            "node \(node): \(site.summary)",
+            json: ["node": node.rawValue, "cache": Self.line(site)])
+    }
+
+    static func line(_ site: CacheSite) -> JSONLine.Object {
+        let networks: [String] = site.networks.map(\.description)
+        return [
+            "url": site.url, "networks": networks,
+            "maxStalenessSeconds": site.maxStaleness.components.seconds,
+            "forwarding": site.allowsForwarding, "redirect": site.redirectsLinks,
+            "location": site.location?.description, "signedIn": site.attractsUsers,
+        ]
     }
 
     private static func networks(_ options: ParsedOptions) throws -> [IPNetwork]? {

@@ -48,16 +48,23 @@ enum CodingCommand {
             let layout = try await cluster.currentLayout()
             var status = try await StatusCommand.fetch(from: cluster)
             let lines = StatusTable(status).codingLines
-            let off = "coding: off" + (status.uncountedGroups.isEmpty ? "" : ", still counting")
+            let (counts, isCounted) = (status.repairs, status.uncountedGroups.isEmpty)
+            let off = "coding: off" + (isCounted ? "" : ", still counting")
             for line in lines.isEmpty ? [off] : lines { OutputLine.write(line) }
             // Nothing waits for a store that has lost its share.
             status.nodes.removeAll {
                 $0.state == .down && layout.descriptor(of: NodeID($0.id))?.state != .active
             }
-            if !lines.isEmpty, let obstacle = status.conversionObstacle {
-                OutputLine.write("conversion waits: " + obstacle)
-            }
-            if let policy = layout.coding?.policy { _ = try await Self.describe(policy, cluster) }
+            let obstacle: String? = lines.isEmpty ? nil : status.conversionObstacle
+            if let obstacle { OutputLine.write("conversion waits: " + obstacle) }
+            let (policy, isWaiting) = (layout.coding?.policy, obstacle != nil)
+            Report.write(json: [
+                "code": policy?.code.description, "minAgeSeconds": policy?.minAgeSeconds,
+                "chunksCoded": counts.chunksCoded, "bytesCoded": counts.bytesCoded,
+                "chunksConverting": counts.chunksConverting, "bytesSaved": counts.bytesSaved,
+                "counted": isCounted, "waiting": isWaiting, "detail": obstacle,
+            ])
+            if let policy { _ = try await Self.describe(policy, cluster) }
         },
     ]
 
@@ -79,13 +86,7 @@ enum CodingCommand {
         let next = try ClusterOperator.layout(after: layout, coding: policy)
 
         let sizes = try await Self.describe(policy, cluster)
-        let before = sizes.totalBytes * 3
-        let saved =
-            sizes.largeBytes * 3 - sizes.largeBytes * UInt64(code.fragmentCount)
-            / UInt64(code.dataCount)
-        OutputLine.write(
-            "saves about \(TransferText.size(saved)) of the \(TransferText.size(before)) "
-                + "that three copies take")
+        Self.reportSavings(of: policy, sizes, in: next)
         OutputLine.write("a coded chunk survives the loss of any \(code.parityCount) stores")
         OutputLine.write("before: " + ClusterOperator.odds(layout.statistics))
         OutputLine.write("after: " + ClusterOperator.odds(next.statistics))
@@ -106,7 +107,7 @@ enum CodingCommand {
         if old?.code != code,
             let obstacle = try await cluster.spaceObstacle(in: next, codedBytes: sizes.largeBytes)
         {
-            throw CommandError.failed("with \(code), \(obstacle)")
+            throw CommandError.failed("with \(code), \(obstacle)", code: .refused)
         }
         guard applies, given != nil || old != nil else {
             let others = possible.filter { $0 != code }.map(\.description).joined(separator: ", ")
@@ -118,6 +119,23 @@ enum CodingCommand {
         }
         if policy != old { try await cluster.replace(layout, with: next) }
         OutputLine.write("coding is on; see `holdfast coding status` for the progress")
+    }
+
+    private static func reportSavings(of policy: CodingPolicy, _ sizes: ChunkSizes, in next: Layout)
+    {
+        let code = policy.code
+        let before = sizes.totalBytes * 3
+        let saved =
+            sizes.largeBytes * 3 - sizes.largeBytes * UInt64(code.fragmentCount)
+            / UInt64(code.dataCount)
+        Report.write(
+            "saves about \(TransferText.size(saved)) of the \(TransferText.size(before)) "
+                + "that three copies take",
+            json: [
+                "code": code.description, "minAgeSeconds": policy.minAgeSeconds,
+                "minChunkBytes": policy.minChunkBytes, "bytesBefore": before, "bytesSaved": saved,
+                "layout": LayoutCommand.object(next),
+            ])
     }
 
     /// Prints which chunks a policy selects, and returns their sizes.
@@ -141,13 +159,14 @@ enum CodingCommand {
     ) async throws {
         let status = try await StatusCommand.fetch(from: cluster)
         guard status.uncountedGroups.isEmpty else {
-            throw CommandError.failed("the chunks are still being counted; try again shortly")
+            throw CommandError.failed(
+                "the chunks are still being counted; try again shortly", code: .busy)
         }
         let more = TransferText.size(status.repairs.bytesSaved)
         OutputLine.write("three copies need \(more) more disk space")
         guard status.repairs.chunksCoded > 0,
             let obstacle = try await cluster.spaceObstacle(in: layout, codedBytes: 0)
         else { return }
-        throw CommandError.failed("with three copies, " + obstacle)
+        throw CommandError.failed("with three copies, " + obstacle, code: .refused)
     }
 }

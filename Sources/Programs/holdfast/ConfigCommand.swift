@@ -32,7 +32,7 @@ enum ConfigCommand {
 
     private static let verbs: [Verb] = [
         Verb(
-            "list", "[SECTION] [--json]",
+            "list", "[SECTION]",
             help: "show the values; with SECTION, also what they mean", run: Self.list),
         Verb("set", "SECTION CHANGE…", help: "make all the changes, or none", run: Self.set),
         Verb("unset", "SECTION NAME…", help: "restore defaults, or erase a secret") { call in
@@ -139,6 +139,7 @@ enum ConfigCommand {
             try await $0.test(section, input: call.operands.dropFirst().first ?? "")
         }
         for finding in findings {
+            Report.write(json: ["ok": finding.isOK, "detail": finding.text])
             try OutputLine.report((finding.isOK ? "ok: " : "problem: ") + finding.text)
         }
         try ExitStatus.check(findings.allSatisfy(\.isOK) ? ExitStatus.success : ExitStatus.failure)

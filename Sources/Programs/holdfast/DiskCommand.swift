@@ -33,7 +33,7 @@ struct DiskCommand: Sendable {
     private static let maxPolls = 30
 
     private static let verbs: [Verb] = [
-        Verb("list", "[--json]", help: "show each disk's state and space") {
+        Verb("list", help: "show each disk's state and space") {
             try await Self($0).list()
         },
         Verb(
@@ -48,7 +48,9 @@ struct DiskCommand: Sendable {
         Verb(
             "remove", "DISK [--lost] [--force]",
             help: "stop using a drained disk; nothing is erased"
-        ) { try await Self($0).remove() },
+        ) { try await Self($0).remove() }.unless(.alreadyAbsent) { call in
+            try await Self(call).isUnlisted()
+        },
     ]
 
     private let call: Invocation
@@ -178,6 +180,14 @@ struct DiskCommand: Sendable {
         try await self.wait(for: "removed") { !$0.contains { $0.id == id } }
     }
 
+    private func isUnlisted() async throws -> Bool {
+        let name = self.call.operands[0]
+        let list = try await self.call.environment.withFiles {
+            try DiskList(of: self.directory, $0)
+        }
+        return !list.entries.contains { $0.id == name || $0.path == Self.path(name) }
+    }
+
     private func operand(in list: DiskList) throws -> DiskList.Entry {
         let name = self.call.operands[0]
         return try list.entries.first { $0.id == name }
@@ -197,7 +207,9 @@ struct DiskCommand: Sendable {
         return try await self.call.environment.withFiles { files in
             let lock = try files.open(self.directory + "/disks.lock", .openOrCreate)
             defer { lock.close() }
-            guard try lock.tryLock() else { throw CommandError.failed("the list is being changed") }
+            guard try lock.tryLock() else {
+                throw CommandError.failed("the list is being changed", code: .busy)
+            }
             var list = try DiskList(of: self.directory, files)
             list.offline = disks.filter { $0.state == .offline }.map(\.id)
             // Disks that have swapped paths go by their current ones.
@@ -231,7 +243,8 @@ struct DiskCommand: Sendable {
         where report.node == node {
             if let store = report.store { return store.disks }
         }
-        throw CommandError.failed("the node isn't responding; start it, or pass --admin")
+        throw CommandError.failed(
+            "the node isn't responding; start it, or pass --admin", code: .unavailable)
     }
 
     /// Waits up to `maxPolls` for disks that are opening, whose free space is still unknown.
@@ -251,9 +264,11 @@ struct DiskCommand: Sendable {
     private func wait(for change: String, _ isDone: ([NodeReport.ChunkDisk]) -> Bool) async throws {
         for _ in 0..<Self.maxPolls {
             guard let disks = await self.reportsIfRunning() else {
-                return OutputLine.write("\(change), but the node isn't responding to confirm it")
+                return Report.write(
+                    "\(change), but the node isn't responding to confirm it",
+                    json: ["confirmed": false])
             }
-            if isDone(disks) { return OutputLine.write(change) }
+            if isDone(disks) { return Report.write(change, json: ["confirmed": true]) }
             try await self.call.environment.loops[0].sleep(for: .milliseconds(500))
         }
         throw CommandError.failed("\(change), but without effect; see `holdfast disk list`")

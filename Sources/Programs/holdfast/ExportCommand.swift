@@ -25,6 +25,7 @@ enum ExportCommand {
               --backup NAME       the backup to read (default: the newest)
               --master-keys FILE  the cluster's master.keys
               --dir DIR           instead, a server's or cluster's directory that has it
+              --json              print JSON; see holdfast help json
               --only NAME         export only this drive or bucket; can be repeated
 
             It prints the time that each metadata group reached: later changes are missing.
@@ -36,9 +37,9 @@ enum ExportCommand {
 
             """,
         parser: OptionParser(
-            values: BackupOptions.values + ["to", "backup"], lists: ["only"],
+            flags: ["json"], values: BackupOptions.values + ["to", "backup"], lists: ["only"],
             operands: 0...Int.max, operandName: "DATA"),
-        run: Self.run)
+        isForOperators: true, run: Self.run)
 
     private static func run(
         _ options: ParsedOptions, _ environment: RealEnvironment
@@ -101,15 +102,23 @@ private final class ExportDisplay: Sendable {
             switch event {
             case .reading(let what): self.progress("reading \(what)", &state.nextProgress)
             case .reached(let group, let index, let time):
-                OutputLine.write("group \(group): entry \(index), \(ISOTime.textInSeconds(time))")
+                Report.write(
+                    "group \(group): entry \(index), \(ISOTime.textInSeconds(time))",
+                    json: [
+                        "group": group.rawValue, "entry": index.rawValue,
+                        "time": ISOTime.text(time),
+                    ])
             case .wrote(let bytes):
                 state.bytes += UInt64(bytes)
                 self.progress(Self.total(state) + " so far", &state.nextProgress)
             case .exported: state.files += 1
             case .renamed(let path, let other):
-                OutputLine.write("renamed \(TransferText.printable(path)) to \(other)")
+                Report.write(
+                    "renamed \(TransferText.printable(path)) to \(other)",
+                    json: ["path": path, "renamedTo": other])
             case .unreadable(let what, let reason):
                 state.problems += 1
+                Report.write(json: ["unreadable": what, "detail": reason])
                 ErrorLine.write("cannot read \(what): \(reason)")
             }
         }
@@ -119,7 +128,9 @@ private final class ExportDisplay: Sendable {
     func end() -> Int32 {
         self.state.withLock { state in
             let problems = TransferText.counted(state.problems, "error")
-            OutputLine.write(Self.total(state) + (state.problems > 0 ? ", with \(problems)" : ""))
+            Report.write(
+                Self.total(state) + (state.problems > 0 ? ", with \(problems)" : ""),
+                json: ["files": state.files, "sizeBytes": state.bytes, "errors": state.problems])
             return state.problems > 0 ? ExitStatus.failure : ExitStatus.success
         }
     }

@@ -149,7 +149,7 @@ struct HelpTopic: Sendable {
         name: "json",
         text: """
             With --json, each line of output is one JSON object. Field names are stable, but
-            new fields may be added.
+            new fields may be added. Every operator's command has it: see automation.md.
 
             ls       {"bucket", "created"}           buckets and drives
                      {"path", "name", "role", "sharedBy"}     shared with you
@@ -171,7 +171,7 @@ struct HelpTopic: Sendable {
             key      list: {"key", "kind", "owner", "state"}; create: also "secret"
 
             Times are UTC (2026-01-31T12:00:00Z). Checksums are Base64, except sha256, which
-            is hexadecimal. Unknown values are omitted. Errors go to standard error.
+            is hexadecimal. Unknown values are omitted. Errors: holdfast help exit-status.
 
             """)
 
@@ -188,6 +188,15 @@ struct HelpTopic: Sendable {
                 5  permission denied
                 6  no edge is reachable; try again later
               130  interrupted by Ctrl-C; run put or get again to resume
+
+            With --json, an operator's command writes {"error", "message"} to standard
+            error. The codes are usage, not-found, denied, refused, busy, unavailable,
+            in-progress, failed, already-exists and already-absent.
+
+            --if-needed turns the last two into success, so that a script can repeat init,
+            user add|remove, team create|drive|delete, bucket create, bucket key delete,
+            webhook add|delete, disk remove, key revoke|drop-master, key create|add-signer
+            with --id, and key rotate-links|rotate-master with --replaces.
 
             """)
 

@@ -39,8 +39,10 @@ enum Holdfast {
         let options: ParsedOptions
         do throws(OptionError) { options = try command.parser.parse(Array(words)) } catch {
             guard error != .helpRequested else { Self.exit(help: command.help) }
+            Report.begin(isJSON: command.isForOperators && words.contains("--json"))
             Self.exit(usage: "\(name): \(error)", seeAlso: "holdfast \(name) --help")
         }
+        Report.begin(isJSON: command.isForOperators && options.isGiven("json"))
         ResourceLimits.keepLargeBuffers()
         RealEnvironment.run(
             loopCount: command.loopCount(options), separatesRoles: command.separatesRoles,
@@ -50,7 +52,14 @@ enum Holdfast {
                 return try await command.run(options, environment)
             } catch {
                 let error = CommandError(error)
-                if !error.description.isEmpty { ErrorLine.write(error.description) }
+                if error.code.isAlreadyDone, options.isGiven("if-needed") {
+                    ErrorLine.note("nothing to do (\(error.code.rawValue))")
+                    Report.write(json: ["ok": true, "changed": false])
+                    return Report.end()
+                }
+                if !error.description.isEmpty {
+                    ErrorLine.write(error.description, code: error.code)
+                }
                 return error.exitStatus
             }
         }
@@ -114,7 +123,7 @@ enum Holdfast {
     }
 
     private static func exit(usage text: String, seeAlso: String = "holdfast --help") -> Never {
-        ErrorLine.write("\(text) (see \(seeAlso))")
+        ErrorLine.write("\(text) (see \(seeAlso))", code: .usage)
         Self.exit(2)
     }
 

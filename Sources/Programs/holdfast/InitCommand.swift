@@ -31,6 +31,8 @@ struct InitCommand {
               --zones ZONE,…     the failure domain of each node, such as a rack or a site
                                  (default: one per host). With three zones, each stores a
                                  copy of everything, so give them equal capacity
+              --if-needed        succeed without a change if DIR already has a cluster
+              --json             print JSON; see holdfast help json
               --plain-http       also serve unencrypted HTTP on --host; anyone on the
                                  network path can read signatures and data
               --expose-admin     also serve the admin port on --host; anyone who can reach
@@ -38,8 +40,9 @@ struct InitCommand {
 
             """,
         parser: OptionParser(
-            flags: ["plain-http", "expose-admin"],
+            flags: ["plain-http", "expose-admin", "json", "if-needed"],
             values: ["dir", "nodes", "data-groups", "base-port", "host", "zones"]),
+        isForOperators: true,
         run: { options, environment in
             try await InitCommand(options).run(in: environment)
             return 0
@@ -121,17 +124,22 @@ struct InitCommand {
             }
         } catch { throw CommandError.failed("\(error); remove \(directory) before trying again") }
         let count = self.plans.count
-        Terminal.write(
+        Report.write(
             "created cluster \(cluster.cluster) with \(count) \(count == 1 ? "node" : "nodes") "
                 + "in \(directory)\nthe first user is \(NewCluster.administrator); the password "
-                + "is in \(directory)/admin-password\n", to: .output)
+                + "is in \(directory)/admin-password",
+            json: [
+                "cluster": "\(cluster.cluster)", "nodes": count, "directory": directory,
+                "passwordFile": "\(directory)/admin-password",
+            ])
     }
 
     private static func checkIsNew(_ directory: String, _ files: any FileSystem) throws {
         guard try !files.exists(directory + "/env") else {
             throw CommandError.failed(
                 "\(directory) already contains a cluster, whose keys would be overwritten; "
-                    + "choose another --dir, or remove the cluster and its data first")
+                    + "choose another --dir, or remove the cluster and its data first",
+                code: .alreadyExists)
         }
         guard try !files.exists(directory) || files.list(directory).isEmpty else {
             throw CommandError.failed(

@@ -31,16 +31,16 @@ enum KeyCommand {
 
     private static let verbs: [Verb] = [
         Verb(
-            "list", "[--json]", also: "[--dir DIR]",
+            "list", also: "[--dir DIR]",
             help: "list all keys with their owner and state"
         ) { call in
             try await call.showAvailable { cluster, silent in
                 let keys = try await cluster.keys(skipping: silent)
-                Self.report(keys, at: call.environment.wallClock, isJSON: call.options.flag("json"))
+                Self.report(keys, at: call.environment.wallClock)
             }
         },
         Verb(
-            "create", "OWNER [--bucket BUCKET] [OPTIONS] [--json]",
+            "create", "OWNER [--id HFOPNAME] [--bucket BUCKET] [OPTIONS]",
             also: "[--dir DIR] " + Self.scopeOptions,
             help: "create an access key with OWNER's rights, or only for BUCKET, with --prefix, "
                 + "--access and --expires as in holdfast help bucket. "
@@ -55,8 +55,14 @@ enum KeyCommand {
             {
                 throw CommandError.option(name, requires: "--bucket")
             }
-            let key = try await call.cluster().createAccessKey(for: owner, scope: scope)
-            Self.report((key.id.text, key.secret), owner, isJSON: call.options.flag("json"))
+            let id = try call.options.value("id").map(Self.chosenID)
+            let key = try await call.cluster().createAccessKey(for: owner, id: id, scope: scope)
+            Self.report((key.id.text, key.secret), owner)
+        }.unless(.alreadyExists, identifiedBy: "id") { call in
+            let keys = try await call.cluster().keys().accessKeys
+            return keys.contains {
+                $0.id.text == call.options.value("id") && $0.owner.text == call.operands[0]
+            }
         },
         Verb(
             "disable", "ID", also: "[--dir DIR]",
@@ -71,20 +77,38 @@ enum KeyCommand {
                 + "seconds"
         ) { call in
             Self.report(try await call.cluster().revokeKey(call.operands[0]), call.operands[0])
+        }.unless(.alreadyAbsent) { call in
+            let (keys, id) = (try await call.cluster().keys(), call.operands[0])
+            let ids: [String] = keys.accessKeys.map(\.id.text) + keys.urlKeys.map(\.id)
+            return !ids.contains(id)
         },
         Verb(
-            "rotate-links", also: "[--dir DIR]",
+            "rotate-links", "[--replaces ID]", also: "[--dir DIR]",
             help: "create a new URL signing key. Existing URLs keep working until their key "
                 + "is revoked"
         ) { call in
-            let key = try await call.cluster().rotateURLKey()
-            OutputLine.write("created URL signing key \(key.id); existing URLs remain valid")
+            let key = try await call.cluster().rotateURLKey(replacing: Self.replacedKey(call))
+            Report.write(
+                "created URL signing key \(key.id); existing URLs remain valid",
+                json: ["key": key.id, "kind": "links"])
+        }.unless(.alreadyExists, identifiedBy: "replaces") { call in
+            let old = try Self.replacedKey(call) ?? 0
+            let keys = try await call.cluster().keys().urlKeys
+            return keys.compactMap { Int($0.id) }.contains { $0 > old }
         },
     ]
-    private static let signerVerbs = [
+    private static let signerVerbs: [Verb] = [
         Verb(
             "add-signer", "FILE --owner OWNER [--dir DIR] [OPTIONS]",
-            also: "[--id ID] [--prefix NAME/]… [--sha256]", run: Self.addSigner)
+            also: "[--id ID] [--prefix NAME/]… [--sha256]", run: Self.addSigner
+        ).unless(.alreadyExists, identifiedBy: "id") { call in
+            let bytes = try await Self.publicKey(in: call.operands[0], call).bytes
+            let keys = try await call.cluster().keys().urlKeys
+            guard let key = keys.first(where: { $0.id == call.options.value("id") }) else {
+                return false
+            }
+            return key.publicKey == bytes && key.grant?.owner.text == call.options.value("owner")
+        }
     ]
     private static let certificateVerbs = [
         Verb("rotate-intermediate", "[--dir DIR]", run: Self.rotateIntermediate)
@@ -186,7 +210,24 @@ enum KeyCommand {
         }
         let key = try await Self.publicKey(in: call.operands[0], call)
         let added = try await call.cluster().addSigner(key, id: options.value("id"), grant: grant)
-        OutputLine.write("added key pair \(added.id) for \(Self.scope(of: grant))")
+        Report.write(
+            "added key pair \(added.id) for \(Self.scope(of: grant))",
+            json: ["key": added.id, "kind": "signer", "owner": owner])
+    }
+
+    /// Only operators can create IDs with the prefix, so no user can take one first.
+    private static func chosenID(_ text: String) throws -> AccessKeyID {
+        let allowed = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789".utf8)
+        guard let id = AccessKeyID(text), id.isFromOperator,
+            text.utf8.allSatisfy({ allowed.contains($0) })
+        else {
+            throw CommandError.usage("--id: expected HFOP, then A-Z and 0-9, such as HFOPBACKUP1")
+        }
+        return id
+    }
+
+    private static func replacedKey(_ call: Invocation) throws -> Int? {
+        try call.settings.number("replaces", in: 1...Int(Int32.max))
     }
 
     private static func owner(_ text: String) throws -> OwnerID {
@@ -218,14 +259,13 @@ extension KeyCommand {
         var owner: String?
         var state: String?
         var prefixes: [String]?
-        var secret: String?
         var bucket: String?
         var prefix: String?
         var access: String?
         var expires: String?
     }
 
-    private static func report(_ keys: ClusterOperator.Keys, at now: Timestamp, isJSON: Bool) {
+    private static func report(_ keys: ClusterOperator.Keys, at now: Timestamp) {
         func line(_ key: AccessKey) -> Line {
             Line(
                 key: key.id.text, kind: "access", owner: key.owner.text,
@@ -236,7 +276,8 @@ extension KeyCommand {
         }
         // The key with the highest number is the newest, and signs new URLs.
         let signing = keys.urlKeys.compactMap { UInt32($0.id) }.max().map(String.init)
-        if isJSON {
+        if Report.isJSON {
+            Report.beginList()
             let lines =
                 keys.accessKeys.map(line)
                 + keys.urlKeys.map { key in
@@ -271,17 +312,11 @@ extension KeyCommand {
         }
     }
 
-    static func report(_ made: (id: String, secret: String), _ owner: OwnerID?, isJSON: Bool) {
-        if isJSON {
-            let line = Line(
-                key: made.id, kind: "access", owner: owner?.text, secret: made.secret)
-            Terminal.write(JSONLine.text(line), to: .output)
-        } else {
-            OutputLine.write(
-                "export HOLDFAST_KEY='\(made.id)' HOLDFAST_SECRET='\(made.secret)'\n"
-                    + "export AWS_ACCESS_KEY_ID='\(made.id)' AWS_SECRET_ACCESS_KEY='\(made.secret)'"
-            )
-        }
+    static func report(_ made: (id: String, secret: String), _ owner: OwnerID?) {
+        Report.write(
+            "export HOLDFAST_KEY='\(made.id)' HOLDFAST_SECRET='\(made.secret)'\n"
+                + "export AWS_ACCESS_KEY_ID='\(made.id)' AWS_SECRET_ACCESS_KEY='\(made.secret)'",
+            json: ["key": made.id, "kind": "access", "owner": owner?.text, "secret": made.secret])
     }
 
     private static func report(_ revoked: ClusterOperator.Revoked, _ id: String) {

@@ -28,7 +28,7 @@ enum LinkCommand {
             \(ClientCommand.optionsHelp)
 
             """,
-        verbs: Self.verbs, shared: ClientSettings.optionNames)
+        verbs: Self.verbs, shared: ClientSettings.optionNames, isForOperators: false)
 
     private static let verbs: [Verb] = [
         Verb(

@@ -22,7 +22,7 @@ enum LinksCommand {
             Connection options: holdfast help connection
 
             """,
-        verbs: Self.verbs, shared: ClientSettings.optionNames)
+        verbs: Self.verbs, shared: ClientSettings.optionNames, isForOperators: false)
 
     private static let verbs: [Verb] = [
         Verb("[list]", "[--everyone] [--user NAME] [--json]", run: Self.list),

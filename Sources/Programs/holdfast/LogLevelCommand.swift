@@ -16,12 +16,15 @@ enum LogLevelCommand {
               --dir DIR       the node's or the cluster's directory, if not the default
               --admin LIST    admin addresses instead (or HOLDFAST_ADMIN). A node accepts
                               changes only from its own machine
+              --json          print JSON; see holdfast help json
               --config FILE   read settings from FILE (or HOLDFAST_CONFIG)
 
             """,
         completions: LogLevel.allCases.map(\.name),
         parser: OptionParser(
-            values: ["dir", "admin", "config"], operands: 0...1, operandName: "LEVEL"),
+            flags: ["json"], values: ["dir", "admin", "config"], operands: 0...1,
+            operandName: "LEVEL"),
+        isForOperators: true,
         run: { options, environment in
             let level = options.operands.first
             if let level, LogLevel(name: level) == nil {
@@ -32,8 +35,10 @@ enum LogLevelCommand {
             var status = ExitStatus.success
             for address in try await options.adminAddresses(in: environment) {
                 do throws(NodeStatusError) {
-                    OutputLine.write(
-                        "\(address): \(try await client.logLevel(at: address, set: level))")
+                    let current = try await client.logLevel(at: address, set: level)
+                    Report.write(
+                        "\(address): \(current)",
+                        json: ["admin": address.description, "level": current])
                 } catch {
                     let hint = error == .refused(status: 403) ? "; run this on its machine" : ""
                     ErrorLine.write("\(address): \(error)\(hint)")

@@ -18,6 +18,7 @@ enum MasterKeyCommand {
 
         \(Self.verbs.summaries)
 
+          --replaces ID  add a key only if ID is still the newest
           --key ID       the key to drop, 32 hexadecimal digits
           --force        drop it although the backups need it; keep a copy for them
           --admin LIST   comma-separated admin addresses (or HOLDFAST_ADMIN)
@@ -27,30 +28,56 @@ enum MasterKeyCommand {
 
     static let verbs: [Verb] = [
         Verb("list-master", "IDENTITY…", help: "list the key IDs, oldest first") { call in
-            let keys = try await Self.withKeys(call, writes: false) { files, _ in files.keys }
-            for key in keys { OutputLine.write("\(key.id)") }
+            for id in try await Self.keyIDs(call) { Report.write(id, json: ["key": id]) }
         },
         Verb(
-            "rotate-master", "IDENTITY…",
+            "rotate-master", "[--replaces ID] IDENTITY…",
             help: "add a new key to every file or, if the files differ, only synchronize "
                 + "them. One meta node is enough: the others fetch the key from it. The key "
                 + "becomes active once all of them have it. holdfast status shows the "
-                + "progress", run: Self.rotate),
+                + "progress", run: Self.rotate
+        ).unless(.alreadyExists, identifiedBy: "replaces") { call in
+            let ids = try await Self.keyIDs(call)
+            return ids.dropLast().contains(call.options.value("replaces") ?? "")
+        },
         Verb(
             "drop-master", "--key ID [--admin HOST:PORT,…] IDENTITY…",
             also: "[--force] [--config FILE] [--dir DIR]",
             help: "remove an old key, once the cluster has retired it, and a backup has run "
-                + "since the rotation", run: Self.drop),
+                + "since the rotation", run: Self.drop
+        ).unless(.alreadyAbsent) { call in
+            let ids = try await Self.keyIDs(call)
+            return !ids.contains(call.options.value("key")?.lowercased() ?? "")
+        },
     ]
 
+    private static func keyIDs(_ call: Invocation) async throws -> [String] {
+        let keys = try await Self.withKeys(call, writes: false) { files, _ in files.keys }
+        return keys.map { $0.id.description }
+    }
+
     private static func rotate(_ call: Invocation) async throws {
-        let (rotation, count) = try await Self.withKeys(call, writes: true) { files, system in
-            (try files.rotate(randomness: call.environment.randomBytes, system), files.paths.count)
+        let (rotation, count) = try await Self.withKeys(call, writes: true) {
+            files, system -> (MasterKeyFiles.Rotation, Int) in
+            if let old = call.options.value("replaces"), files.areEqual,
+                files.keys.last?.id.description != old
+            {
+                throw CommandError.failed("\(old) is not the newest master key", code: .refused)
+            }
+            return (
+                try files.rotate(randomness: call.environment.randomBytes, system),
+                files.paths.count
+            )
         }
         switch rotation {
-        case .added(let id): OutputLine.write("added master key \(id) to \(count) files")
+        case .added(let id):
+            Report.write(
+                "added master key \(id) to \(count) files",
+                json: ["key": id.description, "added": true])
         case .completed(let id):
-            OutputLine.write("synchronized \(count) files that differed; the newest key is \(id)")
+            Report.write(
+                "synchronized \(count) files that differed; the newest key is \(id)",
+                json: ["key": id.description, "added": false])
         }
     }
 
@@ -69,7 +96,19 @@ enum MasterKeyCommand {
     ) async throws -> Value {
         ProgramEnvironment.keepNewFilesPrivate()
         let system = call.environment.files
-        return try await call.environment.blocking(.disk) {
+        return try await call.environment.blocking(.disk) { () throws -> Value in
+            // Of two concurrent rotations, one would overwrite a key that a node may have loaded.
+            var locks: [any File] = []
+            defer { for lock in locks { lock.close() } }
+            for directory in Set(call.operands).sorted() where writes {
+                guard try system.exists(directory + "/master.keys") else { continue }
+                let lock = try system.open(directory + "/master.lock", .openOrCreate)
+                locks.append(lock)
+                try ProgramEnvironment.giveToDirectoryOwner(directory + "/master.lock")
+                guard try lock.tryLock() else {
+                    throw CommandError.failed("the keys are being changed; try again", code: .busy)
+                }
+            }
             var files = try MasterKeyFiles(identityDirectories: call.operands, system)
             let value = try work(&files, system)
             for path in files.paths where writes {
@@ -90,7 +129,8 @@ enum MasterKeyCommand {
         let reports = asked.compactMap { try? $0.get().masterKeys }
         guard !reports.isEmpty else {
             throw CommandError.failed(
-                "cannot check whether \(key) is still needed: no meta node responded")
+                "cannot check whether \(key) is still needed: no meta node responded",
+                code: .unavailable)
         }
         if let report = reports.first(where: { $0.retired.contains(key.description) }) {
             let opening = report.openingBackup

@@ -2,6 +2,7 @@ import Catalog
 import ClusterClient
 import Cryptography
 import FileClient
+import Formats
 import Gateway
 import IORuntime
 import Node
@@ -39,7 +40,7 @@ enum NodeCommand {
         ) { call in
             try await call.showAvailable { cluster, silent in
                 let members = try await cluster.memberships(skipping: silent)
-                for member in members { OutputLine.write(member.description) }
+                for member in members { Report.write(member.description, json: Self.line(member)) }
                 try await Self.updateDirectory(removed: cluster.removedNodes, call)
             }
         },
@@ -90,6 +91,19 @@ enum NodeCommand {
     /// How long the command waits for a drain. The drain continues after that.
     private static let drainTimeout: Duration = .seconds(600)
 
+    private static func line(_ member: ClusterOperator.NodeMembership) -> JSONLine.Object {
+        func numbers(_ groups: [GroupID]) -> [UInt32] { groups.map(\.rawValue) }
+        let record = member.record
+        let cache: JSONLine.Object? = record.cacheSite.map(CacheCommand.line)
+        let pause: String? = record.pausedUntil.map { ISOTime.text($0) }
+        return [
+            "node": record.id.rawValue, "state": "\(record.descriptor.state)",
+            "zone": record.descriptor.zone, "address": record.address, "roles": record.roles.names,
+            "votesIn": numbers(member.votesIn), "learnsIn": numbers(member.learnsIn),
+            "assignedTo": numbers(member.assignedTo), "pausedUntil": pause, "cache": cache,
+        ]
+    }
+
     private static func add(_ call: Invocation) async throws {
         let options = call.options
         let names = options.value("roles")?.splitBytes(separator: ",")
@@ -116,9 +130,13 @@ enum NodeCommand {
         let token = try await authority.invite(
             roles: roles, zone: zone, url: url, lifetime: .seconds(seconds))
         let span = TransferText.span(seconds: UInt64(seconds))
-        Terminal.write(
-            "To add node \(token.node), run this on its machine within \(span):\n", to: .errors)
-        OutputLine.write("holdfast server --data DIR --join \(token.text)")
+        if !Report.isJSON {
+            Terminal.write(
+                "To add node \(token.node), run this on its machine within \(span):\n", to: .errors)
+        }
+        Report.write(
+            "holdfast server --data DIR --join \(token.text)",
+            json: ["node": token.node.rawValue, "token": token.text, "lifetimeSeconds": seconds])
     }
 
     static func check(zone: String) throws {
@@ -157,7 +175,9 @@ enum NodeCommand {
         let cluster = try await call.cluster()
         try await cluster.remove(node, isLost: call.options.flag("lost"), acceptedLoss: loss)
         OutputLine.write("removed node \(node) and revoked its certificate")
-        if cluster.cluster.nodes.contains(where: { $0.id == node && $0.roles.contains(.meta) }) {
+        let wasMeta = cluster.cluster.nodes.contains { $0.id == node && $0.roles.contains(.meta) }
+        Report.write(json: ["node": node.rawValue, "hadIntermediate": wasMeta])
+        if wasMeta {
             OutputLine.write(
                 "it had the intermediate's key; unless its disk is destroyed, run "
                     + "`holdfast key rotate-intermediate`")
@@ -200,9 +220,11 @@ enum NodeCommand {
         ) { OutputLine.write("node \(node) \($0)") }
         guard isDone else {
             throw CommandError.failed(
-                "timed out; node \(node) is still draining, see `holdfast status`")
+                "timed out; node \(node) is still draining, see `holdfast status`",
+                code: .inProgress)
         }
         let lost = try await cluster.repairCount().chunksWithoutCopy
+        Report.write(json: ["node": node.rawValue, "chunksWithoutCopy": lost])
         guard lost > 0 else {
             return OutputLine.write("node \(node) is drained and can be removed")
         }

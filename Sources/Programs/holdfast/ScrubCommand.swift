@@ -1,3 +1,4 @@
+import Formats
 import IORuntime
 import Node
 import Primitives
@@ -39,10 +40,10 @@ enum ScrubCommand {
         let node = try call.settings.number("node", in: 1...Int(Int32.max))
         let scrubs = try await Scrubs(of: call.cluster(), node: node.map { NodeID(UInt32($0)) })
         let reports = starts ? await Self.run(scrubs) : await scrubs.reports()
-        for report in reports { OutputLine.write(report.description) }
+        for report in reports { Report.write(report.description, json: Self.line(report)) }
         if let silent = reports.first(where: { $0.status == nil }) {
             throw CommandError.failed(
-                "node \(silent.node) isn't responding; see `holdfast status`")
+                "node \(silent.node) isn't responding; see `holdfast status`", code: .unavailable)
         }
         if starts, let partial = reports.first(where: { $0.status?.last?.skippedDisks != 0 }) {
             throw CommandError.failed(
@@ -53,6 +54,24 @@ enum ScrubCommand {
         throw CommandError.failed(
             "\(bad.joined(separator: ", ")) had bad chunks, which are repaired if another copy is "
                 + "intact. Check the disks, and scrub again once no copies are missing")
+    }
+
+    private static func line(_ report: Scrubs.Report) -> JSONLine.Object {
+        func object(_ pass: ScrubStatus.Pass?) -> JSONLine.Object? {
+            guard let pass else { return nil }
+            let finished: String? = pass.finished.map { ISOTime.text($0) }
+            let result: JSONLine.Object = [
+                "started": ISOTime.text(pass.started), "finished": finished,
+                "totalChunks": pass.totalChunks, "checkedChunks": pass.checkedChunks,
+                "badChunks": pass.badChunks, "skippedDisks": pass.skippedDisks,
+            ]
+            return result
+        }
+        let isResponding = report.status != nil
+        return [
+            "node": report.node.rawValue, "responding": isResponding,
+            "current": object(report.status?.current), "last": object(report.status?.last),
+        ]
     }
 
     /// Shows the progress on one line of a terminal, and otherwise with a line for each percent.

@@ -1,3 +1,4 @@
+import Catalog
 import FileClient
 import IORuntime
 import Node
@@ -29,7 +30,11 @@ enum SlotsCommand {
             "show", "[--dir DIR]",
             help: "show which group owns which slots, and the moves in progress"
         ) { call in
-            for line in try await call.cluster().slots() { OutputLine.write(line) }
+            let cluster = try await call.cluster()
+            if Report.isJSON {
+                return Report.write(json: Self.object(try await cluster.groupTable()))
+            }
+            for line in try await cluster.slots() { OutputLine.write(line) }
         },
         Verb(
             "move", "--from FIRST --to LAST --group G [--dir DIR]",
@@ -40,6 +45,26 @@ enum SlotsCommand {
 
     /// How long the command waits for a move. The move continues after that.
     private static let moveTimeout: Duration = .seconds(3_600)
+
+    private static func object(_ table: GroupTable) -> JSONLine.Object {
+        let slots = table.slots.map { run -> JSONLine.Object in
+            [
+                "first": run.slots.first.rawValue, "last": run.slots.last.rawValue,
+                "group": run.group.rawValue,
+            ]
+        }
+        let moves = table.moves.map { move -> JSONLine.Object in
+            [
+                "first": move.slots.first.rawValue, "last": move.slots.last.rawValue,
+                "from": move.from.rawValue, "to": move.to.rawValue, "stage": "\(move.stage)",
+            ]
+        }
+        let groups = table.groups.map { group -> JSONLine.Object in
+            let voters: [UInt32] = group.voters.map(\.rawValue)
+            return ["group": group.id.rawValue, "voters": voters]
+        }
+        return ["slots": slots, "moves": moves, "groups": groups]
+    }
 
     private static func move(_ call: Invocation) async throws {
         let slots = 0...Slot.count - 1
@@ -54,7 +79,8 @@ enum SlotsCommand {
         ) { OutputLine.write($0) }
         guard isDone else {
             throw CommandError.failed(
-                "timed out; slots \(first)-\(last) are still moving, see `holdfast slots show`")
+                "timed out; slots \(first)-\(last) are still moving, see `holdfast slots show`",
+                code: .inProgress)
         }
         OutputLine.write("slots \(first)-\(last) now belong to group \(group)")
     }

@@ -26,6 +26,7 @@ enum StatusCommand {
 
             """,
         parser: OptionParser(flags: ["json"], values: ["dir", "via", "admin", "config"]),
+        isForOperators: true,
         run: { options, environment in
             let status = try await Self.fetch(options, environment)
             let text =
@@ -43,12 +44,15 @@ enum StatusCommand {
             status.nodes.contains(where: { $0.id == node })
                 || status.caches.contains(where: { $0.node == node })
         else {
-            throw CommandError.failed("node \(node) is not in the cluster; see holdfast status")
+            throw CommandError.failed(
+                "node \(node) is not in the cluster; see holdfast status", code: .notFound)
         }
         let reasons = status.reasonsNotToStop(node)
+        Report.write(json: ["node": node, "okToStop": reasons.isEmpty, "details": reasons])
         guard reasons.isEmpty else {
             throw CommandError.failed(
-                "node \(node) is not ok to stop: " + reasons.joined(separator: "; "))
+                "node \(node) is not ok to stop: " + reasons.joined(separator: "; "), code: .refused
+            )
         }
         OutputLine.write("node \(node) is ok to stop")
     }
@@ -76,7 +80,8 @@ enum StatusCommand {
         } catch {
             let places = addresses.map(\.description).joined(separator: ", ")
             let hint = error == .cacheNode ? "" : "; start the node, or run this on another one"
-            throw CommandError.failed("no status from \(places): \(error)\(hint)")
+            throw CommandError.failed(
+                "no status from \(places): \(error)\(hint)", code: .unavailable)
         }
     }
 }

@@ -17,6 +17,8 @@ struct Subcommand: Sendable {
     var loopCount: @Sendable (ParsedOptions) -> Int = { _ in 1 }
     /// Whether those serve only clients. See `LoopRoles`.
     var separatesRoles = false
+    /// Whether `--json` follows the rules of `Report`.
+    var isForOperators = false
     /// Runs the command and returns its exit status.
     let run: @Sendable (ParsedOptions, RealEnvironment) async throws -> Int32
 
@@ -81,21 +83,37 @@ extension Subcommand {
     ///
     /// - Parameter shared: Options with a value that all verbs accept. One that some verbs declare
     ///   is accepted only by those.
+    /// - Parameter isForOperators: Gives every verb `--json`.
     init(
         name: String, summary: String, help: String, verbs: [Verb], shared: [String] = [],
-        loopCount: Int = 1
+        isForOperators: Bool = true, loopCount: Int = 1
     ) {
         self.init(
-            name: name, summary: summary, help: help, completions: verbs.names,
-            parser: verbs.parser(shared: shared), loopCount: { _ in loopCount },
+            name: name, summary: summary, help: isForOperators ? Self.mentioningJSON(help) : help,
+            completions: verbs.names,
+            parser: verbs.parser(shared: shared, flags: isForOperators ? ["json"] : []),
+            loopCount: { _ in loopCount }, isForOperators: isForOperators,
             run: { options, environment in
                 let (verb, operands) = try verbs.select(options, of: name)
                 try await verb.run(
                     Invocation(
                         command: name, operands: operands, options: options,
                         environment: environment))
-                return ExitStatus.success
+                return Report.end()
             })
+    }
+
+    private static let maxHelpLines = 24
+
+    /// Adds a line below the usage. On a full page, it takes the place of the empty one.
+    private static func mentioningJSON(_ help: String) -> String {
+        var lines = help.splitBytes(separator: "\n", omittingEmptySubsequences: false).map {
+            String($0)
+        }
+        guard let gap = lines.firstIndex(of: "") else { return help }
+        if lines.count > Self.maxHelpLines { lines.remove(at: gap) }
+        lines.insert("       (for scripts, add --json; see holdfast help json)", at: gap)
+        return lines.joined(separator: "\n")
     }
 }
 
@@ -148,11 +166,18 @@ enum ExitStatus {
     }
 }
 
-/// How a command failed: its message and its exit status.
-@Memberwise struct CommandError: Error, CustomStringConvertible {
+/// How a command failed: its message, exit status and code.
+struct CommandError: Error, CustomStringConvertible {
     /// Empty if the failure has already been reported.
-    @Label("_") let description: String
-    @Label("status") let exitStatus: Int32
+    let description: String
+    let exitStatus: Int32
+    var code: ErrorCode
+
+    init(_ description: String, status: Int32, code: ErrorCode? = nil) {
+        self.description = description
+        self.exitStatus = status
+        self.code = code ?? ErrorCode.of(status: status)
+    }
 
     /// Converts whatever a command throws.
     init(_ error: any Error) {
@@ -162,12 +187,15 @@ enum ExitStatus {
         case is SettingsError: self = .usage("\(error)")
         default: self = .failed("\(error)")
         }
+        if self.code == .failed { self.code = ErrorCode.of(error) }
     }
 
     /// Reports invalid arguments.
     static func usage(_ text: String) -> Self { Self(text, status: ExitStatus.usage) }
 
-    static func failed(_ text: String) -> Self { Self(text, status: ExitStatus.failure) }
+    static func failed(_ text: String, code: ErrorCode = .failed) -> Self {
+        Self(text, status: ExitStatus.failure, code: code)
+    }
 
     static func unknownCommand(_ word: String, of command: String, _ verbs: [String]) -> Self {
         let advice =
@@ -183,12 +211,15 @@ enum ExitStatus {
 }
 
 enum OutputLine {
+    private static var stream: Terminal.Stream { Report.isJSON ? .errors : .output }
+
     /// Writes a line to standard output unchanged. The caller escapes text that users control.
-    static func write(_ text: String) { Terminal.write(text + "\n", to: .output) }
+    static func write(_ text: String) { Terminal.write(text + "\n", to: Self.stream) }
 
     /// Writes a line with its control characters escaped, and fails if the output is closed.
     static func report(_ text: String) throws {
-        try ExitStatus.check(ExitStatus.writing(TransferText.printable(text) + "\n"))
+        let isWritten = Terminal.write(TransferText.printable(text) + "\n", to: Self.stream)
+        try ExitStatus.check(isWritten ? ExitStatus.success : ExitStatus.failure)
     }
 }
 
@@ -199,7 +230,9 @@ enum ErrorLine {
     }
 
     /// Writes an error to standard error as a single line, escaping control characters.
-    static func write(_ text: String) {
-        Terminal.write("error: \(TransferText.printable(text))\n", to: .errors)
+    static func write(_ text: String, code: ErrorCode = .failed) {
+        let message = TransferText.printable(text)
+        let object: JSONLine.Object = ["error": code.rawValue, "message": message]
+        Terminal.write(Report.isJSON ? JSONLine.text(object) : "error: \(message)\n", to: .errors)
     }
 }

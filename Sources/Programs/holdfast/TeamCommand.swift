@@ -16,7 +16,6 @@ enum TeamCommand {
             \(Self.verbs.summaries)
 
               --quota SIZE       the drive's storage quota
-              --json             print one JSON object per line; see holdfast help json
 
             To share a folder with a team: holdfast share PATH TEAM
             Connection options: holdfast help connection
@@ -25,11 +24,11 @@ enum TeamCommand {
         verbs: Self.verbs, shared: ClientSettings.optionNames)
 
     private static let verbs: [Verb] = [
-        Verb("list", "[--json]") { call in
+        Verb("list") { call in
             let teams = try await call.drives().teams()
             try call.list(teams, json: Self.line, cells: Self.cells)
         },
-        Verb("members", "TEAM [--json]") { call in
+        Verb("members", "TEAM") { call in
             let members = try await call.drives().team(call.operands[0]).members
             let line = { (member: TeamDocument.Member) in
                 ["user": member.username, "role": member.role]
@@ -56,6 +55,8 @@ enum TeamCommand {
             try OutputLine.report(
                 "created team \(team) and its drive; add members with holdfast team add \(team) "
                     + "USER")
+        }.unless(.alreadyExists) { call in
+            try await call.drives().teams().contains { $0.name == call.operands[0] }
         },
         Verb("rename", "TEAM DISPLAY-NAME") { call in
             try await call.drives().renameTeam(call.operands[0], to: call.operands[1])
@@ -77,6 +78,9 @@ enum TeamCommand {
             let quota = try UserCommand.quota(call.options)
             try await call.drives().createDrive(name, ofTeam: team, quotaBytes: quota)
             try OutputLine.report("created drive \(name) for team \(team)")
+        }.unless(.alreadyExists) { call in
+            let drives = try await call.drives().drives(ofTeam: call.operands[0])
+            return drives.contains { $0.name == call.operands[1] }
         },
         Verb(
             "delete", "TEAM --transfer-to NAME|nobody [--yes]",
@@ -86,6 +90,8 @@ enum TeamCommand {
             try await call.drives().removeTeam(team, newOwner: newOwner)
             let drives = newOwner.map { "transferred its drives to \($0)" } ?? "its drives"
             try OutputLine.report("deleted team \(team) and \(drives)")
+        }.unless(.alreadyAbsent) { call in
+            try await call.drives().teams().allSatisfy { $0.name != call.operands[0] }
         },
     ]
 

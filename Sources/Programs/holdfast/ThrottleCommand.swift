@@ -35,11 +35,18 @@ enum ThrottleCommand {
         let scrubs = try await Scrubs(of: call.cluster(), node: node.map { NodeID(UInt32($0)) })
         var status = ExitStatus.success
         for store in scrubs.stores {
-            let rates = await scrubs.throttle(store, change).map {
+            let rates = await scrubs.throttle(store, change)
+            let isResponding = rates != nil
+            let text = rates.map {
                 "repair \($0.repair >> 20) MiB/s, scrub \($0.scrub >> 20) MiB/s per disk"
             }
-            OutputLine.write("node \(store): \(rates ?? "not responding")")
-            if rates == nil { status = ExitStatus.failure }
+            Report.write(
+                "node \(store): \(text ?? "not responding")",
+                json: [
+                    "node": store.rawValue, "responding": isResponding,
+                    "repairBytesPerSecond": rates?.repair, "scrubBytesPerSecond": rates?.scrub,
+                ])
+            if !isResponding { status = ExitStatus.failure }
         }
         try ExitStatus.check(status)
     }

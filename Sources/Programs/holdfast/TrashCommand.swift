@@ -21,7 +21,7 @@ enum TrashCommand {
             Connection options: holdfast help connection
 
             """,
-        verbs: Self.verbs, shared: ClientSettings.optionNames)
+        verbs: Self.verbs, shared: ClientSettings.optionNames, isForOperators: false)
 
     private static let verbs: [Verb] = [
         Verb("[list]", "[PATH] [--json]", run: Self.list),

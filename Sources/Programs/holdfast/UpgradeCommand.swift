@@ -30,7 +30,8 @@ enum UpgradeCommand {
                 + "features. This can't be undone. It fails if any node, up or down, last ran "
                 + "an older release"
         ) { call in
-            OutputLine.write("cluster version: \(try await call.cluster().confirmUpgrade())")
+            let version = try await call.cluster().confirmUpgrade()
+            Report.write("cluster version: \(version)", json: ["clusterVersion": version.rawValue])
         }
     ]
 }

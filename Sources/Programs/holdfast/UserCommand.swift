@@ -31,13 +31,16 @@ enum UserCommand {
             "add", "NAME [--administrator] [--display-name TEXT] [OPTIONS]",
             also: "[--email ADDRESS] [--quota SIZE] [--adopt] [--password-file FILE]",
             help: "create a user and their drive; NAME is 3 to 40 of a-z, 0-9, . and -",
-            run: Self.add),
+            run: Self.add
+        ).unless(.alreadyExists) { call in
+            try await Self.exists(call)
+        },
         Verb(
-            "import", "FILE [--dry-run] [--json]",
+            "import", "FILE [--dry-run]",
             help: "add and invite the users in a CSV file, if all its rows are valid",
             run: Self.addAll),
         Verb("edit", "NAME [--display-name TEXT] [--email ADDRESS]", run: Self.edit),
-        Verb("list", "[--json]", run: Self.list),
+        Verb("list", run: Self.list),
         Verb("promote", "NAME") { try await Self.change($0) { $0.isAdministrator = true } },
         Verb("demote", "NAME") { try await Self.change($0) { $0.isAdministrator = false } },
         Verb("disable", "NAME", help: "suspend a user's sign-in, sessions, access keys and links") {
@@ -65,7 +68,10 @@ enum UserCommand {
         Verb(
             "remove", "NAME --transfer-to OTHER|nobody [--yes]",
             help: "delete a user permanently; OTHER gets their drives and buckets",
-            run: Self.remove),
+            run: Self.remove
+        ).unless(.alreadyAbsent) { call in
+            try await !Self.exists(call)
+        },
         Verb(
             "policy", "[--directory on|off] [--require-two-factor on|off]",
             run: Self.policy),
@@ -73,6 +79,11 @@ enum UserCommand {
 
     /// The summary of `user`, `team`, `config` and `audit`, which share a row in the command list.
     static let summary = "manage users, teams and settings; audit log"
+
+    private static func exists(_ call: Invocation) async throws -> Bool {
+        let name = try Self.name(call.operands[0])
+        return try await call.cluster().withAccounts { try await $0.exists(name) }
+    }
 
     private static func add(_ call: Invocation) async throws {
         var user = Accounts.NewUser(try Self.name(call.operands[0]))
@@ -93,7 +104,7 @@ enum UserCommand {
         if user.password == nil {
             ErrorLine.note("passwords are turned off, so \(user.name) has none")
         } else if !isGiven {
-            OutputLine.write(password)
+            Report.write(password, json: ["name": user.name.text, "password": password])
         }
     }
 
@@ -143,7 +154,9 @@ enum UserCommand {
     private static func reset(_ call: Invocation) async throws {
         let (name, password) = (try Self.name(call.operands[0]), try await Self.password(call))
         try await call.cluster().withAccounts { try await $0.setPassword(password, of: name) }
-        if !call.options.isGiven("password-file") { OutputLine.write(password) }
+        if !call.options.isGiven("password-file") {
+            Report.write(password, json: ["name": name.text, "password": password])
+        }
     }
 
     private static func invite(_ call: Invocation) async throws {
@@ -155,7 +168,8 @@ enum UserCommand {
             return (secret, address)
         }
         if let address { ErrorLine.note("the invitation is also being emailed to \(address)") }
-        OutputLine.write("\(edge)/ui/#/invitation/\(name)/\(secret.text)")
+        let url = "\(edge)/ui/#/invitation/\(name)/\(secret.text)"
+        Report.write(url, json: ["name": name.text, "invitation": url])
     }
 
     private static func resetTwoFactor(_ call: Invocation) async throws {
@@ -174,7 +188,9 @@ enum UserCommand {
         try await call.cluster().withAccounts { accounts in
             for (bucket, owner) in try await accounts.remove(name, newOwner: newOwner) {
                 let reason = newOwner == nil ? ", because it has object lock" : ""
-                OutputLine.write("transferred bucket \(bucket) to \(owner)\(reason)")
+                Report.write(
+                    "transferred bucket \(bucket) to \(owner)\(reason)",
+                    json: ["bucket": bucket.text, "owner": owner.text])
             }
         }
     }
@@ -295,6 +311,8 @@ enum UserCommand {
             ["directory", policy.hasDirectory ? "on" : "off"],
             ["require-two-factor", policy.requiresTwoFactor ? "on" : "off"],
         ]
-        Terminal.write(ListedRows.text(rules), to: .output)
+        Report.write(
+            String(ListedRows.text(rules).dropLast()),
+            json: ["directory": policy.hasDirectory, "requireTwoFactor": policy.requiresTwoFactor])
     }
 }

@@ -5,6 +5,7 @@ import Settings
 struct Verb: Sendable {
     let name: String
     let synopsis: String
+    private let also: String
     let help: String?
     let syntax: VerbSyntax
     let run: @Sendable (Invocation) async throws -> Void
@@ -24,9 +25,36 @@ struct Verb: Sendable {
     ) {
         self.name = name
         self.synopsis = synopsis
+        self.also = also
         self.help = help
         self.syntax = VerbSyntax(synopsis + " " + also)
         self.run = run
+    }
+
+    /// Makes a verb that creates or deletes something repeatable, with `--if-needed`.
+    ///
+    /// - Parameters:
+    ///   - code: Replaces the code of a refusal if the work is already done.
+    ///   - option: The option without which each run creates something new.
+    ///   - isDone: Called after the refusal, so that it also sees a concurrent run's work.
+    func unless(
+        _ code: ErrorCode, identifiedBy option: String? = nil,
+        _ isDone: @escaping @Sendable (Invocation) async throws -> Bool
+    ) -> Verb {
+        Verb(self.name, self.synopsis, also: self.also + " [--if-needed]", help: self.help) {
+            call in
+            if let option, !call.options.isGiven(option) {
+                guard call.options.flag("if-needed") else { return try await self.run(call) }
+                throw CommandError.option("if-needed", requires: "--\(option)")
+            }
+            do { try await self.run(call) } catch {
+                var failure = CommandError(error)
+                if failure.code == .refused || failure.code == .notFound, try await isDone(call) {
+                    failure.code = code
+                }
+                throw failure
+            }
+        }
     }
 
     /// The name without brackets.
@@ -47,8 +75,8 @@ extension [Verb] {
             .reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
     }
 
-    /// Returns a parser for the options of all verbs, and for `shared`, which take a value.
-    func parser(shared: [String]) -> OptionParser {
+    /// Returns a parser for the options of all verbs, for `flags`, and for the values `shared`.
+    func parser(shared: [String], flags: [String]) -> OptionParser {
         func names(_ kind: OptionParser.Kind) -> Set<String> {
             Set(self.flatMap(\.syntax.options).filter { $0.kind == kind }.map(\.name))
         }
@@ -57,7 +85,7 @@ extension [Verb] {
         // Every operator command can find the cluster through any node.
         if values.contains("dir") { values.insert("via") }
         return OptionParser(
-            flags: names(.flag).sorted(), values: values.sorted(),
+            flags: names(.flag).union(flags).sorted(), values: values.sorted(),
             lists: names(.list).sorted(), operands: (needsOperand ? 1 : 0)...Int.max,
             operandName: self.names.joined(separator: "|"))
     }

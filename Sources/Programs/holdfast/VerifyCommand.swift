@@ -27,6 +27,7 @@ enum VerifyCommand {
 
             """,
         parser: OptionParser(flags: ["json", "quiet"], operands: 1...1, operandName: "DIR"),
+        isForOperators: true,
         run: { options, environment in
             let directory = options.operands[0]
             do {

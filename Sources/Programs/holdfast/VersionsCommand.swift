@@ -18,7 +18,7 @@ enum VersionsCommand {
             Connection options: holdfast help connection
 
             """,
-        verbs: Self.verbs, shared: ClientSettings.optionNames)
+        verbs: Self.verbs, shared: ClientSettings.optionNames, isForOperators: false)
 
     private static let verbs: [Verb] = [
         Verb(

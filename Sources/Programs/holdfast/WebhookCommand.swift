@@ -16,7 +16,6 @@ enum WebhookCommand {
             \(Self.verbs.summaries)
 
               --all              for administrators: the webhooks of all users
-              --json             print one JSON object per line
 
             Connection options: holdfast help connection
 
@@ -24,21 +23,28 @@ enum WebhookCommand {
         verbs: Self.verbs, shared: ClientSettings.optionNames)
 
     private static let verbs: [Verb] = [
-        Verb("add", "PATH URL [--json]", help: "print the new webhook's ID and signing secret") {
+        Verb("add", "PATH URL [--if-needed]", help: "print the new webhook's ID and signing secret")
+        {
             call in
             let drives = try await call.drives()
             let folder = try await drives.file(named: call.operands[0])
+            if call.options.flag("if-needed") {
+                let own = try await drives.webhooks(ofAllUsers: false)
+                if own.contains(where: { $0.folderID == folder.id && $0.url == call.operands[1] }) {
+                    throw CommandError.failed("the webhook already exists", code: .alreadyExists)
+                }
+            }
             let created = try await drives.createWebhook(on: folder, url: call.operands[1])
             try call.list([created], json: \.self) { [$0.id, $0.secret] }
             ErrorLine.note("save the secret now; it can't be shown again")
         },
-        Verb("list", "[--all] [--json]") { call in
+        Verb("list", "[--all]") { call in
             let webhooks = try await call.drives().webhooks(ofAllUsers: call.options.flag("all"))
             try call.list(webhooks, json: \.self) {
                 [$0.id, $0.path ?? $0.createdBy, $0.url ?? $0.host, $0.status, $0.detail ?? ""]
             }
         },
-        Verb("deliveries", "ID [--json]", help: "list the latest attempts, newest first") { call in
+        Verb("deliveries", "ID", help: "list the latest attempts, newest first") { call in
             let webhooks = try await call.drives().webhooks(ofAllUsers: false)
             guard let webhook = webhooks.first(where: { $0.id == call.operands[0] }) else {
                 throw CommandError(
@@ -51,6 +57,10 @@ enum WebhookCommand {
         },
         Verb("test", "ID", help: "send a test message, and say how that went") { call in
             let delivery = try await call.drives().testWebhook(call.operands[0])
+            Report.write(json: [
+                "succeeded": delivery.succeeded, "status": delivery.status,
+                "detail": delivery.detail,
+            ])
             guard delivery.succeeded else { throw CommandError.failed(delivery.detail) }
             try OutputLine.report(delivery.detail)
         },
@@ -62,6 +72,9 @@ enum WebhookCommand {
             let id = call.operands[0]
             try await call.drives().deleteWebhook(id, ofAnyUser: call.options.flag("all"))
             try OutputLine.report("deleted webhook \(id)")
+        }.unless(.alreadyAbsent) { call in
+            let webhooks = try await call.drives().webhooks(ofAllUsers: call.options.flag("all"))
+            return webhooks.allSatisfy { $0.id != call.operands[0] }
         },
     ]
 

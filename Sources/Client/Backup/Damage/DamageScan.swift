@@ -32,6 +32,7 @@ package struct DamagedFile: Sendable, CustomStringConvertible {
 
     package var isLost: Bool { self.verdict == .lost }
     package var isCurrent: Bool { self.state == .current }
+    package var owner: String { self.bucket.owner.text }
 
     package var description: String {
         let kind =

@@ -2,7 +2,7 @@ import Health
 
 /// Formats the caches of edges and cache nodes, for `holdfast status` and `holdfast cache status`.
 package struct CacheTable: Sendable {
-    let caches: [ClusterStatus.Cache]
+    package let caches: [ClusterStatus.Cache]
 
     /// Merges the nodes' views. A node's own numbers are the most recent ones, and a cache node is
     /// up if any edge has heard from it.

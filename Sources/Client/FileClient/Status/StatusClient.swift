@@ -107,6 +107,13 @@ package struct StatusClient: Sendable {
             .map { NodeReport.printable(String(repairing: $0)) }
     }
 
+    /// Asks edges where each kind of a client's downloads goes: to a URL, or to `cluster`.
+    package func destinations(of client: String, at addresses: [SocketAddress]) async -> [Result<
+        [String: String], NodeStatusError
+    >] {
+        await self.get("/cache/destinations?\(client)", at: addresses)
+    }
+
     /// Returns a node's log level.
     ///
     /// - Parameter level: The name of a level to set first, which works only on this machine.

@@ -8,6 +8,12 @@ extension DriveClient {
         try await self.list(["teams"], about: "list of teams")
     }
 
+    /// Returns a team's drives to an administrator.
+    package func drives(ofTeam team: String) async throws(FileClientError) -> [DriveDocument] {
+        try await self.send(.get, ["drives"], query: [("owner", team)], about: "drives of \(team)")
+            .decode(DocumentList<DriveDocument>.self).elements
+    }
+
     package func team(_ name: String) async throws(FileClientError) -> TeamDocument {
         try await self.get(["teams", name], about: "team \(name)")
     }

@@ -22,12 +22,20 @@ extension BackupCommand {
         do throws(BackupError) { totals = try await Self.showProgress(of: run, call) } catch {
             if case .restoreRefused = error { throw error }
             if case .damaged = error { throw CommandError.failed("\(error); name another backup") }
-            throw CommandError.failed("\(error); run this again to continue")
+            throw CommandError.failed(
+                "\(error); run this again to continue", code: ErrorCode.of(error))
         }
         guard let totals else {
-            return OutputLine.write("backup \(reader.backup.name) is already restored")
+            return Report.write(
+                "backup \(reader.backup.name) is already restored",
+                json: ["backup": reader.backup.name, "changed": false])
         }
-        OutputLine.write("restored backup \(reader.backup.name): \(Self.summary(totals))")
+        Report.write(
+            "restored backup \(reader.backup.name): \(Self.summary(totals))",
+            json: [
+                "backup": reader.backup.name, "chunks": totals.chunks,
+                "sizeBytes": totals.sizeBytes, "omittedFiles": totals.omittedFiles,
+            ])
         OutputLine.write(Self.warning)
         try Self.check(omitted: totals.omittedFiles)
     }
@@ -45,7 +53,9 @@ extension BackupCommand {
             try await restore.run(to: target) { path, damage in
                 if damage == nil { restored += 1 } else { omitted += 1 }
                 if let damage {
-                    OutputLine.write(TransferText.printable("left out \(path): \(damage)"))
+                    Report.write(
+                        TransferText.printable("left out \(path): \(damage)"),
+                        json: ["path": "\(path)", "detail": "\(damage)"])
                 }
                 guard call.environment.now - last >= Self.progressPeriod else { return }
                 last = call.environment.now
@@ -55,7 +65,9 @@ extension BackupCommand {
             throw CommandError.failed("\(reason); run this again to continue")
         }
         let files = TransferText.counted(restored, "file")
-        OutputLine.write("restored \(files) of backup \(reader.backup.name) to \(call.operands[1])")
+        Report.write(
+            "restored \(files) of backup \(reader.backup.name) to \(call.operands[1])",
+            json: ["backup": reader.backup.name, "files": restored, "omittedFiles": omitted])
         try Self.check(omitted: omitted)
     }
 

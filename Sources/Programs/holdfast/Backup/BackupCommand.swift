@@ -65,9 +65,10 @@ enum BackupCommand {
         if let name = created.foreign {
             ErrorLine.note("warning: \(BackupError.foreignBackup(name: name))")
         }
-        OutputLine.write(
+        Report.write(
             "created backup \(created.backup.name): \(Self.details(of: created.backup)), "
-                + "\(TransferText.size(created.writtenBytes)) written")
+                + "\(TransferText.size(created.writtenBytes)) written",
+            json: Self.object(created.backup, writtenBytes: created.writtenBytes))
         guard created.backup.missingCount > 0 else { return }
         try await run.reading(created.backup) { reader throws(BackupError) in
             try await reader.lackingFiles { Self.show($0) }
@@ -78,7 +79,17 @@ enum BackupCommand {
 
     /// Users choose the keys of objects, which may have control characters.
     private static func show(_ file: DamagedFile) {
-        OutputLine.write(TransferText.printable("\(file)"))
+        Report.write(TransferText.printable("\(file)"), json: DamageCommand.object(file))
+    }
+
+    private static func object(_ backup: BackupRecord, writtenBytes: UInt64? = nil)
+        -> JSONLine.Object
+    {
+        let lock: String? = backup.lockedUntil.map { ISOTime.text($0) }
+        return [
+            "backup": backup.name, "time": ISOTime.text(backup.time), "sizeBytes": backup.sizeBytes,
+            "missingChunks": backup.missingCount, "lockedUntil": lock, "writtenBytes": writtenBytes,
+        ]
     }
 
     private static func details(of backup: BackupRecord) -> String {
@@ -89,13 +100,14 @@ enum BackupCommand {
 
     private static func list(_ call: Invocation) async throws {
         let repository = try await BackupOptions.repository(call.options, call.environment)
+        Report.beginList()
         for name in try await repository.backupNames() {
             do throws(BackupError) {
                 let backup = try await repository.backup(named: name)
-                OutputLine.write("\(name)  \(Self.details(of: backup))")
+                Report.write("\(name)  \(Self.details(of: backup))", json: Self.object(backup))
             } catch {
                 guard case .damaged = error else { throw error }
-                OutputLine.write("\(name)  damaged")
+                Report.write("\(name)  damaged", json: ["backup": name, "damaged": true])
             }
         }
     }
@@ -105,6 +117,10 @@ enum BackupCommand {
         let status = call.options.isGiven("as-of") ? nil : await Self.status(call)
         let result = try await BackupVerification(
             of: reader, against: status, report: { ErrorLine.note($0) })
+        Report.write(json: [
+            "backup": reader.backup.name, "rows": result.rowCount, "chunks": result.chunkCount,
+            "problems": result.problemCount, "details": result.problems,
+        ])
         for problem in result.problems { OutputLine.write(problem) }
         if !result.damagedChunks.isEmpty {
             try await reader.files(using: result.damagedChunks) { Self.show($0) }
@@ -149,7 +165,12 @@ enum BackupCommand {
         let summary = try await Self.run(at: "from", call).prune(keeping: retention)
         for name in summary.damagedBackups { ErrorLine.note("warning: \(name) has lost some data") }
         for name in summary.deletedBackups { OutputLine.write("deleted backup \(name)") }
-        OutputLine.write("freed \(TransferText.size(summary.freedBytes))")
+        Report.write(
+            "freed \(TransferText.size(summary.freedBytes))",
+            json: [
+                "deleted": summary.deletedBackups, "damaged": summary.damagedBackups,
+                "freedBytes": summary.freedBytes,
+            ])
     }
 
     /// Opens the backup that the operand names, by default the newest.

@@ -36,6 +36,13 @@ enum DamageCommand {
             also: "[--master-keys FILE] [--as-of TIME]", run: Self.list)
     ]
 
+    static func object(_ file: DamagedFile, copy: DamageReport.Copy? = nil) -> JSONLine.Object {
+        [
+            "path": file.path, "owner": file.owner, "state": "\(file.state)",
+            "verdict": "\(file.verdict)", "backup": copy?.backup, "backupPath": copy?.path,
+        ]
+    }
+
     private static func list(_ call: Invocation) async throws {
         let limit = try call.settings.number("limit", in: 1...1_000_000) ?? Self.defaultLimit
         let admin = try await call.cluster()
@@ -49,7 +56,9 @@ enum DamageCommand {
                 isSearched = true
             } catch { ErrorLine.note("cannot search the backups: \(error)") }
         }
+        Report.beginList()
         for (file, copy) in report.files {
+            Report.write(json: Self.object(file, copy: copy))
             var line = "\(file.verdict)  \(file)"
             if let copy {
                 line += ": in backup \(copy.backup)"

@@ -26,7 +26,7 @@ struct SyncCommand {
             Connection options: holdfast help connection
 
             """,
-        verbs: Self.verbs, shared: ClientSettings.optionNames, loopCount: 2)
+        verbs: Self.verbs, shared: ClientSettings.optionNames, isForOperators: false, loopCount: 2)
 
     static let verbs: [Verb] = [
         Verb("", "FOLDER [PATH] [--once] [--quiet]", also: Self.settings) {
