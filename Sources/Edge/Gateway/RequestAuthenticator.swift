@@ -275,11 +275,13 @@ package final class RequestAuthenticator: Sendable {
     private func key(
         of name: String, _ scope: SigV4Scope, for exchange: APIExchange
     ) async throws -> (Principal, SigV4SigningKey) {
+        let (principal, original) = try await self.key(of: name, scope, deadline: exchange.deadline)
+        // A new key may take a revoked key's ID, so the secret must still be the same.
         exchange.requireCredential { deadline in
-            _ = try await self.key(of: name, scope, deadline: deadline)
-            return true
+            let (_, current) = try await self.key(of: name, scope, deadline: deadline)
+            return current == original
         }
-        return try await self.key(of: name, scope, deadline: exchange.deadline)
+        return (principal, original)
     }
 
     private func key(

@@ -89,7 +89,7 @@ extension ClusterOperator {
     ) async throws(OperatorError) {
         switch try await self.submit(SetAccessKeyState(id: id, state: state)) {
         case .accessKeyStateSet: return
-        case .noSuchAccessKey: throw .refused("access key \(id) not found")
+        case .noSuchAccessKey: throw .notFound("access key \(id) not found")
         }
     }
 
@@ -181,7 +181,7 @@ extension ClusterOperator {
 
     /// Permanently deletes the access key or URL signing key with this ID.
     ///
-    /// - Throws: `OperatorError.refused` if there is no such key, or it is the last URL signing
+    /// - Throws: `.notFound` if there is no such key, or `.refused` if it is the last URL signing
     ///   key.
     package func revokeKey(_ id: String) async throws(OperatorError) -> Revoked {
         let keys = try await self.urlKeys()
@@ -196,7 +196,7 @@ extension ClusterOperator {
             return key.grant.map { .signer(owner: $0.owner) } ?? .urlKey
         }
         guard let key = try await self.accessKey(id) else {
-            throw .refused("key \(id) not found; see `holdfast key list`")
+            throw .notFound("key \(id) not found; see `holdfast key list`")
         }
         _ = try await self.submit(DeleteAccessKey(key.id))
         return .accessKey(owner: key.owner)

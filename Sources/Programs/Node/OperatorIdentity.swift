@@ -10,6 +10,7 @@ package enum OperatorError: Error, Equatable, Sendable, CustomStringConvertible 
     case certificate(CertificateError)
     case cluster(String)
     case noSuchNode(NodeID)
+    case notFound(String)
     case refused(String)
 
     package var description: String {
@@ -28,7 +29,7 @@ package enum OperatorError: Error, Equatable, Sendable, CustomStringConvertible 
         case .certificate(let error): "cannot issue a certificate: \(error)"
         case .cluster(let reason): "\(reason); see holdfast status"
         case .noSuchNode(let node): "node \(node) not found; see `holdfast node list`"
-        case .refused(let reason): reason
+        case .notFound(let reason), .refused(let reason): reason
         }
     }
 }

@@ -33,6 +33,7 @@ enum ErrorCode: String, Sendable {
     static func of(_ error: any Error) -> ErrorCode {
         if let error = error as? OperatorError {
             if case .cluster = error { return .unavailable }
+            if case .notFound = error { return .notFound }
             if case .noSuchNode = error { return .notFound }
             if case .refused = error { return .refused }
         }

@@ -60,9 +60,15 @@ enum KeyCommand {
             Self.report((key.id.text, key.secret), owner)
         }.unless(.alreadyExists, identifiedBy: "id") { call in
             let keys = try await call.cluster().keys().accessKeys
-            return keys.contains {
-                $0.id.text == call.options.value("id") && $0.owner.text == call.operands[0]
-            }
+            let key = keys.first { $0.id.text == call.options.value("id") }
+            guard let key, key.owner.text == call.operands[0] else { return false }
+            // A key with other rights is not the one that was asked for.
+            guard let bucket = call.options.value("bucket") else { return key.scope == nil }
+            let now = call.environment.wallClock
+            guard let held = key.scope, !held.hasExpired(at: now) else { return false }
+            let wanted = try Self.scope(in: bucket, call.options, from: now)
+            return held.bucket == wanted.bucket && held.prefix == wanted.prefix
+                && held.access.name == wanted.access.name
         },
         Verb(
             "disable", "ID", also: "[--dir DIR]",

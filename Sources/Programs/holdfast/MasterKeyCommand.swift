@@ -38,7 +38,7 @@ enum MasterKeyCommand {
                 + "progress", run: Self.rotate
         ).unless(.alreadyExists, identifiedBy: "replaces") { call in
             let ids = try await Self.keyIDs(call)
-            return ids.dropLast().contains(call.options.value("replaces") ?? "")
+            return ids.dropLast().contains(call.options.value("replaces")?.lowercased() ?? "")
         },
         Verb(
             "drop-master", "--key ID [--admin HOST:PORT,…] IDENTITY…",
@@ -59,7 +59,7 @@ enum MasterKeyCommand {
     private static func rotate(_ call: Invocation) async throws {
         let (rotation, count) = try await Self.withKeys(call, writes: true) {
             files, system -> (MasterKeyFiles.Rotation, Int) in
-            if let old = call.options.value("replaces"), files.areEqual,
+            if let old = call.options.value("replaces")?.lowercased(), files.areEqual,
                 files.keys.last?.id.description != old
             {
                 throw CommandError.failed("\(old) is not the newest master key", code: .refused)
