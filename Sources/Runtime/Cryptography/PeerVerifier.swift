@@ -8,11 +8,15 @@ struct NodeTrust: Sendable {
     var rootFingerprint: [UInt8]?
     /// The validity of this process's intermediate, which replaces all that start earlier.
     var intermediate: ClosedRange<Timestamp>?
+    /// The start of the intermediate that this process had before.
+    var formerIntermediate: Timestamp?
     let now: @Sendable () -> Timestamp
     let isRevoked: @Sendable (NodeID) -> Bool
 
     func isReplaced(intermediate start: Timestamp) -> Bool {
         guard let own = self.intermediate, start < own.lowerBound else { return false }
+        // Otherwise each rotation would trust a stolen one again that was replaced long ago.
+        guard let former = self.formerIntermediate, start >= former else { return true }
         // The age is negative if a clock that was ahead created it.
         let age = self.now() + CertificateAuthority.validity - own.upperBound
         return max(age, .zero - age) > CertificateAuthority.overlap

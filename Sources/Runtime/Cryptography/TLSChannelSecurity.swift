@@ -34,11 +34,14 @@ public struct TLSChannelSecurity: ChannelSecurity {
     /// - Parameters:
     ///   - identity: This node's certificate and key.
     ///   - authority: The cluster's CA certificate in PEM, or several during a rotation.
+    ///   - former: The certificate that `identity` replaces. Its intermediate is still accepted
+    ///     during the overlap of a rotation.
     ///   - now: The clock by which certificates expire.
     ///   - isRevoked: Called in every handshake. It must not block.
     /// - Throws: `CertificateError` if a certificate or key is unreadable or they don't match.
     public static func peers(
         identity: CertifiedKey, authority: String, cluster: ClusterID,
+        replacing former: CertificateChain? = nil,
         now: @escaping @Sendable () -> Timestamp,
         isRevoked: @escaping @Sendable (NodeID) -> Bool
     ) throws(CertificateError) -> TLSChannelSecurity {
@@ -46,7 +49,8 @@ public struct TLSChannelSecurity: ChannelSecurity {
         let nodes = NodeTrust(
             cluster: cluster,
             intermediate: try CertificateChain(pem: identity.certificatePEM).intermediatePeriod,
-            now: now, isRevoked: isRevoked)
+            formerIntermediate: former?.intermediatePeriod?.lowerBound, now: now,
+            isRevoked: isRevoked)
         // A joining node has only the root's fingerprint, so the server presents the root too.
         let rooted = identity.with(certificatePEM: identity.certificatePEM + "\n" + authority)
         return TLSChannelSecurity(

@@ -18,9 +18,11 @@ import Testing
         of client: CertifiedKey, by server: CertifiedKey? = nil, after span: Duration = .zero
     ) throws -> String {
         let time = self.now + span
+        let former = try self.intermediate.issue(node: NodeID(1), roles: .all, now: self.now)
         let handshake = Handshake(
             try self.ours.peers(identity: client, at: time), as: .client(of: NodeID(1)),
-            with: try self.ours.peers(identity: server ?? self.ours.node(1), at: time))
+            with: try self.ours.peers(
+                identity: server ?? self.ours.node(1), at: time, replacing: former))
         return handshake.serverError.map { "\($0)" } ?? ""
     }
 
@@ -47,6 +49,15 @@ import Testing
         #expect(try self.rejection(of: old, by: server, after: .seconds(75)).contains("replaced"))
         let admin = try self.ours.node(.max)
         #expect(try self.rejection(of: admin, by: server, after: .seconds(75)) == "")
+    }
+
+    @Test func `the overlap doesn't bring back an intermediate that was replaced earlier`() throws {
+        let stolen = try self.ours.authority.createIntermediate(now: self.now + .seconds(-86_400))
+        let forged = try stolen.issue(node: NodeID(2), roles: .all, now: self.now)
+        let next = try self.ours.authority.createIntermediate(now: self.now + .seconds(10))
+        let server = try next.issue(node: NodeID(1), roles: .all, now: self.now)
+        let rejection = try self.rejection(of: forged, by: server, after: .seconds(20))
+        #expect(rejection.contains("replaced"))
     }
 
     @Test func `an intermediate from a clock that was ahead takes effect`() throws {

@@ -31,11 +31,14 @@ struct TLSFixture {
     }
 
     func peers(
-        identity: CertifiedKey, revoked: Set<NodeID> = [], at time: Timestamp = today
+        identity: CertifiedKey, revoked: Set<NodeID> = [], at time: Timestamp = today,
+        replacing former: CertifiedKey? = nil
     ) throws -> TLSChannelSecurity {
         try TLSChannelSecurity.peers(
             identity: identity, authority: self.authority.pem.certificatePEM,
-            cluster: self.cluster, now: { time }, isRevoked: { revoked.contains($0) })
+            cluster: self.cluster,
+            replacing: former.map { try CertificateChain(pem: $0.certificatePEM) },
+            now: { time }, isRevoked: { revoked.contains($0) })
     }
 }
 

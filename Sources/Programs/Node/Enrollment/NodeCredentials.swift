@@ -23,7 +23,7 @@ final class NodeCredentials: ChannelSecurity {
     /// The peer port's own, so that clients can't keep nodes from connecting.
     private let queue: HandshakeQueue
     private let makeSecurity:
-        @Sendable (CertifiedKey) throws(CertificateError) -> TLSChannelSecurity
+        @Sendable (CertifiedKey, CertificateChain?) throws(CertificateError) -> TLSChannelSecurity
     private let current: Mutex<Current>
     /// Serializes `install`. Only taken on threads that may block.
     private let installing = Mutex<Void>(())
@@ -32,9 +32,9 @@ final class NodeCredentials: ChannelSecurity {
         _ identity: NodeIdentity, known: KnownNodes, in environment: any Environment
     ) throws(CertificateError) {
         let (root, cluster) = (identity.authority, identity.configuration.cluster)
-        self.makeSecurity = { pair throws(CertificateError) in
+        self.makeSecurity = { pair, former throws(CertificateError) in
             try TLSChannelSecurity.peers(
-                identity: pair, authority: root, cluster: cluster,
+                identity: pair, authority: root, cluster: cluster, replacing: former,
                 now: { environment.wallClock }, isRevoked: { known.refuses($0) })
         }
         self.server = try ServerCertificate(identity.server, queue: HandshakeQueue(environment))
@@ -46,7 +46,7 @@ final class NodeCredentials: ChannelSecurity {
         self.current = Mutex(
             Current(
                 pair: identity.node, chain: try CertificateChain(pem: identity.node.certificatePEM),
-                security: try self.makeSecurity(identity.node),
+                security: try self.makeSecurity(identity.node, nil),
                 intermediate: identity.intermediate))
     }
 
@@ -121,7 +121,7 @@ final class NodeCredentials: ChannelSecurity {
         if let pem = credentials.certificate {
             let chain = try self.checked(pem)
             let pair = self.current.withLock { $0.pair }.with(certificatePEM: pem)
-            let security = try self.makeSecurity(pair)
+            let security = try self.makeSecurity(pair, self.chain)
             // Used before it is written, so that a full disk doesn't cut the node off.
             self.current.withLock { ($0.pair, $0.chain, $0.security) = (pair, chain, security) }
             try write(pem, to: File.nodeCertificate)
