@@ -102,13 +102,17 @@ static const struct sock_filter reading[] = {
     ALLOW(access),
 #endif
     ALLOW(faccessat),
+    // Without it, fontconfig 2.15 discards its configuration.
+    ALLOW(getcwd),
 };
 
-/// What the dynamic loader needs.
+/// What the dynamic loader and ffmpeg need.
 static const struct sock_filter executing[] = {
     ALLOW(execve),
     ALLOW(mmap),
     ALLOW(set_tid_address),
+    // ffmpeg 7 duplicates its standard output.
+    ALLOW(dup),
 #ifdef __NR_arch_prctl
     ALLOW(arch_prctl),
 #endif
