@@ -6,7 +6,8 @@ import re
 import pytest
 from playwright.sync_api import sync_playwright
 
-from support.cluster import PROGRAM, WEAK_HASHES, Cluster
+from support.cluster import PROGRAM, ROOT, WEAK_HASHES, Cluster
+from support.containers import run
 from support.proxied_cluster import ProxiedCluster
 
 # A real hash takes a tenth of a second, and nearly every test adds users and signs them in.
@@ -43,6 +44,16 @@ def browser(tmp_path_factory):
             env={**os.environ, "HOME": str(tmp_path_factory.mktemp("home"))})
         yield chromium
         chromium.close()
+
+
+@pytest.fixture(scope="session")
+def dist(tmp_path_factory):
+    """The directory with the artifacts of `ops/release`."""
+    if "HOLDFAST_DIST" in os.environ:
+        return (ROOT / os.environ["HOLDFAST_DIST"]).resolve()
+    directory = tmp_path_factory.mktemp("dist")
+    run(ROOT / "ops/release", directory, env=os.environ | {"HOLDFAST_PROGRAM": PROGRAM})
+    return directory
 
 
 @pytest.hookimpl(wrapper=True)

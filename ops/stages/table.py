@@ -88,6 +88,8 @@ def stages_of(tier, logs):
         lambda: client_jobs("quick", logs / "clients-quick", is_long=False))
     add("chunk-disks", "failing disks, as root", clock, [program], run("holdfast-chaos chunk-disks"))
     add("coding", "erasure coding under kills", clock, [program], run("holdfast-chaos erasure-coding"))
+    add("kubernetes", "the Helm chart and its guide on real Kubernetes, as root", clock, [python, program],
+        lambda: [pytest_job(kind, logs / "kubernetes", "-rP", "Tests/EndToEnd/kubernetes")])
     add("upgrade", "a rolling upgrade from the last release", clock, [program, old], lambda: upgrade_jobs(kind))
     llhttp = add("build-llhttp", "builds llhttp", compiler, [packages], run("ops/setup/build-llhttp"), is_setup=True)
     add("fuzz-framing", "our HTTP parser against llhttp", compute, [tests, llhttp],
@@ -171,5 +173,5 @@ def client_jobs(kind, log, is_long):
     if not is_long:
         return [pytest_job(kind, log, "-n3", "--dist=worksteal", "-m", "not long and not tour", "Tests/EndToEnd")]
     # A job for each folder, so that an interruption loses less.
-    folders = sorted({path.parts[2] for path in pathlib.Path("Tests/EndToEnd").rglob("test_*.py")})
+    folders = sorted({path.parts[2] for path in pathlib.Path("Tests/EndToEnd").rglob("test_*.py")} - {"kubernetes"})
     return [pytest_job(kind, log, "-n2", "-m", "not tour", f"Tests/EndToEnd/{name}", name=name) for name in folders]

@@ -51,15 +51,6 @@ def test_the_unit_is_hardened():
     run("systemd-analyze", "security", "--offline=true", "--threshold=20", ROOT / "ops/packaging/holdfast.service")
 
 
-@pytest.fixture(scope="module")
-def dist(tmp_path_factory):
-    if "HOLDFAST_DIST" in os.environ:
-        return (ROOT / os.environ["HOLDFAST_DIST"]).resolve()
-    directory = tmp_path_factory.mktemp("dist")
-    run(ROOT / "ops/release", directory, env=os.environ | {"HOLDFAST_PROGRAM": PROGRAM})
-    return directory
-
-
 @contextlib.contextmanager
 def debian(suite, root, artifact, packages):
     """Boots a minimal Debian with the artifact as /holdfast.EXTENSION. The packages are only downloaded."""
