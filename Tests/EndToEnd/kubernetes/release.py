@@ -6,6 +6,7 @@ import itertools
 import json
 import random
 import secrets
+import socket
 import subprocess
 import threading
 import time
@@ -15,6 +16,7 @@ from botocore.config import Config
 
 from kubernetes.harness import poll
 from support.cluster import ROOT
+from support.containers import run
 
 BUCKET = "uploads"
 NEXT_TAG = "next"
@@ -32,6 +34,11 @@ def connect(address, access_key, secret_key):
         "s3", "holdfast-1", endpoint_url=f"http://{address}:9001", aws_access_key_id=access_key, aws_secret_access_key=secret_key,
         config=Config(s3={"addressing_style": "path"}, signature_version="s3v4", proxies={},
                       retries={"total_max_attempts": 1}, connect_timeout=10))
+
+
+def accepts_connections(address):
+    with contextlib.suppress(OSError), socket.create_connection((address, 9001), timeout=2):
+        return True
 
 
 def is_ready(pod):
@@ -64,8 +71,8 @@ class Release:
         self.helm("install", *settings)
 
     def helm(self, verb, *settings):
-        self.shell(f"helm {verb} holdfast ops/helm/holdfast --values values.yaml --hide-notes "
-                   f"--set {','.join(['existingSecret=holdfast', *settings])}")
+        run("helm", verb, "holdfast", "ops/helm/holdfast", "--values=values.yaml", "--set=existingSecret=holdfast",
+            *(f"--set={setting}" for setting in settings), cwd=self.directory, env=self.kubernetes.env)
 
     def pods(self):
         return self.kubernetes.get("pods", "--selector=app.kubernetes.io/name=holdfast")
@@ -108,7 +115,9 @@ class Release:
         if not self.credentials:
             secret = json.loads(self.kubectl("get", "secret/holdfast", "--output=jsonpath={.data}"))
             self.credentials = [base64.b64decode(secret[name]).decode() for name in ("access-key", "secret-key")]
-        address = address or self.kubectl("get", "service/holdfast", "--output=jsonpath={.spec.clusterIP}")
+        if not address:
+            address = self.kubectl("get", "service/holdfast", "--output=jsonpath={.spec.clusterIP}")
+            poll("kube-proxy routes the Service", lambda: accepts_connections(address))
         return connect(address, *self.credentials)
 
     def put(self, client, size, key=None):

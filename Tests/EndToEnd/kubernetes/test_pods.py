@@ -53,6 +53,8 @@ def test_one_pod_grows_to_three_which_are_one_zone_on_one_machine(release):
     poll("all vote", lambda: (status := release.status(2)) and {len(group["voters"]) for group in status["groups"]} == {3})
     assert [node["zone"] for node in release.status(2)["nodes"]] == ["node-machine"] * 3
     assert release.addresses()[0] == first
+    with pytest.raises(AssertionError, match="confirmShrinkTo"):
+        release.helm("upgrade", "replicaCount=1", "zones=machine")
     release.compare_all()
 
 
