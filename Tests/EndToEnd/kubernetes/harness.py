@@ -126,8 +126,8 @@ class Kubernetes:
     def load_image(self, archive, second_tag):
         images = ["ctr", "--namespace=k8s.io", "images"]
         self.on_node(*images, "import", archive)
-        [name] = self.on_node(*images, "list", "--quiet", "name~=holdfast").split()
-        self.on_node(*images, "tag", name, f"{name.partition(':')[0]}:{second_tag}")
+        for name in self.on_node(*images, "list", "--quiet", "name~=holdfast").split():
+            self.on_node(*images, "tag", name, f"{name.partition(':')[0]}:{second_tag}")
 
     def load_pause_image(self):
         """Builds the image that holds each pod's namespaces, since there is no registry."""
