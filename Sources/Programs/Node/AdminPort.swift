@@ -2,6 +2,7 @@ import EdgeNode
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
+import PeerTransport
 import Primitives
 import Synchronization
 
