@@ -23,8 +23,8 @@ extension ClusterOperator {
     ///
     /// - Parameter progress: Called whenever a move changes stage.
     /// - Returns: `false` if `end` is reached first. The move continues.
-    /// - Throws: `OperatorError.refused` if the group doesn't exist, some of the slots are already
-    ///   moving, or too many moves are in progress.
+    /// - Throws: `OperatorError` if the group doesn't exist, some of the slots are already moving,
+    ///   or too many moves are in progress.
     package func moveSlots(
         from first: Slot, through last: Slot, to group: GroupID, by end: Instant,
         progress: (String) -> Void
@@ -40,7 +40,7 @@ extension ClusterOperator {
         switch try await self.proposeToSystem(MoveSlots(slots: slots, to: group)) {
         case .slotMoves(let moves): requested = moves
         case .noSuchGroup:
-            throw .refused("data group \(group) not found; see `holdfast slots show`")
+            throw .notFound("data group \(group) not found; see `holdfast slots show`")
         case .moveInProgress:
             throw .refused("some of these slots are already being moved; try again later")
         case .limitReached: throw .refused("too many slot moves are in progress; try again later")

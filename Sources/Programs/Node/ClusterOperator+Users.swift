@@ -14,7 +14,7 @@ extension ClusterOperator {
 
     /// Runs `work` with access to the accounts.
     ///
-    /// - Throws: `OperatorError.refused` with the message of any `AccountError`.
+    /// - Throws: An `OperatorError` with the message of any `AccountError`.
     package func withAccounts<Value>(
         _ work: (Accounts) async throws -> Value
     ) async throws(OperatorError) -> Value {
@@ -26,6 +26,9 @@ extension ClusterOperator {
                     passwords: PasswordHashing(self.environment), by: .clusterOperator,
                     deadline: self.deadline))
         } catch {
+            if let reason = error as? AccountError, case .noSuchUser = reason {
+                throw .notFound(reason.description)
+            }
             throw error is ClusterError ? .cluster("\(error)") : .refused("\(error)")
         }
     }

@@ -207,7 +207,9 @@ def test_one_of_simultaneous_runs_does_the_work_and_other_refusals_stay_errors(t
         for command in "user add ada", "key create robot --id HFOPROBOT", "key rotate-links --replaces 1":
             assert sorted(pool.map(run, [command] * 3), key=bool) == [None, "already-exists", "already-exists"]
         for command in ("user add robot", "key create ada --id HFOPROBOT", "key rotate-links --replaces 9",
-                        "user remove ada --transfer-to mistyped", "key create robot --id HFOPROBOT --bucket photos"):
+                        "key create robot --id HFOPROBOT --bucket photos"):
             assert run(command + " --if-needed") == "refused"
-        assert run("key disable HFOPMISTYPED") == "not-found"
+        for command in ("key disable HFOPMISTYPED", "user disable mistyped", "slots move --from 0 --to 1 --group 99",
+                        "user remove ada --transfer-to mistyped --if-needed"):
+            assert run(command) == "not-found", command
         assert run("key create ada --if-needed") == "usage"
