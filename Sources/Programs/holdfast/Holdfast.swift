@@ -49,7 +49,7 @@ enum Holdfast {
             usesWeakPasswordHashes: Self.weakPasswordHashes()
         ) { environment in
             do {
-                return try await command.run(options, environment)
+                return Report.explaining(try await command.run(options, environment))
             } catch {
                 let error = CommandError(error)
                 if error.code.isAlreadyDone, options.isGiven("if-needed") {
@@ -60,7 +60,7 @@ enum Holdfast {
                 if !error.description.isEmpty {
                     ErrorLine.write(error.description, code: error.code)
                 }
-                return error.exitStatus
+                return Report.explaining(error.exitStatus)
             }
         }
     }

@@ -9,6 +9,7 @@ enum Report {
     private struct State {
         var isJSON = false
         var hasResult = false
+        var hasError = false
         var isOutputClosed = false
     }
 
@@ -37,6 +38,17 @@ enum Report {
         if !Self.state.withLock({ $0.hasResult }) { Self.write(json: ["ok": true]) }
         let isClosed = Self.state.withLock { $0.isOutputClosed }
         return isClosed ? ExitStatus.failure : ExitStatus.success
+    }
+
+    static func noteError() { Self.state.withLock { $0.hasError = true } }
+
+    /// Adds an error if a command has failed without one, as a check does, and returns `status`.
+    static func explaining(_ status: Int32) -> Int32 {
+        let isUnexplained = Self.state.withLock { $0.isJSON && !$0.hasError }
+        if status != ExitStatus.success, isUnexplained {
+            ErrorLine.write("see the results", code: ErrorCode.of(status: status))
+        }
+        return status
     }
 
     private static func send(_ text: String) {

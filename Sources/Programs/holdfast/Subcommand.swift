@@ -231,6 +231,7 @@ enum ErrorLine {
 
     /// Writes an error to standard error as a single line, escaping control characters.
     static func write(_ text: String, code: ErrorCode = .failed) {
+        Report.noteError()
         let message = TransferText.printable(text)
         let object: JSONLine.Object = ["error": code.rawValue, "message": message]
         Terminal.write(Report.isJSON ? JSONLine.text(object) : "error: \(message)\n", to: .errors)

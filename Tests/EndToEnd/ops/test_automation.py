@@ -195,6 +195,7 @@ def test_every_verb_prints_json_and_can_be_repeated(tmp_path):
                 assert ada.json("webhook", "list") == []
                 cluster.kill(1)
             run_twice(ada, step, values)
+        wait_for("status misses node 1", lambda: code(ada.attempt("status", "--json")) == "failed", seconds=60)
 
 
 def test_one_of_simultaneous_runs_does_the_work_and_other_refusals_stay_errors(tmp_path):
