@@ -204,7 +204,7 @@ extension ClusterOperator {
 
     /// How often to generate a credential if the master key is rotated before it is stored.
     private static let wrappingAttempts = 5
-    private static let masterKeyRotating = OperatorError.refused(
+    private static let masterKeyRotating = OperatorError.busy(
         "a master key rotation is in progress; try again")
     private static let concurrentKey = OperatorError.refused(
         "a key with the same ID was created concurrently; try again")

@@ -158,7 +158,7 @@ extension ClusterOperator {
     ///
     /// - Parameter progress: Called with the remaining work whenever it changes.
     /// - Returns: `false` if `end` is reached first.
-    /// - Throws: `OperatorError.refused` if the layout was changed concurrently.
+    /// - Throws: `OperatorError.busy` if the layout was changed concurrently.
     package func apply(
         _ next: Layout, by end: Instant, progress: (String) -> Void
     ) async throws(OperatorError) -> Bool {
@@ -177,7 +177,7 @@ extension ClusterOperator {
         let result = try await self.proposeToSystem(
             SetLayout(expected: before.version, layout: next))
         guard result == .layoutSet(next.version) else {
-            throw .refused("the layout was changed concurrently; see `holdfast layout show`")
+            throw .busy("the layout was changed concurrently; see `holdfast layout show`")
         }
     }
 
@@ -260,7 +260,7 @@ extension ClusterOperator {
         guard self.hasHolderRules, !removed.isEmpty else { return }
         while let group = try await self.firstGroup(where: { !removed.allSatisfy($0.isRetired) }) {
             guard await self.awaitNextPoll(before: end) else {
-                throw .refused("group \(group) hasn't learned of the last removal yet; try again")
+                throw .busy("group \(group) hasn't learned of the last removal yet; try again")
             }
         }
     }

@@ -47,7 +47,7 @@ extension ClusterOperator {
         }
         if let risk = found.quorumRisk { throw .refused("node \(node) \(risk)") }
         guard found.census.isComplete else {
-            throw .refused("slots are being moved; run this again when that has finished")
+            throw .busy("slots are being moved; run this again when that has finished")
         }
         if let reason = found.chunks.reason, found.census.total != acceptedLoss {
             throw Self.refusal(toLose: found.census, of: node, reason)

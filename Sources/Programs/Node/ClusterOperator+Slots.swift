@@ -42,8 +42,8 @@ extension ClusterOperator {
         case .noSuchGroup:
             throw .notFound("data group \(group) not found; see `holdfast slots show`")
         case .moveInProgress:
-            throw .refused("some of these slots are already being moved; try again later")
-        case .limitReached: throw .refused("too many slot moves are in progress; try again later")
+            throw .busy("some of these slots are already being moved; try again later")
+        case .limitReached: throw .busy("too many slot moves are in progress; try again later")
         }
         var reported: [String] = []
         while true {
@@ -60,7 +60,7 @@ extension ClusterOperator {
 
     /// Starts a new restore generation in the drives of all slots.
     ///
-    /// - Throws: `OperatorError.refused` if drives may have been missed because slots were moving.
+    /// - Throws: `OperatorError.busy` if drives may have been missed because slots were moving.
     package func markDrivesRestored() async throws(OperatorError) {
         let (table, time) = (try await self.groupTable(), self.environment.wallClock)
         for run in table.slots {
@@ -71,7 +71,7 @@ extension ClusterOperator {
             } while next != nil
         }
         guard try await self.groupTable().hasSameOwners(since: table) else {
-            throw .refused("slots are being moved; run this again when that has finished")
+            throw .busy("slots are being moved; run this again when that has finished")
         }
     }
 

@@ -29,6 +29,7 @@ extension ClusterOperator {
             if let reason = error as? AccountError, case .noSuchUser = reason {
                 throw .notFound(reason.description)
             }
+            if (error as? AccountError) == .masterKeyRotating { throw .busy("\(error)") }
             throw error is ClusterError ? .cluster("\(error)") : .refused("\(error)")
         }
     }

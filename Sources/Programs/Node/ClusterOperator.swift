@@ -221,7 +221,7 @@ package struct ClusterOperator: Sendable {
             case .nodeIdentityUsed, .nodeRemoved: continue
             }
         }
-        throw .refused("too many nodes are being added concurrently; try again")
+        throw .busy("too many nodes are being added concurrently; try again")
     }
 
     /// Adjusts the clock of every group. It is safe to repeat.

@@ -12,6 +12,8 @@ package enum OperatorError: Error, Equatable, Sendable, CustomStringConvertible 
     case noSuchNode(NodeID)
     case notFound(String)
     case refused(String)
+    /// Other work is in the way, so the same request may succeed later.
+    case busy(String)
 
     package var description: String {
         switch self {
@@ -29,7 +31,7 @@ package enum OperatorError: Error, Equatable, Sendable, CustomStringConvertible 
         case .certificate(let error): "cannot issue a certificate: \(error)"
         case .cluster(let reason): "\(reason); see holdfast status"
         case .noSuchNode(let node): "node \(node) not found; see `holdfast node list`"
-        case .notFound(let reason), .refused(let reason): reason
+        case .notFound(let reason), .refused(let reason), .busy(let reason): reason
         }
     }
 }

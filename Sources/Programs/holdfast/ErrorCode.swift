@@ -36,6 +36,7 @@ enum ErrorCode: String, Sendable {
             if case .notFound = error { return .notFound }
             if case .noSuchNode = error { return .notFound }
             if case .refused = error { return .refused }
+            if case .busy = error { return .busy }
         }
         if let error = error as? BackupError {
             if case .cluster = error { return .unavailable }
