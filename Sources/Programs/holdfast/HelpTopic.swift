@@ -195,8 +195,8 @@ struct HelpTopic: Sendable {
 
             --if-needed turns the last two into success, so that a script can repeat init,
             user add|remove, team create|drive|delete, bucket create, bucket key delete,
-            webhook add|delete, disk remove, key revoke|drop-master, key create|add-signer
-            with --id, and key rotate-links|rotate-master with --replaces.
+            webhook add|delete, disk remove, key revoke|drop-master, key create with --id,
+            and key rotate-links|rotate-master with --replaces.
 
             """)
 

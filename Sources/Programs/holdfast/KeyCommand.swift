@@ -106,15 +106,7 @@ enum KeyCommand {
     private static let signerVerbs: [Verb] = [
         Verb(
             "add-signer", "FILE --owner OWNER [--dir DIR] [OPTIONS]",
-            also: "[--id ID] [--prefix NAME/]… [--sha256]", run: Self.addSigner
-        ).unless(.alreadyExists, identifiedBy: "id") { call in
-            let bytes = try await Self.publicKey(in: call.operands[0], call).bytes
-            let keys = try await call.cluster().keys().urlKeys
-            guard let key = keys.first(where: { $0.id == call.options.value("id") }) else {
-                return false
-            }
-            return key.publicKey == bytes && key.grant?.owner.text == call.options.value("owner")
-        }
+            also: "[--id ID] [--prefix NAME/]… [--sha256]", run: Self.addSigner)
     ]
     private static let certificateVerbs = [
         Verb("rotate-intermediate", "[--dir DIR]", run: Self.rotateIntermediate)

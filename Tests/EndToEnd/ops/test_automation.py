@@ -64,7 +64,7 @@ key disable HFOPADA1 | ok
 key enable HFOPADA1 | ok
 key list | kind
 key revoke HFOPADA1 | ok | already-absent
-key add-signer public.pem --owner ada --id KADA | key | already-exists
+key add-signer public.pem --owner ada --id KADA | key
 key rotate-links --replaces 1 | key | already-exists
 key list-master {identity} | key>master
 key rotate-master --replaces {master} {identity} | key | already-exists
@@ -193,6 +193,8 @@ def test_every_verb_prints_json_and_can_be_repeated(tmp_path):
         for step in STEPS:
             if step.startswith("verify"):
                 assert ada.json("webhook", "list") == []
+                narrower = "key add-signer public.pem --owner ada --id KADA --prefix box/ --json"
+                assert code(ada.attempt(*narrower.split())) == "refused"
                 cluster.kill(1)
             run_twice(ada, step, values)
         wait_for("status misses node 1", lambda: code(ada.attempt("status", "--json")) == "failed", seconds=60)
