@@ -34,11 +34,11 @@ enum CacheCommand {
 
     private static let verbs: [Verb] = [
         Verb(
-            "status", "[--admin LIST]",
+            "status", "[--dir DIR] [--admin LIST]",
             help: "show the hit ratio and bytes served by tier of edges and cache nodes",
             run: Self.status),
         Verb(
-            "route", "ADDRESS [--admin LIST]",
+            "route", "ADDRESS [--dir DIR] [--admin LIST]",
             help: "show where the downloads of an IP address go, and why", run: Self.route),
         // HOLDFAST_ADMIN lists all edges, whose caches shouldn't be emptied by accident.
         Verb(
@@ -128,10 +128,7 @@ enum CacheCommand {
     }
 
     private static func addresses(_ call: Invocation) async throws -> [SocketAddress] {
-        try await call.environment.withFiles { files in
-            try ClientSettings.adminAddresses(
-                call.options, variables: ProgramEnvironment.variables, files: files)
-        }
+        try await call.options.adminAddresses(in: call.environment)
     }
 
     private static func set(_ call: Invocation) async throws {
