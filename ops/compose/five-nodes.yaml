@@ -63,7 +63,8 @@ services:
   proxy:
     image: haproxy:2.6
     ports: ["9401:9401"]
-    volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
+    # With SELinux, the container can read the file only after `z` has relabeled it.
+    volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro,z"]
     networks:
       default: {ipv4_address: 172.29.94.2}
     restart: unless-stopped

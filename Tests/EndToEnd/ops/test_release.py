@@ -279,7 +279,10 @@ def test_five_containers_form_one_cluster_that_tolerates_two_failures(bundle, tm
         assert b'"172.29.94.1"' in admin.send("audit"), "the nodes see the client's address"
         assert compose.attempt("node4", "holdfast", "user", "add", "ada").returncode == 0
 
-        compose.stop(*compose.processes)
+        # The proxy keeps running. Two nodes swap their addresses, and the others get new ones.
+        compose.stop("secret", *NODES)
+        compose.move(node1=compose.addresses["node2"], node2=compose.addresses["node1"],
+                     node3="172.29.94.203", node4="172.29.94.204", node5="172.29.94.205")
         bring_up(compose)
         compose.stop("node1", "node2")
         assert sign_in(compose).has_image()
@@ -288,6 +291,14 @@ def test_five_containers_form_one_cluster_that_tolerates_two_failures(bundle, tm
         compose.up()
         compose.await_health(*NODES)
         assert "ada" in compose.attempt("node1", "holdfast", "user", "list").stdout, "node1 joined the same cluster"
+
+
+@pytest.mark.long
+def test_one_container_grows_to_five_with_its_files(bundle, tmp_path):
+    with Compose(ROOT / "ops/compose/one-node.yaml", bundle, tmp_path) as compose:
+        bring_up(compose).upload_image()
+    with Compose(ROOT / "ops/compose/five-nodes.yaml", bundle, tmp_path) as compose:
+        assert bring_up(compose).has_image()
 
 
 @pytest.fixture(scope="module")

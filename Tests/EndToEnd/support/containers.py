@@ -3,6 +3,7 @@
 import contextlib
 import json
 import pathlib
+import signal
 import subprocess
 
 import yaml
@@ -84,18 +85,16 @@ class Compose:
                 stack.callback(run, "ip", "netns", "delete", namespace)
                 run("ip", "-n", namespace, "link", "set", "lo", "up")
             run(*self.in_network, "sh", "-ec", "ip link add hub up type bridge; ip address add 172.29.94.1/24 dev hub")
-            for name, address in self.addresses.items():
+            for name in self.addresses:
                 namespace = f"{self.project}-{name}"
                 run(*self.in_network, "ip", "link", "add", name, "up", "master", "hub", "type", "veth",
                     "peer", "eth0", "netns", namespace)
-                run("ip", "-n", namespace, "address", "add", address + "/24", "dev", "eth0")
-                run("ip", "-n", namespace, "link", "set", "eth0", "up")
+            self.assign(self.addresses)
             (self.directory / "resolv.conf").write_text("nameserver 172.29.94.1\n")
-            dns = stack.enter_context(subprocess.Popen(
+            self.dns = stack.enter_context(subprocess.Popen(
                 [*self.in_network, "/usr/sbin/dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--pid-file",
-                 "--no-resolv", "--no-hosts", "--local=//",
-                 *(f"--host-record={name},{address}" for name, address in self.addresses.items())]))
-            stack.callback(dns.terminate)
+                 "--no-resolv", "--no-hosts", "--local=//", "--user=root", f"--addn-hosts={self.directory}/hosts"]))
+            stack.callback(self.dns.terminate)
             wait_for("dnsmasq listens", lambda: run(*self.in_network, "ss", "--no-header", "-uln"))
             stack.callback(lambda: self.stop(*self.processes))
             self.cleanup = stack.pop_all()
@@ -105,6 +104,20 @@ class Compose:
         self.cleanup.close()
         for log in sorted(self.directory.glob("*/log")):
             print(log.parent.name, *log.read_text().splitlines()[-15:], sep="\n")
+
+    def assign(self, addresses):
+        for name, address in addresses.items():
+            # The hardware address follows the IP address, so the neighbors' ARP caches stay valid.
+            run("ip", "netns", "exec", f"{self.project}-{name}", "sh", "-ec",
+                f"ip address flush dev eth0; ip address add {address}/24 dev eth0; "
+                f"ip link set eth0 up address 02:00:00:00:00:{int(address.split('.')[-1]):02x}")
+        self.addresses |= addresses
+        (self.directory / "hosts").write_text("".join(f"{address} {name}\n" for name, address in self.addresses.items()))
+
+    def move(self, **addresses):
+        """Gives stopped services other addresses, as an engine may when it starts them again."""
+        self.assign(addresses)
+        self.dns.send_signal(signal.SIGHUP)
 
     def up(self, *names):
         """Starts services, by default all, after those that they depend on."""
