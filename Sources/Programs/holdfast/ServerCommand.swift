@@ -163,9 +163,14 @@ struct ServerCommand {
         guard configuration.roles.contains(.edge) else { return }
         let https = ShellVariables.Listeners(configuration).https.description
         let own = "https://" + (https.hasSuffix(":443") ? String(https.dropLast(4)) : https)
-        let addresses =
-            "Holdfast is at \(self.options.edge.publicURL?.description ?? own), and on this "
-            + "machine at http://\(configuration.edge.local)"
+        var addresses = "Holdfast is at \(self.options.edge.publicURL?.description ?? own)"
+        // Process 1 is in a container, whose host name and loopback address a browser can't reach.
+        if ProgramEnvironment.processID != 1 {
+            addresses += ", and on this machine at http://\(configuration.edge.local)"
+        } else if self.options.edge.publicURL == nil {
+            let port = configuration.https.port
+            addresses += ", and at https://localhost:\(port) if the container publishes that port"
+        }
         guard let password else { return OutputLine.write(addresses) }
         let directory = self.options.identityDirectory
         OutputLine.write(

@@ -222,6 +222,7 @@ def test_one_container_serves_without_root_and_keeps_its_files(bundle, tmp_path)
         assert compose.attempt("node1", "cat", "/etc/debian_version").stdout.startswith("13.")
         assert compose.attempt("node1", "holdfast", "user", "add", "ada").returncode == 0
         assert compose.stop("node1") == [0]
+        assert "https://localhost:9401" in (tmp_path / "node1/log").read_text()
         assert bring_up(compose).has_image()
 
 
