@@ -104,9 +104,11 @@ package struct NodeSetup: Sendable {
         guard try !isSetUp() else { return nil }
         let data = self.options.dataDirectory
         guard try !self.hasData(files) else {
+            let canJoin = self.options.listedPeers.count > 1
+            let hint = canJoin ? ". To join as a new node instead, use an empty data volume" : ""
             throw NodeError.file(
                 "\(data) has a node's data, but \(configuration) is missing. Pass the node's "
-                    + "identity directory with --identity, or restore it from your copy")
+                    + "identity directory with --identity, or restore it from your copy\(hint)")
         }
         if try first([marker, configuration]) == nil,
             let found = try first(Self.identityFiles.map(self.path))

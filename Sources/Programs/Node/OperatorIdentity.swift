@@ -179,6 +179,11 @@ package struct OperatorIdentity: Sendable {
         where try Self.exists(directory + "/" + name, files) {
             return [directory]
         }
+        if try Self.exists(directory + "/" + NodeIdentity.File.pendingKey, files) {
+            throw .refused(
+                "this node has no cluster yet. Its log, and /readyz on its admin port, say what "
+                    + "it is waiting for")
+        }
         do throws(FileError) {
             let prefix = "node-"
             let numbers = try files.list(directory).compactMap { name in

@@ -79,7 +79,10 @@ enum StatusCommand {
                 at: addresses)
         } catch {
             let places = addresses.map(\.description).joined(separator: ", ")
-            let hint = error == .cacheNode ? "" : "; start the node, or run this on another one"
+            var hint = error == .cacheNode ? "" : "; start the node, or run this on another one"
+            if error == .refused(status: 503) {
+                hint = "; the node's log, and /readyz at that address, say what it is waiting for"
+            }
             throw CommandError.failed(
                 "no status from \(places): \(error)\(hint)", code: .unavailable)
         }

@@ -8,6 +8,7 @@ import secrets
 import shutil
 import subprocess
 
+import boto3
 import pytest
 
 from support.cluster import PROGRAM, Cluster, free_base_port, wait_for
@@ -79,9 +80,12 @@ class IdenticalNodes(Cluster):
         wait_for(f"the members and voters are {ids}", is_complete, seconds=120)
         return ids
 
-    def operate(self, node, *arguments):
-        """Runs an operator's command with one node's identity volume."""
-        subprocess.run([PROGRAM, *arguments, "--dir", self.home(node) / "identity"], check=True, timeout=60)
+    def operate(self, node, *arguments, fails=False):
+        """Runs an operator's command with one node's identity volume. Returns its output, or its error."""
+        result = subprocess.run([PROGRAM, *arguments], capture_output=True, text=True, timeout=60,
+                                env=os.environ | {"HOLDFAST_DIR": str(self.home(node) / "identity")})
+        assert (result.returncode != 0) == fails, result
+        return result.stderr if fails else result.stdout
 
     def store(self):
         """Stores a file, and returns a function that checks it through every node."""
@@ -127,6 +131,7 @@ def test_the_first_node_returns_empty_as_a_new_node_and_only_with_a_quorum(tmp_p
         cluster.expect_waiting(1, cluster.address(2, "peer"))
         cluster.start(2, 3, wait=False)
         cluster.expect_waiting(1, "cannot admit this node")
+        cluster.expect_waiting(1, "recover.md")
         cluster.start(4, 5)
         assert cluster.settle() == [6, 2, 3, 4, 5]
         cluster.operate(1, "user", "list")
@@ -166,6 +171,40 @@ def test_a_member_without_the_authority_fetches_it(tmp_path):
         cluster.operate(3, "user", "list")
 
 
+def test_a_node_with_data_but_no_identity_says_how_to_join_again(tmp_path):
+    with IdenticalNodes(tmp_path, 3) as cluster:
+        (cluster.home(1) / "data/meta/raft").mkdir(parents=True)
+        cluster.start(1, wait=False)
+        assert cluster.processes[1].wait(timeout=20) != 0
+        assert "use an empty data volume" in cluster.log_tails()
+
+
+@pytest.mark.long
+def test_replacing_every_node_keeps_rotated_keys_and_brings_no_initial_value_back(tmp_path):
+    with IdenticalNodes(tmp_path, 3) as cluster:
+        cluster.node_env |= {"HOLDFAST_INITIAL_ACCESS_KEY": "first", "HOLDFAST_INITIAL_SECRET_KEY": PASSWORD,
+                             "HOLDFAST_INITIAL_BUCKETS": "deleted,kept"}
+
+        def s3(key, secret):
+            return boto3.client("s3", endpoint_url=cluster.url(), region_name="us-east-1",
+                                aws_access_key_id=key, aws_secret_access_key=secret)
+
+        cluster.start(*cluster.nodes)
+        check = cluster.store()
+        s3("first", PASSWORD).delete_bucket(Bucket="deleted")
+        cluster.operate(2, "key", "revoke", "first")
+        key = json.loads(cluster.operate(2, "key", "create", "root", "--json"))
+        for node, other in ((1, 2), (2, 1), (3, 2)):
+            cluster.operate(other, "key", "rotate-master", cluster.home(other) / "identity")
+            cluster.operate(other, "key", "rotate-intermediate")
+            cluster.empty(node)
+            cluster.start(node)
+            cluster.settle()
+        check()
+        assert "first" not in cluster.operate(3, "key", "list")
+        assert [bucket["Name"] for bucket in s3(key["key"], key["secret"]).list_buckets()["Buckets"]] == ["kept"]
+
+
 def test_a_short_secret_is_refused_and_a_wrong_one_counts_as_silence(tmp_path):
     with IdenticalNodes(tmp_path, 3) as cluster:
         cluster.start(1, 2, wait=False)
@@ -177,6 +216,8 @@ def test_a_short_secret_is_refused_and_a_wrong_one_counts_as_silence(tmp_path):
         cluster.start(3, wait=False)
         for node in cluster.nodes:
             cluster.expect_waiting(node, "another cluster secret")
+        for command in (["user", "list"], ["status"], ["status", "--admin", cluster.address(1, "admin")]):
+            assert "what it is waiting for" in cluster.operate(1, *command, fails=True)
         cluster.processes[1].terminate()
         assert cluster.processes[1].wait(timeout=5) == 0
 

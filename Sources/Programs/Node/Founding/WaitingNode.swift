@@ -163,6 +163,11 @@ final class WaitingNode: Sendable {
             self.logger.info("received an identity", ["cluster": cluster, "node": stored.node])
             return true
         }
+        if members.count * 2 <= self.peers.count {
+            refusals.append(
+                "if most nodes have lost their volumes, bring those back, or see "
+                    + "ops/guide/recover.md")
+        }
         self.report(refusals.joined(separator: "; "))
         return false
     }
