@@ -145,7 +145,8 @@ enum KeyCommand {
         rotate-intermediate gives the meta nodes a new intermediate. Within a minute,
         all running nodes use it and reject the old one. Run it after removing a meta
         node whose identity may be in other hands. Then restart the nodes one by one,
-        to close connections that are already open.
+        to close connections that are already open. That isn't enough if the node had
+        authority/, as every node with the cluster secret does; see SECURITY.md.
 
         """
 

@@ -180,7 +180,8 @@ enum NodeCommand {
         if wasMeta {
             OutputLine.write(
                 "it had the intermediate's key; unless its disk is destroyed, run "
-                    + "`holdfast key rotate-intermediate`")
+                    + "`holdfast key rotate-intermediate`. If it had authority/, as every node "
+                    + "with the cluster secret does, that isn't enough; see SECURITY.md")
         }
         try await Self.updateDirectory(removed: cluster.removedNodes.union([node]), call)
         try await Self.warnAboutCoding(cluster)

@@ -253,7 +253,7 @@ def test_a_removed_node_returns_only_with_empty_volumes(tmp_path):
     with IdenticalNodes(tmp_path, 4) as cluster:
         cluster.start(*cluster.nodes)
         cluster.operate(1, "node", "drain", "4")
-        cluster.operate(1, "node", "remove", "4")
+        assert "authority/" in cluster.operate(1, "node", "remove", "4")
         cluster.kill(4)
         running = cluster.home(4) / "identity/running.conf"
         running.unlink()
