@@ -253,8 +253,15 @@ final class MemberStatus: AdminSource {
         let assigned = groups.filter { $0.voters.contains(self.cluster.node) }.map(\.id.rawValue)
         let reason = status.startingReason(
             assigned: assigned, successors: self.replacements.successors(in: status))
-        if reason == nil { self.hasCaughtUp.store(true, ordering: .relaxed) }
-        return reason
+        if let reason { return reason }
+        // When one node grows into a cluster, a rolling update would stop the only copies.
+        if self.startup.identity.isNewcomer,
+            !status.hasCountedCopies || status.repairs.chunksWithOneCopy > 0
+        {
+            return "waiting until every chunk has a second copy; see holdfast status"
+        }
+        self.hasCaughtUp.store(true, ordering: .relaxed)
+        return nil
     }
 
     func metrics() async -> String {

@@ -35,6 +35,8 @@ import Wire
     package let bootstrap: Bootstrap?
     package private(set) var administrator: CreateUser?
     package private(set) var buckets: [CreateBucket] = []
+    /// Whether the node has joined a running cluster, and now starts for the first time.
+    package private(set) var isNewcomer: Bool = false
 }
 
 extension NodeIdentity {
@@ -125,6 +127,7 @@ extension NodeIdentity {
                 administrator = try message(File.administrator) as CreateUser
             }
         }
+        let hasBegun = try load(File.begun) { try files.exists($0) }
         return NodeIdentity(
             configuration: configuration, authority: try load(File.authority, text),
             node: CertifiedKey(
@@ -137,7 +140,8 @@ extension NodeIdentity {
                 try files.textIfExists(path).map { try CertificateAuthority(text: $0) }
             },
             masterKeys: masterKeys, bootstrap: bootstrap, administrator: administrator,
-            buckets: try load(File.buckets) { try Self.readBuckets(at: $0, files) })
+            buckets: try load(File.buckets) { try Self.readBuckets(at: $0, files) },
+            isNewcomer: bootstrap == nil && !hasBegun)
     }
 
     private static func readBuckets(

@@ -265,3 +265,18 @@ def test_a_removed_node_returns_only_with_empty_volumes(tmp_path):
         cluster.node_env["HOLDFAST_INITIAL_BUCKETS"] = "Only_Founders_Read_This"
         cluster.start(4)
         assert cluster.setting(4, "node") == "5"
+
+
+@pytest.mark.long
+def test_new_nodes_have_started_only_when_the_first_is_dispensable(tmp_path):
+    with IdenticalNodes(tmp_path, 3) as cluster:
+        peers = cluster.node_env["HOLDFAST_PEERS"]
+        cluster.node_env["HOLDFAST_PEERS"] = cluster.address(1, "peer")
+        cluster.start(1)
+        admin, content = cluster.sign_in("admin", PASSWORD), os.urandom(40_000_000)
+        admin.send("PUT", "content/admin/file", content, status=201)
+        cluster.node_env["HOLDFAST_PEERS"] = peers
+        cluster.start(2, 3)
+        wait_for("both have started", lambda: all(cluster.get(node, "/startupz")[0] == 200 for node in (2, 3)), seconds=120)
+        cluster.kill(1)
+        wait_for("the file is read", lambda: admin.at(1).send("GET", "content/admin/file", status=None) == content, seconds=30)
