@@ -64,7 +64,7 @@ enum CacheCommand {
         guard !table.isEmpty else {
             throw CommandError.failed("no edge or cache node is responding", code: .unavailable)
         }
-        if Report.isJSON { return try call.list(table.caches, json: { $0 }, cells: { _ in [] }) }
+        if Results.isJSON { return try call.list(table.caches, json: { $0 }, cells: { _ in [] }) }
         for line in table.lines { OutputLine.write(line) }
     }
 
@@ -76,11 +76,11 @@ enum CacheCommand {
         }
         let client = StatusClient(call.environment, loop: call.environment.loops[0])
         let nodes = try await self.addresses(call)
-        if Report.isJSON {
+        if Results.isJSON {
             var hasAnswer = false
             for (node, result) in zip(nodes, await client.destinations(of: address, at: nodes)) {
                 guard case .success(let destinations) = result else { continue }
-                Report.write(json: ["admin": node.description, "destinations": destinations])
+                Results.write(json: ["admin": node.description, "destinations": destinations])
                 hasAnswer = true
             }
             if hasAnswer { return }
@@ -113,7 +113,8 @@ enum CacheCommand {
         for address in try await self.addresses(call) {
             do throws(NodeStatusError) {
                 try await client.purgeCache(at: address)
-                Report.write("purged the cache of \(address)", json: ["admin": address.description])
+                Results.write(
+                    "purged the cache of \(address)", json: ["admin": address.description])
             } catch {
                 var hint = ""
                 if error == .refused(status: 403) { hint = "; run this on its machine" }
@@ -155,7 +156,7 @@ enum CacheCommand {
             if let attractsUsers { site.attractsUsers = attractsUsers }
             if let redirects { site.redirectsLinks = redirects }
         }
-        Report.write(
+        Results.write(
             "node \(node): \(site.summary)",
             json: ["node": node.rawValue, "cache": Self.line(site)])
     }

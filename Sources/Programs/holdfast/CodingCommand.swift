@@ -58,7 +58,7 @@ enum CodingCommand {
             let obstacle: String? = lines.isEmpty ? nil : status.conversionObstacle
             if let obstacle { OutputLine.write("conversion waits: " + obstacle) }
             let (policy, isWaiting) = (layout.coding?.policy, obstacle != nil)
-            Report.write(json: [
+            Results.write(json: [
                 "code": policy?.code.description, "minAgeSeconds": policy?.minAgeSeconds,
                 "chunksCoded": counts.chunksCoded, "bytesCoded": counts.bytesCoded,
                 "chunksConverting": counts.chunksConverting, "bytesSaved": counts.bytesSaved,
@@ -128,7 +128,7 @@ enum CodingCommand {
         let saved =
             sizes.largeBytes * 3 - sizes.largeBytes * UInt64(code.fragmentCount)
             / UInt64(code.dataCount)
-        Report.write(
+        Results.write(
             "saves about \(TransferText.size(saved)) of the \(TransferText.size(before)) "
                 + "that three copies take",
             json: [

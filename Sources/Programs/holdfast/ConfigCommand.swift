@@ -139,7 +139,7 @@ enum ConfigCommand {
             try await $0.test(section, input: call.operands.dropFirst().first ?? "")
         }
         for finding in findings {
-            Report.write(json: ["ok": finding.isOK, "detail": finding.text])
+            Results.write(json: ["ok": finding.isOK, "detail": finding.text])
             try OutputLine.report((finding.isOK ? "ok: " : "problem: ") + finding.text)
         }
         try ExitStatus.check(findings.allSatisfy(\.isOK) ? ExitStatus.success : ExitStatus.failure)

@@ -264,11 +264,11 @@ struct DiskCommand: Sendable {
     private func wait(for change: String, _ isDone: ([NodeReport.ChunkDisk]) -> Bool) async throws {
         for _ in 0..<Self.maxPolls {
             guard let disks = await self.reportsIfRunning() else {
-                return Report.write(
+                return Results.write(
                     "\(change), but the node isn't responding to confirm it",
                     json: ["confirmed": false])
             }
-            if isDone(disks) { return Report.write(change, json: ["confirmed": true]) }
+            if isDone(disks) { return Results.write(change, json: ["confirmed": true]) }
             try await self.call.environment.loops[0].sleep(for: .milliseconds(500))
         }
         throw CommandError.failed("\(change), but without effect; see `holdfast disk list`")

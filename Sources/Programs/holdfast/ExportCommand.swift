@@ -102,7 +102,7 @@ private final class ExportDisplay: Sendable {
             switch event {
             case .reading(let what): self.progress("reading \(what)", &state.nextProgress)
             case .reached(let group, let index, let time):
-                Report.write(
+                Results.write(
                     "group \(group): entry \(index), \(ISOTime.textInSeconds(time))",
                     json: [
                         "group": group.rawValue, "entry": index.rawValue,
@@ -113,12 +113,12 @@ private final class ExportDisplay: Sendable {
                 self.progress(Self.total(state) + " so far", &state.nextProgress)
             case .exported: state.files += 1
             case .renamed(let path, let other):
-                Report.write(
+                Results.write(
                     "renamed \(TransferText.printable(path)) to \(other)",
                     json: ["path": path, "renamedTo": other])
             case .unreadable(let what, let reason):
                 state.problems += 1
-                Report.write(json: ["unreadable": what, "detail": reason])
+                Results.write(json: ["unreadable": what, "detail": reason])
                 ErrorLine.write("cannot read \(what): \(reason)")
             }
         }
@@ -128,7 +128,7 @@ private final class ExportDisplay: Sendable {
     func end() -> Int32 {
         self.state.withLock { state in
             let problems = TransferText.counted(state.problems, "error")
-            Report.write(
+            Results.write(
                 Self.total(state) + (state.problems > 0 ? ", with \(problems)" : ""),
                 json: ["files": state.files, "sizeBytes": state.bytes, "errors": state.problems])
             return state.problems > 0 ? ExitStatus.failure : ExitStatus.success

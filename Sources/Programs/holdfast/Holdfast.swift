@@ -39,28 +39,28 @@ enum Holdfast {
         let options: ParsedOptions
         do throws(OptionError) { options = try command.parser.parse(Array(words)) } catch {
             guard error != .helpRequested else { Self.exit(help: command.help) }
-            Report.begin(isJSON: command.isForOperators && words.contains("--json"))
+            Results.begin(isJSON: command.isForOperators && words.contains("--json"))
             Self.exit(usage: "\(name): \(error)", seeAlso: "holdfast \(name) --help")
         }
-        Report.begin(isJSON: command.isForOperators && options.isGiven("json"))
+        Results.begin(isJSON: command.isForOperators && options.isGiven("json"))
         ResourceLimits.keepLargeBuffers()
         RealEnvironment.run(
             loopCount: command.loopCount(options), separatesRoles: command.separatesRoles,
             usesWeakPasswordHashes: Self.weakPasswordHashes()
         ) { environment in
             do {
-                return Report.explaining(try await command.run(options, environment))
+                return Results.explaining(try await command.run(options, environment))
             } catch {
                 let error = CommandError(error)
                 if error.code.isAlreadyDone, options.isGiven("if-needed") {
                     ErrorLine.note("nothing to do (\(error.code.rawValue))")
-                    Report.write(json: ["ok": true, "changed": false])
-                    return Report.end()
+                    Results.write(json: ["ok": true, "changed": false])
+                    return Results.end()
                 }
                 if !error.description.isEmpty {
                     ErrorLine.write(error.description, code: error.code)
                 }
-                return Report.explaining(error.exitStatus)
+                return Results.explaining(error.exitStatus)
             }
         }
     }

@@ -124,7 +124,7 @@ struct InitCommand {
             }
         } catch { throw CommandError.failed("\(error); remove \(directory) before trying again") }
         let count = self.plans.count
-        Report.write(
+        Results.write(
             "created cluster \(cluster.cluster) with \(count) \(count == 1 ? "node" : "nodes") "
                 + "in \(directory)\nthe first user is \(NewCluster.administrator); the password "
                 + "is in \(directory)/admin-password",

@@ -84,7 +84,7 @@ struct Invocation: Sendable {
         _ items: [Item], header: [String]? = nil, json: (Item) -> some Encodable,
         cells: (Item) -> [String]
     ) throws {
-        Report.beginList()
+        Results.beginList()
         try ExitStatus.check(
             ListedRows.write(items, self.options, header: header, json: json, cells: cells))
     }

@@ -94,7 +94,7 @@ enum KeyCommand {
                 + "is revoked"
         ) { call in
             let key = try await call.cluster().rotateURLKey(replacing: Self.replacedKey(call))
-            Report.write(
+            Results.write(
                 "created URL signing key \(key.id); existing URLs remain valid",
                 json: ["key": key.id, "kind": "links"])
         }.unless(.alreadyExists, identifiedBy: "replaces") { call in
@@ -209,7 +209,7 @@ enum KeyCommand {
         }
         let key = try await Self.publicKey(in: call.operands[0], call)
         let added = try await call.cluster().addSigner(key, id: options.value("id"), grant: grant)
-        Report.write(
+        Results.write(
             "added key pair \(added.id) for \(Self.scope(of: grant))",
             json: ["key": added.id, "kind": "signer", "owner": owner])
     }
@@ -275,8 +275,8 @@ extension KeyCommand {
         }
         // The key with the highest number is the newest, and signs new URLs.
         let signing = keys.urlKeys.compactMap { UInt32($0.id) }.max().map(String.init)
-        if Report.isJSON {
-            Report.beginList()
+        if Results.isJSON {
+            Results.beginList()
             let lines =
                 keys.accessKeys.map(line)
                 + keys.urlKeys.map { key in
@@ -312,7 +312,7 @@ extension KeyCommand {
     }
 
     static func report(_ made: (id: String, secret: String), _ owner: OwnerID?) {
-        Report.write(
+        Results.write(
             "export HOLDFAST_KEY='\(made.id)' HOLDFAST_SECRET='\(made.secret)'\n"
                 + "export AWS_ACCESS_KEY_ID='\(made.id)' AWS_SECRET_ACCESS_KEY='\(made.secret)'",
             json: ["key": made.id, "kind": "access", "owner": owner?.text, "secret": made.secret])

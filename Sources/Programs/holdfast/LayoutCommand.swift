@@ -45,10 +45,10 @@ enum LayoutCommand {
     private static let timeout: Duration = .seconds(3_600)
 
     private static func show(_ cluster: ClusterOperator, skipping silent: [GroupID]) async throws {
-        guard Report.isJSON else { return Self.write(try await cluster.layout(skipping: silent)) }
+        guard Results.isJSON else { return Self.write(try await cluster.layout(skipping: silent)) }
         let layout = try await cluster.currentLayout()
         let (state, count, _) = try await cluster.replication(in: layout, skipping: silent)
-        Report.write(json: [
+        Results.write(json: [
             "layout": Self.object(layout), "replication": state.rawValue,
             "copiesPending": count.copiesPending, "bytesPending": count.bytesPending,
             "chunksWithoutCopy": count.chunksWithoutCopy,
@@ -77,10 +77,10 @@ enum LayoutCommand {
     private static func plan(_ call: Invocation, applies: Bool) async throws {
         let cluster = try await call.cluster()
         guard let (next, bytes, lines) = try await cluster.plannedLayout() else {
-            return Report.write("the layout is up to date", json: ["upToDate": true])
+            return Results.write("the layout is up to date", json: ["upToDate": true])
         }
         Self.write(lines)
-        Report.write(json: ["upToDate": false, "layout": Self.object(next), "movedBytes": bytes])
+        Results.write(json: ["upToDate": false, "layout": Self.object(next), "movedBytes": bytes])
         guard applies else { return }
         let isDone = try await cluster.apply(next, by: call.environment.now + Self.timeout) {
             Self.write([$0])

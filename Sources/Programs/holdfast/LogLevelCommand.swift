@@ -36,7 +36,7 @@ enum LogLevelCommand {
             for address in try await options.adminAddresses(in: environment) {
                 do throws(NodeStatusError) {
                     let current = try await client.logLevel(at: address, set: level)
-                    Report.write(
+                    Results.write(
                         "\(address): \(current)",
                         json: ["admin": address.description, "level": current])
                 } catch {

@@ -28,7 +28,7 @@ enum MasterKeyCommand {
 
     static let verbs: [Verb] = [
         Verb("list-master", "IDENTITY…", help: "list the key IDs, oldest first") { call in
-            for id in try await Self.keyIDs(call) { Report.write(id, json: ["key": id]) }
+            for id in try await Self.keyIDs(call) { Results.write(id, json: ["key": id]) }
         },
         Verb(
             "rotate-master", "[--replaces ID] IDENTITY…",
@@ -71,11 +71,11 @@ enum MasterKeyCommand {
         }
         switch rotation {
         case .added(let id):
-            Report.write(
+            Results.write(
                 "added master key \(id) to \(count) files",
                 json: ["key": id.description, "added": true])
         case .completed(let id):
-            Report.write(
+            Results.write(
                 "synchronized \(count) files that differed; the newest key is \(id)",
                 json: ["key": id.description, "added": false])
         }

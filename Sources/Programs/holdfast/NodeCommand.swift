@@ -40,7 +40,7 @@ enum NodeCommand {
         ) { call in
             try await call.showAvailable { cluster, silent in
                 let members = try await cluster.memberships(skipping: silent)
-                for member in members { Report.write(member.description, json: Self.line(member)) }
+                for member in members { Results.write(member.description, json: Self.line(member)) }
                 try await Self.updateDirectory(removed: cluster.removedNodes, call)
             }
         },
@@ -130,11 +130,11 @@ enum NodeCommand {
         let token = try await authority.invite(
             roles: roles, zone: zone, url: url, lifetime: .seconds(seconds))
         let span = TransferText.span(seconds: UInt64(seconds))
-        if !Report.isJSON {
+        if !Results.isJSON {
             Terminal.write(
                 "To add node \(token.node), run this on its machine within \(span):\n", to: .errors)
         }
-        Report.write(
+        Results.write(
             "holdfast server --data DIR --join \(token.text)",
             json: ["node": token.node.rawValue, "token": token.text, "lifetimeSeconds": seconds])
     }
@@ -176,7 +176,7 @@ enum NodeCommand {
         try await cluster.remove(node, isLost: call.options.flag("lost"), acceptedLoss: loss)
         OutputLine.write("removed node \(node) and revoked its certificate")
         let wasMeta = cluster.cluster.nodes.contains { $0.id == node && $0.roles.contains(.meta) }
-        Report.write(json: ["node": node.rawValue, "hadIntermediate": wasMeta])
+        Results.write(json: ["node": node.rawValue, "hadIntermediate": wasMeta])
         if wasMeta {
             OutputLine.write(
                 "it had the intermediate's key; unless its disk is destroyed, run "
@@ -225,7 +225,7 @@ enum NodeCommand {
                 code: .inProgress)
         }
         let lost = try await cluster.repairCount().chunksWithoutCopy
-        Report.write(json: ["node": node.rawValue, "chunksWithoutCopy": lost])
+        Results.write(json: ["node": node.rawValue, "chunksWithoutCopy": lost])
         guard lost > 0 else {
             return OutputLine.write("node \(node) is drained and can be removed")
         }

@@ -40,7 +40,7 @@ enum ScrubCommand {
         let node = try call.settings.number("node", in: 1...Int(Int32.max))
         let scrubs = try await Scrubs(of: call.cluster(), node: node.map { NodeID(UInt32($0)) })
         let reports = starts ? await Self.run(scrubs) : await scrubs.reports()
-        for report in reports { Report.write(report.description, json: Self.line(report)) }
+        for report in reports { Results.write(report.description, json: Self.line(report)) }
         if let silent = reports.first(where: { $0.status == nil }) {
             throw CommandError.failed(
                 "node \(silent.node) isn't responding; see `holdfast status`", code: .unavailable)

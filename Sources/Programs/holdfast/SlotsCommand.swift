@@ -31,8 +31,8 @@ enum SlotsCommand {
             help: "show which group owns which slots, and the moves in progress"
         ) { call in
             let cluster = try await call.cluster()
-            if Report.isJSON {
-                return Report.write(json: Self.object(try await cluster.groupTable()))
+            if Results.isJSON {
+                return Results.write(json: Self.object(try await cluster.groupTable()))
             }
             for line in try await cluster.slots() { OutputLine.write(line) }
         },

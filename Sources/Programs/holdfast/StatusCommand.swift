@@ -48,7 +48,7 @@ enum StatusCommand {
                 "node \(node) is not in the cluster; see holdfast status", code: .notFound)
         }
         let reasons = status.reasonsNotToStop(node)
-        Report.write(json: ["node": node, "okToStop": reasons.isEmpty, "details": reasons])
+        Results.write(json: ["node": node, "okToStop": reasons.isEmpty, "details": reasons])
         guard reasons.isEmpty else {
             throw CommandError.failed(
                 "node \(node) is not ok to stop: " + reasons.joined(separator: "; "), code: .refused

@@ -17,7 +17,7 @@ struct Subcommand: Sendable {
     var loopCount: @Sendable (ParsedOptions) -> Int = { _ in 1 }
     /// Whether those serve only clients. See `LoopRoles`.
     var separatesRoles = false
-    /// Whether `--json` follows the rules of `Report`.
+    /// Whether `--json` follows the rules of `Results`.
     var isForOperators = false
     /// Runs the command and returns its exit status.
     let run: @Sendable (ParsedOptions, RealEnvironment) async throws -> Int32
@@ -99,7 +99,7 @@ extension Subcommand {
                     Invocation(
                         command: name, operands: operands, options: options,
                         environment: environment))
-                return Report.end()
+                return Results.end()
             })
     }
 
@@ -211,7 +211,7 @@ struct CommandError: Error, CustomStringConvertible {
 }
 
 enum OutputLine {
-    private static var stream: Terminal.Stream { Report.isJSON ? .errors : .output }
+    private static var stream: Terminal.Stream { Results.isJSON ? .errors : .output }
 
     /// Writes a line to standard output unchanged. The caller escapes text that users control.
     static func write(_ text: String) { Terminal.write(text + "\n", to: Self.stream) }
@@ -231,9 +231,9 @@ enum ErrorLine {
 
     /// Writes an error to standard error as a single line, escaping control characters.
     static func write(_ text: String, code: ErrorCode = .failed) {
-        Report.noteError()
+        Results.noteError()
         let message = TransferText.printable(text)
         let object: JSONLine.Object = ["error": code.rawValue, "message": message]
-        Terminal.write(Report.isJSON ? JSONLine.text(object) : "error: \(message)\n", to: .errors)
+        Terminal.write(Results.isJSON ? JSONLine.text(object) : "error: \(message)\n", to: .errors)
     }
 }

@@ -40,7 +40,7 @@ enum ThrottleCommand {
             let text = rates.map {
                 "repair \($0.repair >> 20) MiB/s, scrub \($0.scrub >> 20) MiB/s per disk"
             }
-            Report.write(
+            Results.write(
                 "node \(store): \(text ?? "not responding")",
                 json: [
                     "node": store.rawValue, "responding": isResponding,

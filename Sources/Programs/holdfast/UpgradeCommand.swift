@@ -31,7 +31,7 @@ enum UpgradeCommand {
                 + "an older release"
         ) { call in
             let version = try await call.cluster().confirmUpgrade()
-            Report.write("cluster version: \(version)", json: ["clusterVersion": version.rawValue])
+            Results.write("cluster version: \(version)", json: ["clusterVersion": version.rawValue])
         }
     ]
 }

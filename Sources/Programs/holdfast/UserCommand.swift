@@ -104,7 +104,7 @@ enum UserCommand {
         if user.password == nil {
             ErrorLine.note("passwords are turned off, so \(user.name) has none")
         } else if !isGiven {
-            Report.write(password, json: ["name": user.name.text, "password": password])
+            Results.write(password, json: ["name": user.name.text, "password": password])
         }
     }
 
@@ -155,7 +155,7 @@ enum UserCommand {
         let (name, password) = (try Self.name(call.operands[0]), try await Self.password(call))
         try await call.cluster().withAccounts { try await $0.setPassword(password, of: name) }
         if !call.options.isGiven("password-file") {
-            Report.write(password, json: ["name": name.text, "password": password])
+            Results.write(password, json: ["name": name.text, "password": password])
         }
     }
 
@@ -169,7 +169,7 @@ enum UserCommand {
         }
         if let address { ErrorLine.note("the invitation is also being emailed to \(address)") }
         let url = "\(edge)/ui/#/invitation/\(name)/\(secret.text)"
-        Report.write(url, json: ["name": name.text, "invitation": url])
+        Results.write(url, json: ["name": name.text, "invitation": url])
     }
 
     private static func resetTwoFactor(_ call: Invocation) async throws {
@@ -188,7 +188,7 @@ enum UserCommand {
         try await call.cluster().withAccounts { accounts in
             for (bucket, owner) in try await accounts.remove(name, newOwner: newOwner) {
                 let reason = newOwner == nil ? ", because it has object lock" : ""
-                Report.write(
+                Results.write(
                     "transferred bucket \(bucket) to \(owner)\(reason)",
                     json: ["bucket": bucket.text, "owner": owner.text])
             }
@@ -311,7 +311,7 @@ enum UserCommand {
             ["directory", policy.hasDirectory ? "on" : "off"],
             ["require-two-factor", policy.requiresTwoFactor ? "on" : "off"],
         ]
-        Report.write(
+        Results.write(
             String(ListedRows.text(rules).dropLast()),
             json: ["directory": policy.hasDirectory, "requireTwoFactor": policy.requiresTwoFactor])
     }

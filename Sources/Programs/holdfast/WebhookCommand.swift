@@ -57,7 +57,7 @@ enum WebhookCommand {
         },
         Verb("test", "ID", help: "send a test message, and say how that went") { call in
             let delivery = try await call.drives().testWebhook(call.operands[0])
-            Report.write(json: [
+            Results.write(json: [
                 "succeeded": delivery.succeeded, "status": delivery.status,
                 "detail": delivery.detail,
             ])

@@ -26,11 +26,11 @@ extension BackupCommand {
                 "\(error); run this again to continue", code: ErrorCode.of(error))
         }
         guard let totals else {
-            return Report.write(
+            return Results.write(
                 "backup \(reader.backup.name) is already restored",
                 json: ["backup": reader.backup.name, "changed": false])
         }
-        Report.write(
+        Results.write(
             "restored backup \(reader.backup.name): \(Self.summary(totals))",
             json: [
                 "backup": reader.backup.name, "chunks": totals.chunks,
@@ -53,7 +53,7 @@ extension BackupCommand {
             try await restore.run(to: target) { path, damage in
                 if damage == nil { restored += 1 } else { omitted += 1 }
                 if let damage {
-                    Report.write(
+                    Results.write(
                         TransferText.printable("left out \(path): \(damage)"),
                         json: ["path": "\(path)", "detail": "\(damage)"])
                 }
@@ -65,7 +65,7 @@ extension BackupCommand {
             throw CommandError.failed("\(reason); run this again to continue")
         }
         let files = TransferText.counted(restored, "file")
-        Report.write(
+        Results.write(
             "restored \(files) of backup \(reader.backup.name) to \(call.operands[1])",
             json: ["backup": reader.backup.name, "files": restored, "omittedFiles": omitted])
         try Self.check(omitted: omitted)

@@ -65,7 +65,7 @@ enum BackupCommand {
         if let name = created.foreign {
             ErrorLine.note("warning: \(BackupError.foreignBackup(name: name))")
         }
-        Report.write(
+        Results.write(
             "created backup \(created.backup.name): \(Self.details(of: created.backup)), "
                 + "\(TransferText.size(created.writtenBytes)) written",
             json: Self.object(created.backup, writtenBytes: created.writtenBytes))
@@ -79,7 +79,7 @@ enum BackupCommand {
 
     /// Users choose the keys of objects, which may have control characters.
     private static func show(_ file: DamagedFile) {
-        Report.write(TransferText.printable("\(file)"), json: DamageCommand.object(file))
+        Results.write(TransferText.printable("\(file)"), json: DamageCommand.object(file))
     }
 
     private static func object(_ backup: BackupRecord, writtenBytes: UInt64? = nil)
@@ -100,14 +100,14 @@ enum BackupCommand {
 
     private static func list(_ call: Invocation) async throws {
         let repository = try await BackupOptions.repository(call.options, call.environment)
-        Report.beginList()
+        Results.beginList()
         for name in try await repository.backupNames() {
             do throws(BackupError) {
                 let backup = try await repository.backup(named: name)
-                Report.write("\(name)  \(Self.details(of: backup))", json: Self.object(backup))
+                Results.write("\(name)  \(Self.details(of: backup))", json: Self.object(backup))
             } catch {
                 guard case .damaged = error else { throw error }
-                Report.write("\(name)  damaged", json: ["backup": name, "damaged": true])
+                Results.write("\(name)  damaged", json: ["backup": name, "damaged": true])
             }
         }
     }
@@ -117,7 +117,7 @@ enum BackupCommand {
         let status = call.options.isGiven("as-of") ? nil : await Self.status(call)
         let result = try await BackupVerification(
             of: reader, against: status, report: { ErrorLine.note($0) })
-        Report.write(json: [
+        Results.write(json: [
             "backup": reader.backup.name, "rows": result.rowCount, "chunks": result.chunkCount,
             "problems": result.problemCount, "details": result.problems,
         ])
@@ -165,7 +165,7 @@ enum BackupCommand {
         let summary = try await Self.run(at: "from", call).prune(keeping: retention)
         for name in summary.damagedBackups { ErrorLine.note("warning: \(name) has lost some data") }
         for name in summary.deletedBackups { OutputLine.write("deleted backup \(name)") }
-        Report.write(
+        Results.write(
             "freed \(TransferText.size(summary.freedBytes))",
             json: [
                 "deleted": summary.deletedBackups, "damaged": summary.damagedBackups,

@@ -56,9 +56,9 @@ enum DamageCommand {
                 isSearched = true
             } catch { ErrorLine.note("cannot search the backups: \(error)") }
         }
-        Report.beginList()
+        Results.beginList()
         for (file, copy) in report.files {
-            Report.write(json: Self.object(file, copy: copy))
+            Results.write(json: Self.object(file, copy: copy))
             var line = "\(file.verdict)  \(file)"
             if let copy {
                 line += ": in backup \(copy.backup)"

@@ -5,7 +5,7 @@ import Synchronization
 ///
 /// With `--json`, only results reach standard output: `OutputLine` sends its sentences to standard
 /// error, and `ErrorLine` writes objects with an `ErrorCode`.
-enum Report {
+enum Results {
     private struct State {
         var isJSON = false
         var hasResult = false
