@@ -94,8 +94,28 @@ package final class IdenticalNodes: TestCluster, @unchecked Sendable {
     private func serve(on machine: SimulatedNode, _ options: NodeOptions) async {
         let environment = machine.environment
         let setup = NodeSetup(options, machine: machine.name, in: environment)
+        // The rows of all 65,536 slots would take nine tenths of a run.
+        func keepingUsedSlots(_ whole: Bootstrap) -> Bootstrap {
+            let used: [Slot?] = [
+                whole.firstAccessKey.id.slot, AccountPolicy.slot, NewCluster.administrator.slot,
+                BucketName("photos")?.slot,
+            ]
+            let table = whole.groupTable
+            let slots = Set(used.compactMap { $0 }).sorted().map {
+                SlotAssignment(slots: SlotRange(first: $0, last: $0), group: GroupID(1))
+            }
+            return Bootstrap(
+                cluster: whole.cluster, firstAccessKey: whole.firstAccessKey, urlKey: whole.urlKey,
+                nodes: whole.nodes, layout: whole.layout,
+                groupTable: GroupTable(version: table.version, groups: table.groups, slots: slots))
+        }
         do {
-            let identity = try await setup.identity(joining: nil)
+            let read = try await setup.identity(joining: nil)
+            let identity = NodeIdentity(
+                configuration: read.configuration, authority: read.authority, node: read.node,
+                server: read.server, intermediate: read.intermediate, masterKeys: read.masterKeys,
+                bootstrap: read.bootstrap.map(keepingUsedSlots), administrator: read.administrator,
+                buckets: read.buckets, isNewcomer: read.isNewcomer)
             self.waiting.remove(machine.index)
             let security = try NodeSecurity(identity, in: environment)
             let node = try await Node.start(
