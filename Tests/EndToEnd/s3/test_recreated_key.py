@@ -28,7 +28,8 @@ def test_a_running_download_stops_when_its_key_is_revoked_and_created_again(tmp_
             """Returns URLs that the key has signed with Versions 4 and 2."""
             secret = json.loads(cluster.admin("key", "create", "root", "--id", key, "--json"))["secret"]
             options = {"endpoint_url": cluster.url(1), "aws_access_key_id": key, "aws_secret_access_key": secret}
-            return [connect(cluster, **options, config=Config(signature_version=version)).generate_presigned_url("get_object", name)
+            return [connect(cluster, **options, config=Config(signature_version=version))
+                    .generate_presigned_url("get_object", name)
                     for version in ("s3v4", "s3")]
 
         s3 = connect(cluster)
