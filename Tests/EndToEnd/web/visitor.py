@@ -47,7 +47,8 @@ def write_files(directory, contents):
 class Visitor:
     """A browser profile with one tab. It collects uncaught exceptions and console errors in `errors`.
 
-    Chromium logs each failed request as an error. `allow` lists parts of the messages that a test expects.
+    Chromium logs each failed request as an error. `allow` lists parts of the messages that a test expects,
+    or whole messages with their URLs.
     """
 
     def __init__(self, browser, url, device=DESKTOP, allow=(), routes=None):
@@ -70,7 +71,8 @@ class Visitor:
         self.page.goto(url)
 
     def log(self, message):
-        if message.type == "error" and not any(part in message.text for part in self.allow):
+        expected = (part in message.text or part == f"{message.text} {message.location.get('url')}" for part in self.allow)
+        if message.type == "error" and not any(expected):
             self.errors.append(f"{message.text} {message.location.get('url')}")
 
     def link(self, name):
