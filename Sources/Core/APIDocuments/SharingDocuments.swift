@@ -50,6 +50,22 @@ import Primitives
     public let detail: String?
 }
 
+/// Who has access to an item. Unless it is `complete`, others may have access too.
+@Memberwise public struct AccessListDocument: APIDocument {
+    public let owner: String
+    public let role: String
+    public let grants: [GrantDocument]
+    public let links: [ShareLinkDocument]
+    public let linkedFolders: [LinkedFolder]
+    public let complete: Bool
+
+    /// A folder above the item, and those of its links that cover the item.
+    @Memberwise public struct LinkedFolder: APIDocument {
+        public let folder: FileDocument
+        public let links: [ShareLinkDocument]
+    }
+}
+
 /// A share link and its item.
 @Memberwise public struct FileShareLinkDocument: APIDocument {
     @Flattened public var settings: ShareLinkSettingsDocument
