@@ -20,7 +20,8 @@ import Wire
     public var drive: BucketName { self.item.drive }
 
     public func answer(in drive: DriveView, from view: CatalogView) throws -> [AuditEntry] {
-        let target = try drive.require(ItemPath(from: self.item.number), for: self.subject)
+        let target = try drive.require(
+            ItemPath(from: self.item.number), for: self.subject, trash: .visible)
         let item = target.item
         let cursor = view.scan(Tables.audit.prefix(drive.name))
         cursor.seek(Tables.audit.prefix(drive.name, item.updated))
