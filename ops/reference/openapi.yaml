@@ -1940,11 +1940,45 @@ paths:
             application/json:
               schema: {type: object, required: [token], properties: {token: {type: string}}}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/files/{id}/access:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+    get:
+      summary: List who has access to an item by grant or link, as far as the user may see
+      responses:
+        "200":
+          description: Only links whose status is `active` give access. Their URLs are never included
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [owner, role, grants, links, linked_folders, complete]
+                properties:
+                  owner: {type: string, description: "A user, or a team, whose members all have access"}
+                  role: {$ref: "#/components/schemas/Role"}
+                  grants:
+                    type: array
+                    description: Direct and inherited grants. Empty unless the user's `role` is manager
+                    items: {$ref: "#/components/schemas/Grant"}
+                  links: {type: array, items: {$ref: "#/components/schemas/Link"}}
+                  linked_folders:
+                    type: array
+                    description: The folders above the item that have links other than file requests, nearest first
+                    items:
+                      type: object
+                      required: [folder, links]
+                      properties:
+                        folder: {$ref: "#/components/schemas/File"}
+                        links: {type: array, items: {$ref: "#/components/schemas/Link"}}
+                  complete:
+                    type: boolean
+                    description: Whether the user manages the whole drive. If not, there may be other grants and links
+        default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/grants:
     parameters:
       - {$ref: "#/components/parameters/id"}
     get:
-      summary: List who has access to an item, and through which folder. Managers only
+      summary: List the grants on an item and on the folders above it. Managers only
       responses:
         "200": {$ref: "#/components/responses/Grants"}
         default: {$ref: "#/components/responses/Problem"}

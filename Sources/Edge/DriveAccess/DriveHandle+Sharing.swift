@@ -28,6 +28,7 @@ extension DriveHandle {
         let deadline = self.deadline()
         let links = try await self.access.query(
             ShareLinksQuery(to: path, in: self.name, for: self.subject), deadline: deadline)
+        guard !links.isEmpty else { return [] }
         let rules = try await self.linkRules()
         // All links are to the same item, so the state depends only on the creator.
         var known: [UserName: DriveAccess.ShareLinkState] = [:]

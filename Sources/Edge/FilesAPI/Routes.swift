@@ -134,6 +134,7 @@ extension FilesRoute {
         .init(.delete, "favorites/{}", for: .allFiles, FavoriteOperations.remove),
         .init(.get, "files/{}/activity", lookup: .metadata, AuditOperations.listActivity),
 
+        .init(.get, "files/{}/access", lookup: .metadata, GrantOperations.listAccess),
         .init(.get, "files/{}/grants", lookup: .metadata, GrantOperations.list),
         .init(.post, "files/{}/grants", GrantOperations.set),
         .init(.delete, "files/{}/grants/{}", GrantOperations.delete),

@@ -164,7 +164,7 @@ struct HelpTopic: Sendable {
             link     show: {"link": {"target", "expires", …}, "valid", "reason"}
             links    {"id", "label", "created", "expires", "role", …}; also link PATH --list
             trash    {"id", "path", "isFolder", "sizeBytes", "deleted", "deletedBy"}
-            share    {"user", "role", "path", "granted", "grantedBy", "expires"}
+            share    {"user" or "link", "role", "path", "granted", "grantedBy", "expires"}
                      --with-me: {"id", "path", "name", "role", "state", "sharedBy", …}
             team     list: {"team", "created", "members"}; members: {"user", "role"}
             audit    {"time", "user", "action", "name", "description", "details", …}

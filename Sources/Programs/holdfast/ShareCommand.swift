@@ -14,8 +14,8 @@ struct ShareCommand {
                    holdfast share --with-me|--by-me [--json]
                    holdfast share accept|decline NAME|ID
 
-            With only PATH, list who has access to a file or folder: user, role, time of
-            the grant (UTC), and the folder that grants it. A role on a folder applies to
+            With only PATH, list who has access to a file or folder: user or link, role,
+            time (UTC), and the folder that grants it. A role on a folder applies to
             everything in it. To share without an account, see holdfast link --help.
             What others share with you appears in your sync clients once you accept it.
 
@@ -139,10 +139,12 @@ struct ShareCommand {
     func run(_ drives: DriveClient) async throws -> Int32 {
         switch self.action {
         case .withMe: return self.write(try await drives.sharedWithMe())
-        case .byMe: return self.write(try await drives.sharedByMe(), owner: nil)
+        case .byMe:
+            let grants = try await drives.sharedByMe()
+            return self.write(rows: grants.map { Self.row(of: $0) })
         case .show(let path):
             let file = try await drives.file(named: path)
-            return self.write(try await drives.grants(on: file), owner: file.owner)
+            return self.write(try await drives.accessList(of: file), of: file)
         case .share(let path, let user, let role, let expires):
             let file = try await drives.file(named: path)
             try await drives.share(file, with: user, as: role, expires: expires)
@@ -176,19 +178,47 @@ struct ShareCommand {
 
     private typealias Row = (json: JSONLine.Object, cells: [String])
 
-    /// - Parameter owner: The owner to list before the grants, if any.
-    private func write(_ grants: [GrantDocument], owner: String?) -> Int32 {
-        var rows = grants.map { grant -> Row in
-            let (user, path) = (grant.username, grant.through.path)
-            let json: JSONLine.Object = [
-                "user": user, "role": grant.role, "path": path, "granted": grant.grantedAt,
-                "grantedBy": grant.grantedBy, "expires": grant.expiresAt,
-            ]
-            let until = grant.expiresAt.map { " (until \(ListTime.text($0)))" } ?? ""
-            return (json, [user, grant.role, ListTime.text(grant.grantedAt), path + until])
+    private func write(_ access: AccessListDocument, of file: FileDocument) -> Int32 {
+        let owner: JSONLine.Object = ["user": access.owner, "role": "owner"]
+        var rows: [Row] = [(json: owner, cells: [access.owner, "owner"])]
+        rows += access.grants.map { Self.row(of: $0) }
+        for linked in access.linkedFolders.reversed() {
+            rows += Self.rows(of: linked.links, at: linked.folder.path)
         }
-        if let owner { rows.insert((["user": owner, "role": "owner"], [owner, "owner"]), at: 0) }
-        return ListedRows.write(rows, self.options, json: \.json, cells: \.cells)
+        rows += Self.rows(of: access.links, at: file.path)
+        if !access.complete {
+            ErrorLine.note(
+                "your role is \(access.role); there may be shares or links that you can't see")
+        }
+        return self.write(rows: rows)
+    }
+
+    private static func row(of grant: GrantDocument) -> Row {
+        let (user, path) = (grant.username, grant.through.path)
+        let json: JSONLine.Object = [
+            "user": user, "role": grant.role, "path": path, "granted": grant.grantedAt,
+            "grantedBy": grant.grantedBy, "expires": grant.expiresAt,
+        ]
+        let until = grant.expiresAt.map { " (until \(ListTime.text($0)))" } ?? ""
+        return (json, [user, grant.role, ListTime.text(grant.grantedAt), path + until])
+    }
+
+    /// Leaves out inactive links, which give nobody access.
+    private static func rows(of links: [ShareLinkDocument], at path: String) -> [Row] {
+        links.filter { $0.status == "active" }.map { listed -> Row in
+            let link = listed.settings
+            let json: JSONLine.Object = [
+                "link": link.id, "role": link.role, "path": path, "granted": link.createdAt,
+                "grantedBy": link.createdBy, "expires": link.expiresAt,
+            ]
+            let who = link.password ? "(link with password)" : "(anyone with the link)"
+            let until = link.expiresAt.map { " (until \(ListTime.text($0)))" } ?? ""
+            return (json, [who, link.role, ListTime.text(link.createdAt), path + until])
+        }
+    }
+
+    private func write(rows: [Row]) -> Int32 {
+        ListedRows.write(rows, self.options, json: \.json, cells: \.cells)
     }
 
     private func write(_ shares: [ShareDocument]) -> Int32 {
@@ -204,6 +234,6 @@ struct ShareCommand {
             if share.state != "accepted" { name += " (\(share.state))" }
             return (json, [share.sharedBy, role, ListTime.text(share.sharedAt), file.path, name])
         }
-        return ListedRows.write(rows, self.options, json: \.json, cells: \.cells)
+        return self.write(rows: rows)
     }
 }

@@ -204,6 +204,7 @@ enum RoleTable {
     ]
 
     private static let sharing = [
+        Row("GET files/<file>/access", viewers),
         Row("GET files/<file>/grants", managers),
         Row("POST files/<file>/grants", #"{"username": "guest", "role": "viewer"}"#, managers, 201),
         Row("DELETE files/<file>/grants/<guest>", managers, 204),

@@ -32,6 +32,13 @@ def test_shares_are_listed_for_both_users_until_they_are_revoked(ada, bob, notes
     wait_for("bob no longer sees the share", lambda: "notes" not in shared_with(bob))
 
 
+def test_the_list_of_who_has_access_has_the_link_of_a_folder_above(ada, notes, plan):
+    ada.run("link", notes)
+    (link,) = ada.json("link", notes, "--list")
+    assert [(line["link"], line["path"]) for line in ada.json("share", plan)[1:]] == [(link["id"], notes)]
+    assert "(anyone with the link)" in ada.run("share", plan)
+
+
 def test_a_share_with_an_expiration_date_is_accepted_and_declined_by_name(ada, bob, notes):
     ada.run("share", notes, "--with", bob, "--expires", "7d")
     assert ada.json("share", notes)[1]["expires"] and "(until " in ada.run("share", notes)

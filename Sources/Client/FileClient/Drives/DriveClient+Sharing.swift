@@ -55,6 +55,23 @@ extension DriveClient {
         try await self.list(["files", file.id, "grants"], about: file.path)
     }
 
+    /// Returns who has access to a file or folder, as far as the user may see.
+    package func accessList(
+        of file: FileDocument
+    ) async throws(FileClientError) -> AccessListDocument {
+        do throws(FileClientError) {
+            return try await self.get(["files", file.id, "access"], about: file.path)
+        } catch {
+            guard case .refused(let refusal, _) = error, refusal.status == Status.notFound.rawValue
+            else { throw error }
+        }
+        // Release 0.1.0 lists only grants, and only to managers.
+        let grants = try await self.grants(on: file)
+        return AccessListDocument(
+            owner: file.owner, role: ShareRole.manager.rawValue, grants: grants, links: [],
+            linkedFolders: [], complete: false)
+    }
+
     /// Grants a role to a user or team, replacing any that they had.
     ///
     /// - Parameter expires: When the grant expires: `.some(nil)` for never, or `nil` to keep that.

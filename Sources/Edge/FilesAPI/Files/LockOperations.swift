@@ -11,7 +11,13 @@ enum LockOperations {
     /// Lists the locks that cover an item, and those on its descendants.
     static func list(_ request: FilesRequest) async throws {
         let file = try request.file
-        let found = try await request.drive(file.drive).locks(of: file.path)
+        let found: FoundLocks
+        do { found = try await request.drive(file.drive).locks(of: file.path) } catch {
+            guard error as? DriveRefusal == .noSuchItem else { throw error }
+            // An item in the trash still exists, and has no locks.
+            _ = try await request.find(file)
+            return await request.respond(.ok, DocumentList([LockDocument]()))
+        }
         let located = found.located
         let visible = [located.top, located.item.number] + located.folders.map(\.number)
         // A lock above a shared folder appears to be on that folder.

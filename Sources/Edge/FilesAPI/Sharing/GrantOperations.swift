@@ -13,11 +13,32 @@ enum GrantOperations {
         let file = try request.file
         try await self.checkManager(of: file, request)
         let grants = try await request.drive(file.drive).grants(on: file.path)
-        let names = await request.accounts.displayNames(of: Set(grants.map(\.recipient)))
-        let documents = grants.map { grant in
-            self.describe(grant, in: file.drive, displayName: names[grant.recipient] ?? "")
-        }
+        let documents = await self.documents(of: grants, in: file.drive, request)
         await request.respond(.ok, DocumentList(documents))
+    }
+
+    /// Lists the grants and links that reach an item, as far as the user may see them.
+    static func listAccess(_ request: FilesRequest) async throws {
+        let file = try request.file
+        let list = try await request.drive(file.drive).accessList(of: file.path)
+        let grants = await self.documents(of: list.grants, in: file.drive, request)
+        let folders = list.linkedFolders.map { linked in
+            AccessListDocument.LinkedFolder(
+                folder: .make(linked.folder, in: file.drive),
+                links: linked.links.map { ShareLinkOperations.describe($0) })
+        }
+        let document = AccessListDocument(
+            owner: list.located.owner.text, role: "\(list.located.role)", grants: grants,
+            links: list.links.map { ShareLinkOperations.describe($0) }, linkedFolders: folders,
+            complete: list.isComplete)
+        await request.respond(.ok, document)
+    }
+
+    private static func documents(
+        of grants: [ItemGrant], in drive: BucketName, _ request: FilesRequest
+    ) async -> [GrantDocument] {
+        let names = await request.accounts.displayNames(of: Set(grants.map(\.recipient)))
+        return grants.map { self.describe($0, in: drive, displayName: names[$0.recipient] ?? "") }
     }
 
     /// Throws 403 if the user can see the item but isn't its manager.
