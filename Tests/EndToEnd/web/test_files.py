@@ -148,10 +148,6 @@ def test_details_follow_the_selection_and_the_changes_of_others(ada, user, clust
     ada.expect_accessible()
     panel.get_by_role("button", name="Restore").click()
     expect(ada.page.get_by_role("row", name="route.txt")).to_contain_text("8 B")
-    # The panel may still be reloading the file's locks and activity when it is deleted.
-    reloads = {request.url for request in ada.requests if re.search(f"{plan['id']}/(locks|activity)", request.url)}
-    assert len(reloads) == 2
-    ada.allow += [f"Failed to load resource: the server responded with a status of 404 (Not Found) {url}" for url in reloads]
     bob.send("DELETE", f"files/{plan['id']}", status=None)
     expect(panel.get_by_role("heading", name="trip")).to_be_visible()
 

@@ -37,6 +37,23 @@ def test_the_share_dialog_explains_the_rules_and_an_administrator_revokes_the_li
     assert user.send("GET", "me/links")["links"] == []
 
 
+def test_a_link_for_an_address_without_an_account_follows_the_rules(ada, user, rules):
+    rules("allow=off")
+    ada.context.grant_permissions(["clipboard-read", "clipboard-write"])
+    ada.open_sharing("trip")
+    ada.share("eve@example.net", "Can upload only")
+    expect(ada.text("eve@example.net. An administrator has turned off public links")).to_be_visible()
+    rules("allow=on", "require_password=on", "max_lifetime=7")
+    ada.press("Done")
+    expect(ada.field("Password")).to_have_attribute("required", "")
+    ada.field("Password").fill("open sesame")
+    ada.expect_accessible()
+    ada.key("Enter")
+    expect(ada.page.get_by_role("dialog")).to_have_count(0)
+    (link,) = user.send("GET", "me/links")["links"]
+    assert link["role"] == "uploader" and link["password"] and link["expires_at"]
+
+
 def test_an_administrator_adds_users_from_a_file(admin, visit):
     name = unique("zoe")
 

@@ -32,6 +32,34 @@ def smtp(node, tmp_path):
         yield server
 
 
+@pytest.mark.long
+def test_an_address_without_an_account_is_sent_a_link_until_the_daily_limit(node, smtp, sign_in):
+    user = node.add_user()
+    file = user.send("PUT", f"content/{user.name}/plan.txt", b"hello", status=201)
+    links = f"files/{file['id']}/links"
+    visitor = sign_in(user, device=PHONE, allow=["status of 409"])
+    visitor.context.grant_permissions(["clipboard-read", "clipboard-write"])
+    visitor.menu_item("plan.txt", "Share").click()
+    visitor.share("eve@example.net", "Can edit")
+    visitor.press("Send link")
+    expect(visitor.text("Email is on its way")).to_be_visible()
+    (link,) = user.send("GET", links)["links"]
+    assert link["role"] == "viewer"
+    assert link_in(smtp.take("eve@example.net", "plan.txt")) == user.send("POST", f"{links}/{link['id']}/reveal")["url"]
+
+    for batch in range(7):
+        user.send("POST", f"{links}/{link['id']}/mail", {"to": [f"{batch}.{n}@example.net" for n in range(7)]}, status=204)
+    visitor.share("zoe@example.net", "Can view")
+    visitor.press("Send link")
+    offer = visitor.page.get_by_role("dialog", name="Share by link")
+    expect(offer.get_by_role("alert")).not_to_be_empty()
+    visitor.expect_accessible()
+    offer.get_by_role("button", name="Copy link").click()
+    expect(visitor.text("Link copied")).to_be_visible()
+    assert len(user.send("GET", links)["links"]) == 2
+    wait_for("the other mails have arrived", lambda: len(smtp.messages) == 49)
+
+
 def test_a_forgotten_password_is_reset_by_mail(node, smtp, visit):
     user = node.add_user("--email", ADDRESS)
     visitor = visit(f"{user.url}/ui/", device=PHONE)

@@ -47,8 +47,7 @@ def write_files(directory, contents):
 class Visitor:
     """A browser profile with one tab. It collects uncaught exceptions and console errors in `errors`.
 
-    Chromium logs each failed request as an error. `allow` lists parts of the messages that a test expects,
-    or whole messages with their URLs.
+    Chromium logs each failed request as an error. `allow` lists parts of the messages that a test expects.
     """
 
     def __init__(self, browser, url, device=DESKTOP, allow=(), routes=None):
@@ -71,8 +70,7 @@ class Visitor:
         self.page.goto(url)
 
     def log(self, message):
-        expected = (part in message.text or part == f"{message.text} {message.location.get('url')}" for part in self.allow)
-        if message.type == "error" and not any(expected):
+        if message.type == "error" and not any(part in message.text for part in self.allow):
             self.errors.append(f"{message.text} {message.location.get('url')}")
 
     def link(self, name):

@@ -2,6 +2,12 @@
 
 import {send} from "./client.js";
 
+/** @returns `{owner, role, grants, links, inherited, complete}`; each `inherited` link has its folder as `through` */
+export async function accessTo(file) {
+    const {linked_folders: folders, ...access} = await send("GET", `files/${file.id}/access`);
+    return {...access, inherited: folders.flatMap(({folder, links}) => links.map(link => ({...link, through: folder})))};
+}
+
 export function grantsOn(file) {
     return send("GET", `files/${file.id}/grants`).then(response => response.grants);
 }

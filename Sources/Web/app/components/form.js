@@ -44,7 +44,7 @@ export function createForm({content, action, send, kind = "primary", buttons = [
         } catch (error) {
             problem.textContent = error.message;
             const wrong = form.elements.namedItem(error.field ?? "");
-            (wrong ?? form.querySelector("input:not([readonly]), select")).focus();
+            (wrong ?? form.querySelector("input:not([readonly]), select"))?.focus();
         } finally {
             submit.disabled = false;
         }

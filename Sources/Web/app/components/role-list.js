@@ -17,7 +17,8 @@ export class RoleList {
     /**
      * Options: the saving `dialog`; the list's `heading`, the field's `label` and the form's `action`; the available
      * `roles`; `set(name, role)`; `remove(name)`; and `load()`, which must call `show`. Optional: `defaultRole`, a
-     * `note` that replaces the form, and the picker's `teams` and `exclude`.
+     * `note` that replaces the form, the picker's `teams` and `exclude`, and `invite(address, role)`, which handles an
+     * email address without an account and returns whether it did.
      */
     constructor(options) {
         this.#options = options;
@@ -42,7 +43,15 @@ export class RoleList {
 
     async #add() {
         const role = new FormData(this.#form).get("role");
-        const recipient = await this.#picker.resolve();
+        let recipient;
+        try {
+            recipient = await this.#picker.resolve();
+        } catch (error) {
+            if (!error.address || !this.#options.invite) throw error;
+            const isInvited = await this.#options.invite(error.address, role);
+            if (isInvited) this.#form.reset();
+            return isInvited;
+        }
         return this.#save(async () => {
             await this.#options.set(recipient.name, role);
             this.#form.reset();

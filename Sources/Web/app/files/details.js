@@ -2,7 +2,7 @@
 
 import {send} from "../api/client.js";
 import * as drive from "../api/drive.js";
-import {grantsOn, linksTo} from "../api/sharing.js";
+import {accessTo} from "../api/sharing.js";
 import {openDialog} from "../components/dialog.js";
 import {button, element, icon, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
@@ -10,6 +10,7 @@ import {folderName, locationOf} from "../core/locations.js";
 import {faceOf, nameOf} from "../core/display-names.js";
 import {canEdit, canLink, canRead, canShare, titleOfRole} from "../core/roles.js";
 import {linkToPath} from "../core/route.js";
+import {isActive, titleOfLink} from "../sharing/links.js";
 import {authorOf} from "./cells.js";
 import {hasThumbnail, iconOf} from "./file-types.js";
 import {changedAt} from "./sorting.js";
@@ -53,8 +54,10 @@ export class Details {
             // Listings omit some members.
             file = {shared: file.shared, ...await drive.get(file.id)};
             if (!this.element.isConnected) return;
-            sections = await Promise.all([access, versions, locks, properties, activity]
-                .map(load => load(file, this.#options).catch(failure)));
+            // The list learns of a deletion a moment later.
+            sections = file.status === "deleted" ? [element("p", {class: "hint"}, "This item is in the trash.")]
+                : await Promise.all([access, versions, locks, properties, activity]
+                    .map(load => load(file, this.#options).catch(failure)));
         } catch (error) {
             sections = [failure(error)];
         }
@@ -79,31 +82,19 @@ export class Details {
     }
 }
 
-/** Only those who can share an item may see who else has access. */
 async function access(file, {share}) {
-    const [grants, links] = canShare(file) ? await Promise.all([grantsOn(file), linksReaching(file)]) : [[], []];
-    const source = ({through}) => through.id !== file.id && `Through “${folderName(through)}”`;
+    const {grants, links, inherited, complete} = await accessTo(file);
+    const source = ({through = file}) => through.id !== file.id && `Through “${folderName(through)}”`;
     const expiry = ({expires_at: time}) => time && `Expires ${format.day(time)}`;
     return section("Who has access", canLink(file) && action("Manage", "Manage access", () => share(file)), [
         entry(faceOf(file.owner), nameOf(file.owner), ["Owner"]),
-        !canShare(file) && entry(symbol("user"), "You", [titleOfRole(file.role), "Others may have access too"]),
+        !canShare(file) && entry(symbol("user"), "You", [titleOfRole(file.role)]),
         ...grants.map(grant => entry(faceOf(grant.username), nameOf(grant.username),
             [titleOfRole(grant.role), source(grant), expiry(grant)])),
-        ...links.map(link => entry(symbol(canRead(link) ? "link" : "request"),
-            `Anyone with the link ${titleOfRole(link.role).toLowerCase()}`,
-            [source(link), link.password && "Password", expiry(link)])),
+        ...[...links, ...inherited].filter(isActive).map(link => entry(symbol(canRead(link) ? "link" : "request"),
+            titleOfLink(link), [source(link), link.password && "Password", expiry(link)])),
+        !complete && element("p", {class: "hint"}, "Others may have access too"),
     ]);
-}
-
-/** The active links on an item and on the ancestors that the user manages, whose file requests don't expose it. */
-async function linksReaching(file) {
-    const [links, above] = await Promise.all([
-        linksTo(file),
-        file.path.includes("/") ? drive.get(file.parent_id)
-            .then(parent => canShare(parent) ? linksReaching(parent) : []) : [],
-    ]);
-    const active = links.filter(link => link.status === "active");
-    return [...active.map(link => ({...link, through: file})), ...above.filter(canRead)];
 }
 
 async function versions(file, {actions}) {

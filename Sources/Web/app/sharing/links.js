@@ -22,8 +22,13 @@ const marginSeconds = 300;
 const maxDownloads = 1_000;
 const cacheTimes = new Map([[0, "Off"], [300, "5 minutes"], [3_600, "1 hour"], [86_400, "1 day"]]);
 
-export function titleOfLink({role}) {
+export function titleOfLink({role, detail}) {
+    if (detail) return "Inactive link";
     return `Anyone with the link can ${{viewer: "view", uploader: "upload", editor: "view and upload"}[role]}`;
+}
+
+export function isActive({status}) {
+    return status === "active";
 }
 
 export function summaryOf(link) {
@@ -56,6 +61,7 @@ export class LinkCard {
     #link;
     #dialog;
     #settings;
+    #title = element("strong");
     #summary = element("small");
 
     constructor(file, link, rules, dialog, onRemove) {
@@ -75,7 +81,7 @@ export class LinkCard {
         const events = {onchange: () => this.#save(), oninput: () => dialog.showStatus()};
         this.element = element("div", {class: "link-card", ...events},
             element("div", {class: "entry"}, element("span", {class: "avatar large on"}, icon("link")),
-                element("p", {}, choice(element("strong", {}, titleOfLink(link)), menu), this.#summary),
+                element("p", {}, choice(this.#title, menu), this.#summary),
                 button("Copy link", () => this.#copy(), {icon: "copy", disabled: !rules.allow_links})),
             this.#settings.map(({row}) => row), mail,
             rules.allow_links && describeRules(rules) !== "" && element("p", {class: "hint"}, describeRules(rules)));
@@ -94,6 +100,7 @@ export class LinkCard {
 
     #show(link) {
         this.#link = link;
+        this.#title.textContent = titleOfLink(link);
         const label = link.role !== "uploader" && link.label ? `${link.label} · ` : "";
         this.#summary.replaceChildren(element("span", {}, label + summaryOf(link)));
     }

@@ -9,7 +9,8 @@ let lastNumber = 0;
 
 /**
  * @param options `teams`: whether to offer teams; `exclude(entry)`: whether to leave an entry out of the suggestions
- * @returns `{element, input, resolve}`. `resolve()` returns the directory entry for the field's text, or throws
+ * @returns `{element, input, resolve}`. `resolve()` returns the directory entry for the field's text, or throws.
+ * If that is an email address, the error has it as `address`
  */
 export function recipientPicker({label, name = "recipient", teams = true, exclude = () => false}) {
     const id = `recipients-${lastNumber += 1}`;
@@ -96,6 +97,10 @@ export function recipientPicker({label, name = "recipient", teams = true, exclud
             const found = await find(text);
             const exact = found.find(entry => entry.exact);
             if (exact) return exact;
+            // Even if it is somebody's display name, who would otherwise get what is meant for the address.
+            if (/^[^\s@,;<>]+@[^\s@,;<>]+$/.test(text)) {
+                throw Object.assign(new Error(`Couldn’t find “${text}”`), {address: text});
+            }
             // Anybody can take any display name, so the user has to see whom it stands for.
             input.focus();
             suggest();

@@ -1,6 +1,6 @@
 // The dialogs for sharing and for requesting files, and copying a link with one click.
 
-import {createLink, linksTo, revealLink, rules as readRules} from "../api/sharing.js";
+import {accessTo, createLink, linksTo, revealLink, rules as readRules} from "../api/sharing.js";
 import {showFormDialog} from "../components/dialog.js";
 import {field} from "../components/form.js";
 import {SavingDialog} from "../components/saving-dialog.js";
@@ -9,25 +9,46 @@ import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {folderName} from "../core/locations.js";
 import {loadNames, nameOf} from "../core/display-names.js";
+import {canRead} from "../core/roles.js";
 import {linkToFile} from "../core/route.js";
 import {iconOf} from "../files/file-types.js";
 import {sharingEvents} from "./dialog.js";
-import {LinkCard, copy, describeRules, passwordField, summaryOf, titleOfLink} from "./links.js";
+import {offerLink} from "./guest.js";
+import {LinkCard, copy, describeRules, isActive, passwordField, summaryOf, titleOfLink} from "./links.js";
 import {usersSection} from "./users.js";
 
 export async function showShareDialog(file, user) {
     const dialog = new SavingDialog();
-    const sections = await Promise.all([usersSection(file, user, dialog), linksSection(file, user, dialog)]);
-    await dialog.show(`Share “${titleOf(file)}”`, icon(iconOf(file)), sections);
+    const [access, rules] = await Promise.all([accessTo(file), readRules()]);
+    const invite = async (address, role) => {
+        if (dialog.editor && !await dialog.editor.flush()) return false;
+        const status = await offerLink(file, user, address, role);
+        // The link may exist even if it couldn't be sent.
+        await links.load();
+        if (status) dialog.showStatus(status);
+        return status !== null;
+    };
+    const [users, links] = await Promise.all(
+        [usersSection(file, user, dialog, access, invite), linksSection(file, user, dialog, access, rules)]);
+    await dialog.show(`Share “${titleOf(file)}”`, icon(iconOf(file)), [users, links.section]);
 }
 
 function titleOf(file) {
-    return file.kind === "folder" ? folderName(file) : file.name;
+    return /[/:]/.test(file.path) ? file.name : folderName(file);
 }
 
-async function linksSection(file, user, dialog) {
+/** The icon and title for an item to which the user has no link. A padlock means that no link opens it. */
+function exposureOf({links, inherited, complete}) {
+    const above = inherited.find(isActive);
+    if (above) return ["link", `Shared by a link to “${titleOf(above.through)}”`];
+    if (!complete || links.filter(isActive).some(canRead)) return ["link", "You have no link of your own"];
+    if (links.some(isActive)) return ["lock", "No link for viewing"];
+    return ["lock", links.length + inherited.length > 0 ? "No active link" : "No link"];
+}
+
+async function linksSection(file, user, dialog, initialAccess, initialRules) {
     const section = element("section");
-    let rules;
+    let rules = initialRules;
     const create = async ({currentTarget: control}) => {
         if (rules.require_password) {
             await showFormDialog({title: "Create a link", action: "Create link", content: passwordField(rules),
@@ -39,7 +60,7 @@ async function linksSection(file, user, dialog) {
         dialog.save(() => createLink(file, {}).finally(load)).then(() => { control.disabled = false; });
     };
     const edit = async link => {
-        if (await dialog.editor?.flush() ?? true) await showLink(file, link).then(load).catch(showError);
+        if (await dialog.editor?.flush() ?? true) await showLink(link.through ?? file, link).then(load).catch(showError);
     };
     const row = (symbol, title, details, control) => [element("span", {class: "avatar large"}, icon(symbol)),
         element("p", {}, element("b", {}, title), element("small", {}, details)), control];
@@ -47,20 +68,25 @@ async function linksSection(file, user, dialog) {
         const isRequest = link.role === "uploader";
         const title = link.label || titleOfLink(link);
         return element("li", {class: "entry"}, row(isRequest ? "request" : "link", title,
-            [isRequest && "File request · ", nameOf(link.created_by), ` · ${summaryOf(link)}`],
+            [isRequest && "File request · ", link.through && `From “${titleOf(link.through)}” · `,
+                nameOf(link.created_by), ` · ${summaryOf(link)}`],
             button("Edit", () => edit(link), {kind: "quiet", "aria-label": `Edit “${title}”`})));
     };
 
     async function load() {
-        let links;
-        [links, rules] = await Promise.all([linksTo(file), readRules()]);
+        let access;
+        [access, rules] = await Promise.all([accessTo(file), readRules()]);
+        await show(access);
+    }
+
+    async function show(access) {
+        const {links, inherited, complete} = access;
         links.sort((one, two) => one.created_at.localeCompare(two.created_at));
-        await loadNames(links.filter(link => link.detail).map(link => link.created_by));
+        await loadNames([...links, ...inherited].filter(link => link.detail).map(link => link.created_by));
         // Somebody else's link ends when they leave, so the user gets their own.
         const main = links.find(({role, created_by: creator}) => role !== "uploader" && creator === user.username);
-        const others = links.filter(link => link !== main);
-        const [symbol, state] = others.some(({role}) => role !== "uploader") ? ["link", "You have no link of your own"]
-            : ["lock", others.length > 0 ? "No link for viewing" : "No link"];
+        const others = [...links.filter(link => link !== main), ...inherited];
+        const [symbol, state] = exposureOf(access);
         dialog.editor = main && new LinkCard(file, main, rules, dialog, load);
         section.replaceChildren(dialog.editor?.element ?? element("div", {class: "link-card off"},
             element("div", {class: "entry"}, row(symbol, state,
@@ -69,11 +95,15 @@ async function linksSection(file, user, dialog) {
         if (others.length > 0) {
             section.append(element("h3", {}, "Other links"), element("ul", {class: "other-links"}, others.map(listed)));
         }
+        if (!complete) {
+            section.append(element("p", {class: "hint incomplete"},
+                "Others may have access through shares or links that you can’t see."));
+        }
         section.querySelector(".button").focus();
     }
 
-    await load();
-    return section;
+    await show(initialAccess);
+    return {section, load};
 }
 
 async function showLink(file, link) {

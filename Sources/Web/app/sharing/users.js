@@ -1,7 +1,7 @@
 // The share dialog's list of users and teams with their roles.
 
 import {changeMembers} from "../accounts/teams.js";
-import {grant, grantsOn, revoke} from "../api/sharing.js";
+import {accessTo, grant, revoke} from "../api/sharing.js";
 import {teams} from "../api/teams.js";
 import {showFormDialog} from "../components/dialog.js";
 import {field} from "../components/form.js";
@@ -13,11 +13,12 @@ import {folderName} from "../core/locations.js";
 import {displayName, remember} from "../core/display-names.js";
 import {canShare, rolesFor, titleOfRole} from "../core/roles.js";
 
-export async function usersSection(file, {username: self}, dialog) {
+/** @param invite see `RoleList` */
+export async function usersSection(file, {username: self}, dialog, access, invite) {
     let grants = [];
     const listed = name => grants.find(({username, through}) => username === name && through.id === file.id);
     const list = new RoleList({
-        dialog, load, heading: "Who has access", label: "Add users or teams", action: "Share", roles: rolesFor(file),
+        dialog, load, invite, heading: "Who has access", label: "Add users or teams", action: "Share", roles: rolesFor(file),
         note: !canShare(file) && "Only the team’s managers can add users, and see who else has access.",
         exclude: ({name}) => name === self,
         // Without the listed date, a grant that has expired or was revoked since would return without an expiry.
@@ -26,9 +27,12 @@ export async function usersSection(file, {username: self}, dialog) {
     });
 
     async function load() {
-        const [given, mine] = await Promise.all(
-            [canShare(file) ? grantsOn(file) : [], file.owner === self ? [] : teams({mine: true})]);
-        grants = given;
+        await show(await accessTo(file));
+    }
+
+    async function show(current) {
+        const mine = file.owner === self ? [] : await teams({mine: true});
+        ({grants} = current);
         remember([...grants, ...mine]);
         const team = mine.find(({name}) => name === file.owner);
         const managesTeam = team?.members.some(({username, role}) => username === self && role === "manager");
@@ -67,6 +71,6 @@ export async function usersSection(file, {username: self}, dialog) {
         });
     }
 
-    await load();
+    await show(access);
     return list.element;
 }
