@@ -57,6 +57,7 @@ import Primitives
     public let restoreGeneration: String
     public let time: String
     @Omittable public var snapshot: String?
+    @Omittable public var lockState: String?
 
     @Memberwise public struct Entry: APIDocument {
         public let kind: String

@@ -17,9 +17,13 @@ struct DriveLocks {
     /// Rewrites an item's row, dropping expired locks and cutting those from the future to their
     /// lifetime. Only this method writes lock rows.
     ///
-    /// - Parameter change: Takes the unexpired locks, and returns the new ones.
+    /// - Parameters:
+    ///   - announces: Whether a difference advances the change numbers of the item's ancestors.
+    ///   - change: Takes the unexpired locks, and returns the new ones.
     /// - Throws: `StoreError.aborted` if the item would have too many locks.
-    func update(_ key: RowKey<ItemLocks>, _ change: ([Lock]) -> [Lock]) throws(StoreError) {
+    func update(
+        _ key: RowKey<ItemLocks>, announces: Bool = true, _ change: ([Lock]) -> [Lock]
+    ) throws(StoreError) {
         let (tree, entry) = (self.tree, self.tree.entry)
         let before = try entry.view.get(key)?.locks ?? []
         var after = change(before.filter { !entry.clock.hasEnded($0.lifespan) })
@@ -30,6 +34,20 @@ struct DriveLocks {
         guard after.count <= CatalogLimits.locksPerItem else { throw tree.abort(.limitReached) }
         tree.drive.lockCount = max(tree.drive.lockCount - before.count, 0) + after.count
         try entry.set(key, to: after.isEmpty ? nil : ItemLocks(locks: after))
+        if announces, after != before, let lock = after.first ?? before.first {
+            try self.announce(lock.item)
+        }
+    }
+
+    /// Makes clients list an item's folder again. The item itself stays as it is, since a new ETag
+    /// would look like an edit, and fail the next conditional save.
+    private func announce(_ number: ItemNumber) throws(StoreError) {
+        guard let item = try self.tree.view.item(number),
+            let parent = try self.tree.view.item(item.folder),
+            parent.change != self.tree.entry.version,
+            let folders = try self.tree.view.folders(above: item)
+        else { return }
+        self.tree.propagate(folders, FolderDelta())
     }
 
     /// Releases some of the locks on an item and its descendants, or in the whole drive if `items`
@@ -37,7 +55,10 @@ struct DriveLocks {
     func release(below items: [Item], where isReleased: (Lock) -> Bool) throws(StoreError) {
         for row in try self.view.rows(below: items)
         where row.locks.isEmpty || row.locks.contains(where: isReleased) {
-            try self.update(row.key) { $0.filter { !isReleased($0) } }
+            // Many locks in deep folders must not push a revocation over its budget.
+            try self.update(row.key, announces: self.tree.entry.hasSpareRows) { locks in
+                locks.filter { !isReleased($0) }
+            }
         }
     }
 

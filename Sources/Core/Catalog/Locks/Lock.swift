@@ -2,13 +2,13 @@ import Primitives
 import Wire
 
 /// A write lock on a file or folder (RFC 4918 §6). It blocks every change whose subject isn't the
-/// holder presenting the token. It never blocks reading, sharing or revoking.
+/// holder, as its `Kind` defines that. It never blocks reading, sharing or revoking.
 @Wire public struct Lock: WireMessage, Equatable {
     public let token: LockToken
     public let item: ItemNumber
     public let holder: UserName
     public let options: Options
-    var refreshed: Timestamp
+    public internal(set) var refreshed: Timestamp
     /// The log time at which the lock ends unless it is refreshed.
     public internal(set) var expires: Timestamp
     /// The lock ends when this stops giving the holder write access.
@@ -24,6 +24,19 @@ import Wire
         /// The client's description of itself, opaque to the catalog. At most
         /// `CatalogLimits.lockOwnerBytes`.
         @Limit(CatalogLimits.lockOwnerBytes) public private(set) var owner = ""
+        /// Any but the default needs `ClusterVersion.secondRelease`.
+        public private(set) var kind: Kind = .token
+    }
+
+    /// How a lock was taken. Both `manual` and `automatic` ones are *user locks*, which let their
+    /// holder write from any client, without a token.
+    public enum Kind: UInt8, WireMessage {
+        /// By a WebDAV client, which must present the token.
+        case token = 0
+        /// By the user, in an app.
+        case manual = 1
+        /// By a sync client, while a document is open on its device.
+        case automatic = 2
     }
 }
 

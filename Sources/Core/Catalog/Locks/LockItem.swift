@@ -2,7 +2,7 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Creates or refreshes a lock (RFC 4918 §9.10).
+/// Creates or refreshes a lock (RFC 4918 §9.10). A user lock replaces its holder's previous one.
 @Wire public struct LockItem: DriveCommand, SubjectCommand {
     public static let rules = CommandRules(tag: 200, scope: .dataGroups, proposer: .edge)
 
@@ -10,7 +10,8 @@ import Wire
     @Label("on") public let path: ItemPath
     @Label("in") public let drive: BucketName
     @Label("by") @Convertible public let subject: Subject
-    /// How long the lock lasts from now on, up to `CatalogLimits.lockSeconds`.
+    /// How long the lock lasts from now on, up to `CatalogLimits.lockSeconds` or
+    /// `userLockSeconds`.
     public let seconds: UInt32
 
     /// Which lock the subject wants.
@@ -35,7 +36,9 @@ import Wire
         switch self.request {
         case .new(let token, let options):
             let conflicts = { (others: [Lock]) in
-                others.contains { !$0.options.isShared || !options.isShared }
+                others.contains {
+                    !self.subject.isExempt(from: $0) && !($0.options.isShared && options.isShared)
+                }
             }
             guard try !conflicts(locks.covering(found.items)),
                 try !options.isDeep || !locks.hasRow(below: found.items, where: conflicts)
@@ -57,12 +60,17 @@ import Wire
         guard let item = items.last, try tree.allows(.editor, to: self.subject, on: items),
             let basis = try tree.claims.basis(of: self.subject, on: items)
         else { throw DriveRefusal.forbidden }
-        let lifetime = Duration.seconds(Int64(min(self.seconds, CatalogLimits.lockSeconds)))
+        let isUserLock = options.kind != .token
+        let limit = isUserLock ? CatalogLimits.userLockSeconds : CatalogLimits.lockSeconds
+        let lifetime = Duration.seconds(Int64(min(self.seconds, limit)))
         let lock = Lock(
             token: token, item: item.number, holder: self.subject.user, options: options,
             refreshed: tree.entry.now, expires: tree.entry.now + lifetime, basis: basis)
+        func isReplaced(_ old: Lock) -> Bool {
+            old.token == token || (isUserLock && self.subject.isExempt(from: old))
+        }
         try tree.locks.update(Tables.locks[self.drive, ItemLocks.path(items)]) { locks in
-            locks.filter { $0.token != token } + [lock]
+            locks.filter { !isReplaced($0) } + [lock]
         }
         return .lockGranted(lock)
     }

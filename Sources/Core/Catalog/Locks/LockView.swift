@@ -104,6 +104,12 @@ struct LockView {
 }
 
 extension Subject {
+    /// Returns whether this is the holder of a user lock, which never blocks them. A link's visitor
+    /// acts in the name of its creator, but is somebody else.
+    public func isExempt(from lock: Lock) -> Bool {
+        lock.options.kind != .token && lock.holder == self.user && self.link == nil
+    }
+
     /// Returns whether this is the lock's holder, presenting its token.
     func holds(_ lock: Lock) -> Bool {
         lock.holder == self.user && self.lockTokens.contains(lock.token)
@@ -113,7 +119,8 @@ extension Subject {
     /// the shared locks on an item.
     fileprivate func satisfies(_ locks: [Lock]) -> Bool {
         guard !locks.isEmpty else { return true }
-        let held = Set(locks.filter(self.holds).map(\.item))
-        return locks.allSatisfy { held.contains($0.item) }
+        let binding = locks.filter { !self.isExempt(from: $0) }
+        let held = Set(binding.filter(self.holds).map(\.item))
+        return binding.allSatisfy { held.contains($0.item) }
     }
 }
