@@ -83,3 +83,12 @@ test("one notification reads the feed to its end, through empty pages", async co
     await tab.fromSocket({id: folder.id});
     assert.deepEqual(tab.events, ["changes"]);
 });
+
+test("the views reload only when the locks have changed", async context => {
+    const tab = await openTab(context, {isLeader: true, socketState: "open"});
+    for (const state of ["a", "a", "b", "b"]) {
+        tab.pages = [{...page("viewer"), lock_state: state}];
+        await tab.fromSocket({id: folder.id});
+    }
+    assert.deepEqual(tab.events, ["changes"]);
+});

@@ -3087,6 +3087,7 @@ paths:
           schema: {type: integer, minimum: 0, maximum: 60, default: 0}
           description: Seconds to wait for a change
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}}
+        - {name: locks, in: query, schema: {type: boolean, default: false}, description: Also return `lock_state`}
         - name: ancestors
           in: query
           schema: {type: boolean, default: false}
@@ -3106,6 +3107,7 @@ paths:
                   folder: {$ref: "#/components/schemas/File"}
                   restore_generation: {type: string, description: Changes when the drive is restored from a backup or marked as restored}
                   time: {type: string, format: date-time, description: The edge's clock}
+                  lock_state: {type: string, description: "Changes when anything in the folder is locked or unlocked, for which `changes` has no entry"}
                   reset: {type: boolean}
                   role: {type: string, enum: [viewer, editor, manager], description: The session's role on the folder}
                   has_more: {type: boolean}

@@ -49,6 +49,10 @@ def test_a_locked_file_shows_its_holder_and_can_be_unlocked(user, ada):
     expect(ada.text(f"Locked by {user.name}")).to_have_count(0)
     expect(ada.menu_item("plan.txt", "Locks")).to_have_count(0)
     user.send("PUT", f"content/{user.name}/trip/plan.txt", b"new")
+    # The open folder follows an app's lock.
+    for method, count in ("LOCK", 1), ("UNLOCK", 0):
+        user.send(method, f"/dav/{user.name}/trip/plan.txt", X_User_Lock="1")
+        expect(ada.text(f"Locked by {user.name}")).to_have_count(count)
 
 
 def test_markdown_is_rendered_and_its_html_stays_text(ada):

@@ -48,7 +48,7 @@ enum ChangeOperations {
             {
                 (cursor.places, cursor.seen) = (changes.next, changes.folder.item.change)
                 if changes.next.isEmpty { cursor = ChangeCursor(after: changes) }
-                return await self.respond(
+                return try await self.respond(
                     changes, in: folder.drive, cursor, isReset: !changes.isComplete, request)
             }
             if restoreGeneration != nil { throw RestoreGeneration.refusal }
@@ -60,7 +60,7 @@ enum ChangeOperations {
         guard let found = try await self.changes(latest, request) else {
             throw DriveRefusal.noSuchDrive
         }
-        await self.respond(
+        try await self.respond(
             found, in: folder.drive, ChangeCursor(after: found), isReset: text != nil, request)
     }
 
@@ -125,17 +125,29 @@ enum ChangeOperations {
     private static func respond(
         _ changes: ItemChanges, in drive: BucketName, _ cursor: ChangeCursor,
         isReset: Bool, _ request: FilesRequest
-    ) async {
+    ) async throws {
         let (folder, fields) = (changes.folder, FileDocument.fields(of: request))
         let entries = changes.entries.map { self.describe($0, in: drive, of: folder.owner, fields) }
+        let lockState = try await self.lockState(of: folder, in: drive, request)
         let page = ChangesDocument(
             reset: isReset, changes: entries, cursor: cursor.cursorText,
             hasMore: !cursor.places.isEmpty,
             role: "\(folder.role)", folder: .make(folder, in: drive),
             restoreGeneration: RestoreGeneration.token(created: changes.driveCreated),
             time: ISOTime.text(request.drives.environment.wallClock),
-            snapshot: changes.snapshot.map { "\($0)" })
+            snapshot: changes.snapshot.map { "\($0)" }, lockState: lockState)
         await request.respond(.ok, page)
+    }
+
+    /// Returns a digest of the locks on and below a folder, if the client asks for it. A lock
+    /// doesn't change its item, so the feed has no entry for it.
+    private static func lockState(
+        of folder: LocatedItem, in drive: BucketName, _ request: FilesRequest
+    ) async throws -> String? {
+        guard try request.flag("locks"), folder.isPresent else { return nil }
+        let found = try await request.drive(drive).locks(of: ItemPath(from: folder.item.number))
+        let tokens: [String] = (found.covering + found.below).map(\.token.description)
+        return String(StableHash.of(tokens.joined(separator: " ").utf8), radix: 36)
     }
 
     private static func describe(

@@ -31,6 +31,7 @@ export class ChangeFeed extends EventTarget {
     #cursor = null;
     /** The user's role in the folder, or null until the server has reported it. */
     #role = null;
+    #lockState = null;
     /** Whether changes may have happened before the next cursor that this tab gets. */
     #mayHaveMissed = false;
     #lifetime = new AbortController();
@@ -149,17 +150,19 @@ export class ChangeFeed extends EventTarget {
         const {min, max} = responseTimeoutMilliseconds;
         const timeoutMilliseconds = waitSeconds > 0 ? null : Math.min(min * 2 ** failures, max);
         if (this.#cursor === null) {
-            const query = {folder: this.#folder};
-            const {cursor, role} = await send("GET", "changes", {query, signal, timeoutMilliseconds});
+            const query = {folder: this.#folder, locks: true};
+            const {cursor, role, lock_state} = await send("GET", "changes", {query, signal, timeoutMilliseconds});
             this.#cursor = cursor;
-            this.#broadcast({reset: this.#mayHaveMissed, changes: [], cursor, role});
+            this.#broadcast({reset: this.#mayHaveMissed, changes: [], cursor, role, lock_state});
             return;
         }
-        const query = {folder: this.#folder, since: this.#cursor, wait: waitSeconds, limit: pageSize};
+        const query = {folder: this.#folder, since: this.#cursor, wait: waitSeconds, limit: pageSize, locks: true};
         const {cursor, ...message} =
             await send("GET", "changes", {query, signal, waitSeconds, timeoutMilliseconds, isPaged: true});
         // The feed has no entry for the shared folder itself, which its owner may have renamed.
         if (this.#folder && cursor !== this.#cursor && message.changes.length === 0) message.reset = true;
+        // Nor has it one for a lock.
+        if (this.#lockState && message.lock_state !== this.#lockState) message.reset = true;
         this.#cursor = cursor;
         this.#broadcast({...message, cursor});
         return message.has_more;
@@ -175,7 +178,8 @@ export class ChangeFeed extends EventTarget {
         this.#receive(message);
     }
 
-    #receive({reset, changes, cursor, role, isConnected}) {
+    #receive({reset, changes, cursor, role, lock_state: lockState, isConnected}) {
+        this.#lockState = lockState ?? this.#lockState;
         if (cursor) this.#cursor = cursor;
         // A tab that didn't start the feed may hear of the role for the first time because it has changed.
         const isBaseline = this.#role === null && !(this.#folder && this.#mayHaveMissed);

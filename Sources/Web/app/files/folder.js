@@ -85,9 +85,12 @@ export class Folder {
         // Unlocking a file doesn't advance its change number.
         const isUnlocked = file.locked_by === null && known?.change === file.change;
         if (known && BigInt(known.change) >= BigInt(file.change) && !isUnlocked) return false;
-        // Changes include neither the path, nor the user's role, nor whether the file is shared.
+        // Changes include neither the path, nor the user's role, nor whether the file is shared or locked.
         const marks = known && {shared: known.shared, has_links: known.has_links};
-        this.#files.set(file.id, {...file, ...marks, path: `${this.file.path}/${file.name}`, role: this.file.role});
+        const lock = known?.locked_by && {locked_by: known.locked_by};
+        this.#files.set(file.id, {
+            ...lock, ...file, ...marks, path: `${this.file.path}/${file.name}`, role: this.file.role,
+        });
         return true;
     }
 }

@@ -44,7 +44,7 @@ export async function showLocks(file, feed) {
         content: [
             element("ul", {class: "plain-list"}, rows),
             element("p", {class: "hint"}, locks.length === 0
-                ? "Nothing is locked. Office applications lock the files that they open from a network drive."
+                ? "Nothing is locked. Office applications and the desktop and mobile apps can lock files."
                 : "Nobody else can change a locked file. If you unlock it, its holder may be unable to save."),
         ],
         buttons: [],
