@@ -107,7 +107,7 @@ extension DAVRequest {
     }
 
     var hasConditions: Bool {
-        Conditions(self.head.headers)?.isEmpty == false || self.head.headers.contains("if")
+        Conditions(self.head.headers)?.isEmpty == false || self.head.ifText != nil
     }
 
     /// Returns the precondition to enforce when the change is committed.

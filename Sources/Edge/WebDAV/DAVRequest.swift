@@ -31,7 +31,7 @@ package struct DAVRequest: DriveRequest {
         self.mounts = mounts
         self.signedIn = signedIn
         var subject = signedIn.subject(at: exchange.clientAddress)
-        let tokens = exchange.head.headers.text("if").flatMap(IfHeader.init)?.tokens ?? []
+        let tokens = exchange.head.ifText.flatMap(IfHeader.init)?.tokens ?? []
         subject.lockTokens = Array(
             tokens.compactMap { LockToken(uri: $0) }.prefix(CatalogLimits.lockTokensPerRequest))
         self.subject = subject

@@ -32,10 +32,10 @@ import Testing
     @discardableResult
     private func lock(
         _ text: String, _ number: Int = 1, deep: Bool = false, shared: Bool = false,
-        by subject: Subject? = nil, seconds: UInt32 = 60
+        by subject: Subject? = nil, seconds: UInt32 = 60, kind: Lock.Kind = .token
     ) throws -> DriveRefusal? {
         let request = LockItem.Request.new(
-            Self.token(number), Lock.Options(isDeep: deep, isShared: shared))
+            Self.token(number), Lock.Options(isDeep: deep, isShared: shared, kind: kind))
         let outcome = try self.world.send(
             LockItem(
                 request, on: path(text), in: self.drive, by: subject ?? Subject(self.bob),
@@ -106,6 +106,36 @@ import Testing
         try expectNil(self.refusal(self.put("top/in/other")))
         try expectNil(
             self.refusal(SetGrant(.viewer, to: user("eve"), on: file, in: self.drive, by: ada)))
+    }
+
+    @Test func `a user lock lets its holder write, unless their office program has a lock too`()
+        throws
+    {
+        let save = self.put("top/b", by: Subject(self.bob))
+        try self.lock("top/b", kind: .automatic)
+        try expectNil(self.lock("top/b", 2, kind: .manual))
+        try expectEqual(self.locks().map(\.token), [Self.token(2)])
+        try expectEqual(self.lock("top/b", 3, by: Subject(ada), kind: .manual), .locked)
+        try expectEqual(self.refusal(self.put("top/b")), .locked)
+        try expectNil(self.refusal(save))
+        try expectNil(self.lock("top/b", 3))
+        try expectEqual(self.refusal(self.put("top/b", by: Subject(self.bob))), .locked)
+        try expectNil(self.refusal(self.put("top/b", by: self.presenting(3, as: self.bob))))
+    }
+
+    @Test func `a lock, its expiry and its revocation change only the file's ancestors`() throws {
+        func changed(by act: () throws -> Void) throws -> [Bool] {
+            let paths = ["", "top/in", "top/in/a"].map { path($0) }
+            let before = try paths.map { try self.world.item($0) }
+            try act()
+            return try zip(paths, before).map { try self.world.item($0) != $1 }
+        }
+        let locked = try changed { _ = try self.lock("top/in/a") }
+        self.world.group.pass(.seconds(60))
+        let expired = try changed { try self.world.expireRows() }
+        try self.lock("top/in/a")
+        let revoked = try changed { try self.grant(nil, to: self.bob) }
+        for result in [locked, expired, revoked] { expectEqual(result, [true, true, false]) }
     }
 
     @Test func `only the holder can use a token`() throws {

@@ -14,6 +14,7 @@ import Testing
             Self.self,
             "checksums.preferredUploadType checksums.supportedTypes core.pollinterval core.webdav-root"
         ),
+        (AppLockTests.self, "files.api-feature-lock-type files.locking"),
         (BulkUploadTests.self, "dav.bulkupload"),
         (ChunkedUploadTests.self, "dav.chunking files.bigfilechunking"),
         (TrashAndVersionTests.self, "files.undelete files.versioning"),

@@ -17,6 +17,7 @@ import Primitives
     @Label("_") package let item: DriveItem
     @Label("named") package let name: ItemName
     @Label("from") package let origin: Origin
+    package var isFolder = true
 
     /// The owner, as shown in parentheses in the mount's name.
     package var owner: String { self.origin == .teamDrive ? Self.team : self.item.drive.text }
@@ -84,7 +85,9 @@ package final class Mounts: Sendable {
         // Declined mounts keep their names.
         let items = found.filter { !$0.isDeclined }.compactMap { found in
             names[found.wanted.item].map {
-                MountedItem(found.wanted.item, named: $0, from: found.origin)
+                MountedItem(
+                    found.wanted.item, named: $0, from: found.origin,
+                    isFolder: found.wanted.isFolder)
             }
         }
         return MountList(items: items, revision: table.revision)

@@ -3,6 +3,7 @@ import DriveAccess
 import Formats
 import Gateway
 import HTTPSyntax
+import ObjectAccess
 import Primitives
 import WebDAV
 
@@ -78,7 +79,9 @@ enum OCSOperations {
         switch (request.head.method.description, words.joined(separator: "/")) {
         case ("GET", "cloud/capabilities"):
             let rules = try await request.drive(request.user.drive).linkRules()
-            return self.capabilities(for: request.exchange, rules)
+            let hasLocks = try await request.drives.objects.metadata.hasReached(
+                .secondRelease, deadline: request.deadline)
+            return self.capabilities(for: request.exchange, rules, hasLocks: hasLocks)
         case ("GET", "cloud/user"): return try await self.user(request)
         case ("DELETE", "core/apppassword"):
             _ = try await api.dav.users.revoke(
@@ -98,12 +101,18 @@ enum OCSOperations {
 
     /// Returns the capabilities. Clients enable features from this list alone, so it has only
     /// features that are tested.
-    private static func capabilities(for exchange: APIExchange, _ rules: LinkRules) -> JSONValue {
+    private static func capabilities(
+        for exchange: APIExchange, _ rules: LinkRules, hasLocks: Bool
+    ) -> JSONValue {
         let numbers = self.version(for: exchange.head)
         // http becomes ws, and https becomes wss.
         let push = "ws" + exchange.url(of: PushConnection.path).dropFirst("http".count)
         var dav: [JSONValue.Member] = [.init("chunking", "1.0")]
         if BulkUpload.isSupported(by: exchange.head) { dav.append(.init("bulkupload", "1.0")) }
+        var files: [JSONValue.Member] = [
+            .init("bigfilechunking", true), .init("undelete", true), .init("versioning", true),
+        ]
+        if hasLocks { files += [.init("locking", "1.0"), .init("api-feature-lock-type", "1.0")] }
         return [
             "version": [
                 "major": .integer(numbers[0]), "minor": .integer(numbers[1]),
@@ -118,7 +127,7 @@ enum OCSOperations {
                     "pollinterval": .integer(self.pollInterval(for: exchange.head)),
                 ],
                 "dav": .object(dav),
-                "files": ["bigfilechunking": true, "undelete": true, "versioning": true],
+                "files": .object(files),
                 "files_sharing": OCSShareOperations.capabilities(under: rules),
                 "notify_push": ["type": ["files"], "endpoints": ["websocket": .text(push)]],
                 "checksums": [

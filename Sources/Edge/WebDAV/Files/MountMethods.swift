@@ -45,6 +45,20 @@ enum MountMethods {
 package struct FoundMount: Sendable {
     package let mount: MountedItem
     package let located: LocatedItem
+    /// The locks on a mounted file. The user sees no folder whose ETag they would change.
+    let locks: [Lock]
+
+    fileprivate static func find(
+        _ mount: MountedItem, in drive: DriveHandle, at now: Timestamp
+    ) async throws -> FoundMount {
+        let path = ItemPath(from: mount.item.number)
+        if mount.isFolder {
+            return FoundMount(mount: mount, located: try await drive.find(path).located, locks: [])
+        }
+        let page = try await drive.page(of: path, limit: 0)
+        let locks = page.locks(at: now)(page.folder.item).filter { $0.item == mount.item.number }
+        return FoundMount(mount: mount, located: page.folder, locks: locks)
+    }
 }
 
 /// The mounts in the root of a user's tree.
@@ -75,13 +89,14 @@ package struct FoundMounts {
         let list = try await mounts.list(of: subject, bypassCache: true, deadline: deadline)
         guard list.revision.rawValue != 0 else { return }
         var found: [FoundMount] = []
-        let locatedItems = await list.items.concurrentResults(limit: Self.maxConcurrency) {
-            try await drives.drive($0.item.drive, for: subject, deadline: deadline)
-                .find(ItemPath(from: $0.item.number)).located
+        let results = await list.items.concurrentResults(limit: Self.maxConcurrency) {
+            try await FoundMount.find(
+                $0, in: drives.drive($0.item.drive, for: subject, deadline: deadline),
+                at: drives.clusterTime)
         }
-        for (mount, located) in zip(list.items, locatedItems) {
+        for result in results {
             do {
-                found.append(FoundMount(mount: mount, located: try located.get()))
+                found.append(try result.get())
             } catch DriveRefusal.noSuchItem, DriveRefusal.noSuchDrive {
                 // The item was permanently deleted, or the grant was revoked or is upload-only.
             }
@@ -90,7 +105,8 @@ package struct FoundMounts {
             "\(found.mount.item.drive):\(found.located.item.davETag):\(found.located.role)"
                 + ":\(found.located.isPresent)"
         }
-        let text = ["\(list.revision.rawValue)"] + marks
+        let locks = found.flatMap(\.locks).map { "\($0.token):\($0.expires.milliseconds)" }
+        let text: [String] = ["\(list.revision.rawValue)"] + marks + locks
         self.mark = String(StableHash.of(text.joined(separator: "/").utf8), radix: 36)
         // A mount nested in another one is reachable through the outer one.
         let tops = Set(found.map(\.mount.item))

@@ -22,7 +22,7 @@ struct SmallUpload {
         let quirks = ClientQuirks(head)
         self.conditions.isCaseSensitive = !quirks.isCaseInsensitive
         // See `ClientQuirks.isDesktopSync`.
-        if quirks.isDesktopSync, rest.isEmpty, !head.headers.contains("if") {
+        if quirks.isDesktopSync, rest.isEmpty, head.ifText == nil {
             self.precondition = .absent
         }
         if case .tags(let tags)? = rest.match, tags.count == 1, self.expect(tags[0]) {
@@ -31,7 +31,7 @@ struct SmallUpload {
             (self.precondition, rest.noneMatch) = (.absent, nil)
         }
         guard rest.isEmpty else { return nil }
-        guard let text = head.headers.text("if") else { return }
+        guard let text = head.ifText else { return }
         guard let lists = IfHeader(text)?.lists, lists.count == 1,
             lists[0].resource.map({ DAVPath.path(ofURL: $0)?.path == head.path }) ?? true
         else { return nil }

@@ -43,7 +43,7 @@ extension DAVRequest {
                 throw DAVProblem.failed
             }
         }
-        guard let text = self.head.headers.text("if") else { return }
+        guard let text = self.head.ifText else { return }
         guard let header = IfHeader(text) else {
             throw DAVProblem.malformed("The If header is malformed")
         }

@@ -86,3 +86,13 @@ package struct IfHeader: Equatable {
         return String(rest[..<place].dropFirst())
     }
 }
+
+extension RequestHead {
+    /// The value of `If`, unless it has a desktop sync client's lock token. That client names
+    /// any lock that it has listed, even an expired one, with a URL that is often not the file's.
+    var ifText: String? {
+        guard let text = self.headers.text("if") else { return nil }
+        let isIgnored = ClientQuirks(self).isDesktopSync && text.containsBytes("(<opaquelocktoken:")
+        return isIgnored ? nil : text
+    }
+}

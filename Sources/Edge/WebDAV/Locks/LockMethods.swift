@@ -13,6 +13,7 @@ enum LockMethods {
     private static let maxSeconds = CatalogLimits.lockSeconds
 
     static func lock(_ request: DAVRequest, _ path: DAVPath) async throws {
+        if let app = try await UserLockMethods.of(request, path) { return try await app.lock() }
         let document = try await request.document()
         let target = try await request.target(path)
         guard let document else { return try await self.refresh(target, at: path, request) }
@@ -76,7 +77,7 @@ enum LockMethods {
     private static func refresh(
         _ target: DAVTarget, at path: DAVPath, _ request: DAVRequest
     ) async throws {
-        guard request.head.headers.text("if").flatMap(IfHeader.init) != nil else {
+        guard request.head.ifText.flatMap(IfHeader.init) != nil else {
             throw DAVProblem.malformed(
                 "LOCK needs a body to create a lock, or an If header to refresh one")
         }
@@ -103,6 +104,7 @@ enum LockMethods {
     }
 
     static func unlock(_ request: DAVRequest, _ path: DAVPath) async throws {
+        if let app = try await UserLockMethods.of(request, path) { return try await app.unlock() }
         guard let header = request.head.headers.text("lock-token"), header.hasPrefix("<"),
             header.hasSuffix(">")
         else { throw DAVProblem.malformed("Lock-Token must have the form <opaquelocktoken:...>") }

@@ -36,6 +36,9 @@ struct Listing {
     private var etags: [DriveItem: String] = [:]
     /// Whether the item is an entry in another folder's listing, as a mount is.
     private var isEntry = false
+    private let wantedIfUnlocked: PropertySelection
+    /// The locks of the listed files, if the client asks for them.
+    private var appLocks: [ItemNumber: AppLock] = [:]
     private var after: [UInt8]?
     private(set) var isAtEnd = false
     /// The folder's change number at the first of several pages, and the items listed since.
@@ -50,6 +53,7 @@ struct Listing {
         self.folder = folder
         self.href = href
         self.wanted = wanted
+        self.wantedIfUnlocked = wanted.withoutLockDetails
         self.hasChildren = hasChildren
         self.request = request
         self.quirks = ClientQuirks(request.head)
@@ -65,6 +69,7 @@ struct Listing {
                 ? ListedPage(
                     children: children, folder: located, isSyncRoot: self.isSyncRoot,
                     mounts: self.mounts.present) : ListedPage(children: children))
+        await self.findAppLocks(of: located.item.isFolder ? children : [located.item], page.locks)
         if isFirst { try await self.describeTop(page, &response) }
         for child in children {
             // The item was just created. Given two entries with one name, a client would drop one.
@@ -156,8 +161,17 @@ struct Listing {
                 listing.availableBytes = try await PropertyMethods.availableBytes(
                     in: mount.item.drive, self.request)
             }
+            await listing.findAppLocks(of: [item]) { _ in found.locks }
             let locks = self.wanted.needsLocks ? try await listing.page().locks(item) : []
             listing.describe(item, in: found.located, at: listing.href, locks: locks, &response)
+        }
+    }
+
+    private mutating func findAppLocks(of items: [Item], _ locks: (Item) -> [Lock]) async {
+        guard self.wanted.includes(AppLock.flag) else { return }
+        for item in items where !locks(item).isEmpty {
+            let lock = await AppLock.of(item, among: locks(item), for: self.request)
+            self.appLocks[item.number] = lock
         }
     }
 
@@ -184,7 +198,8 @@ struct Listing {
     }
 
     private func page() async throws -> Page {
-        guard self.hasChildren || self.wanted.needsLocks else {
+        guard self.hasChildren || self.wanted.needsLocks || self.wanted.includes(AppLock.flag)
+        else {
             guard let found = try await self.request.find(self.folder, in: self.drive),
                 self.quirks.matches(found.located, by: self.folder)
             else { throw DAVProblem.notFound }
@@ -209,7 +224,9 @@ struct Listing {
         var view = ItemView(
             item, id: self.request.syncID(of: item, in: self.drive), owner: located.owner,
             role: role ?? located.role, mount: self.mount)
-        view.locks = locks.map { lock in
+        view.appLock = self.appLocks[item.number]
+        // An office application would take its own user's lock for somebody else's.
+        view.locks = locks.filter { !self.request.subject.isExempt(from: $0) }.map { lock in
             ActiveLock(
                 lock, seenAt: href, nameCount: self.folder.names.count + (isSelf ? 0 : 1),
                 ancestors: located.ancestors + (isSelf ? [] : [item.number]),
@@ -227,6 +244,7 @@ struct Listing {
             view.etag = etag
         }
         view.modified = self.quirks.time(item.modified)
-        self.wanted.describe(view, at: href, in: &response)
+        let wanted = view.appLock == nil ? self.wantedIfUnlocked : self.wanted
+        wanted.describe(view, at: href, in: &response)
     }
 }

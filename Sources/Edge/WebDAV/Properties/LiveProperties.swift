@@ -15,6 +15,7 @@ package struct ItemView {
     /// The mount that contains the item, if any.
     let mount: MountedItem?
     var locks: [ActiveLock] = []
+    var appLock: AppLock?
     /// Whether the user has starred the item.
     package var isFavorite = false
     /// The drive's free quota in bytes, or `nil` if it is unlimited or wasn't requested. Some
@@ -47,8 +48,10 @@ package struct ItemView {
     /// create folders and `R` share. `S` marks a share, and `M` a team drive, which some clients
     /// ask about before they download it.
     package var permissions: String {
-        Self.permissions(
+        let flags = Self.permissions(
             of: self.item.number, isFolder: self.item.isFolder, self.role, in: self.mount)
+        let isMount = self.mount?.item.number == self.item.number
+        return self.appLock?.permissions(flags, isMount: isMount) ?? flags
     }
 
     package static func permissions(
@@ -176,7 +179,12 @@ struct LiveProperty: Sendable {
     private static let windowsModified = XMLName(
         "urn:schemas-microsoft-com:", "Win32LastModifiedTime")
 
-    private static let byName = Dictionary(uniqueKeysWithValues: Self.all.map { ($0.name, $0) })
+    private static let ofAppLocks: [LiveProperty] = AppLock.Property.allCases.map { property in
+        LiveProperty.text(property.name) { $0.appLock?.value(of: property) }
+    }
+
+    private static let byName: [XMLName: LiveProperty] = Dictionary(
+        uniqueKeysWithValues: (Self.all + Self.ofAppLocks).map { ($0.name, $0) })
 
     static func named(_ name: XMLName) -> LiveProperty? { self.byName[name] }
 

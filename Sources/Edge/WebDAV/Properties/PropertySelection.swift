@@ -79,6 +79,13 @@ package enum PropertySelection: Equatable {
         return .named(names.filter { $0 != name })
     }
 
+    /// The selection for an item that isn't locked. Reporting each detail of a lock as missing
+    /// would lengthen every listing.
+    var withoutLockDetails: PropertySelection {
+        guard self.includes(AppLock.flag) else { return self }
+        return AppLock.Property.allCases.filter { $0 != .lock }.reduce(self) { $0.without($1.name) }
+    }
+
     /// Returns whether the value of a live property is requested.
     func includes(_ name: XMLName) -> Bool {
         switch self {
