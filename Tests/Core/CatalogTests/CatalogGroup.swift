@@ -163,6 +163,20 @@ extension CatalogGroup {
         }
     }
 
+    /// Takes a lock as release 0.1.0 did, without changing the item's ancestors. The recorded
+    /// answers of that release contain their change numbers.
+    func sendKeepingItems(_ lock: LockItem) throws {
+        let itemsTable: UInt8 = 0x4a
+        let before = self.store.snapshot()
+        let executed = try self.apply([self.command(lock)])
+        var undo = WriteBatch()
+        for case .put(let family, let key, _) in executed.batch.changes {
+            guard key.first == itemsTable, let row = try before.get(family, key) else { continue }
+            undo.put(family, key, row)
+        }
+        try self.store.write(undo, .unlogged)
+    }
+
     /// Runs a complete reference scan.
     func recount<Count: ReferenceCounting>(_ count: Count) throws -> Count {
         var walk = ReferenceScan()

@@ -416,7 +416,7 @@ enum DriveSamples {
         try world.send(RecordJob(self.job(of: ada, 5), known: Timestamp(milliseconds: 0)))
         try world.send(SetMounts([self.mount], of: ada, replacing: self.noMounts))
         try world.change(SetProperties([1, 2], of: path("Ä"), in: world.drive, by: ada))
-        try world.send(
+        try world.group.sendKeepingItems(
             LockItem(
                 .new(self.lockToken, Lock.Options()), on: path("Ä/b"), in: world.drive, by: ada,
                 seconds: 60))
