@@ -86,7 +86,7 @@ struct MailComposer {
                 if event.kind != .filesReceived, let name = UserName(actor) {
                     found = try await self.find(UserQuery(name))
                 }
-                actors.append(found.map(MailText.name) ?? actor)
+                actors.append(found?.fullName ?? actor)
             }
             items.append(MailText.Unread(entry: entry, actors: actors))
             if !contents[0].isDelayed { break }

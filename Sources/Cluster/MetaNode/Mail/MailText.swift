@@ -19,19 +19,8 @@ struct MailText {
     let user: User
 
     private static let maxLines = 20
-    private static let maxNameBytes = 120
     private static let optOut = "You can choose which email you get under Settings in Holdfast."
     private static let warning = "If you didn't expect this, contact your administrator."
-
-    /// Anybody can take any display name, so the username is always shown too.
-    static func name(of user: User) -> String {
-        user.displayName.isEmpty
-            ? user.name.text : "\(Self.shortened(user.displayName)) (\(user.name))"
-    }
-
-    private static func shortened(_ name: String) -> String {
-        name.prefix(bytes: Self.maxNameBytes) + (name.utf8.count > Self.maxNameBytes ? "…" : "")
-    }
 
     /// The route is in the URL's fragment, which reaches no server, proxy or log.
     private func button(_ title: String, _ route: String) -> MailMessage.Button {
@@ -105,7 +94,7 @@ struct MailText {
 
     /// The sender adds no text, which would attract spammers.
     func shareLink(_ link: ShareLink, _ secret: String, to name: String) -> Body {
-        let (sender, item) = (Self.name(of: self.user), "“\(Self.shortened(name))”")
+        let (sender, item) = (self.user.fullName, "“\(UserNotification.shortened(name))”")
         let isRequest = link.options.role == .uploader
         let subject = isRequest ? "\(sender) asks you for files" : "\(sender) sent you \(item)"
         let lines: [String?] = [
@@ -120,7 +109,9 @@ struct MailText {
     }
 
     func unread(_ items: [Unread], isOptional: Bool) -> Body {
-        let lines = items.prefix(Self.maxLines).map(Self.sentence)
+        let lines = items.prefix(Self.maxLines).map { item in
+            item.entry.sentence(by: item.actors) { HTTPDate.text($0) }
+        }
         var paragraphs = lines.map { $0 + "." }
         if items.count > lines.count { paragraphs.append("And \(items.count - lines.count) more.") }
         if items.count == 1 { paragraphs = ["This is for your account, \(self.user.name)."] }
@@ -129,31 +120,5 @@ struct MailText {
             paragraphs: paragraphs + (isOptional ? [] : [Self.warning]),
             button: self.button("Open Holdfast", "notifications"),
             footer: isOptional ? Self.optOut : nil)
-    }
-
-    private static func sentence(_ unread: Unread) -> String {
-        let (event, count) = (unread.entry.notification, unread.entry.count)
-        let (who, item) = (unread.actors.joined(separator: ", "), "“\(Self.shortened(event.name))”")
-        return switch event.kind {
-        case .shared: "\(who) shared \(item) with you"
-        case .filesReceived: "\(count) \(count == 1 ? "file" : "files") arrived in \(item)"
-        case .addedToTeam where event.actors == [UserName.system.text]:
-            "You were added to the team drive \(item)"
-        case .addedToTeam: "\(who) gave you access to the team drive \(item)"
-        case .teamJoined: "\(who) gave themselves access to the team drive \(item)"
-        case .memberAdded: "\(item) was given a role in your team “\(event.item.drive)”"
-        case .passwordReset: "\(who) reset your password"
-        case .twoFactorReset: "\(who) reset your two-factor authentication"
-        case .massChange: "\(who) changed or deleted many files in \(item). Rewind can undo that"
-        case .emailChanged: "\(who) changed your email address"
-        case .passwordRecovered: "Your password was reset with a link from an email"
-        case .configChanged: "The server's settings for \(item) were changed"
-        case .webhookDisabled: "Your webhook to \(item) was disabled"
-        case .identityLinked: "Your account was linked to single sign-on"
-        case .identityUnlinked: "\(who) unlinked your account from single sign-on"
-        case .signInDue:
-            "Sign in by \(HTTPDate.text(event.deadline ?? event.time)), or your devices will stop"
-        case .suspended: "Your devices, keys and links are suspended until you sign in again"
-        }
     }
 }

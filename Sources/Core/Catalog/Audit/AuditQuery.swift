@@ -15,6 +15,12 @@ import Wire
     /// The size of every cursor.
     public static let cursorBytes = 18
 
+    /// Returns the cursor that is followed by the entries older than `time`.
+    public static func cursor(before time: Timestamp, in drive: BucketName) -> KeySuffix {
+        let key = Tables.audit[drive, time, (UInt64.min, UInt16.max)]
+        return KeySuffix(Array(key.bytes.suffix(Self.cursorBytes)))
+    }
+
     public func answer(in drive: DriveView, from view: CatalogView) throws -> AuditPage {
         _ = try drive.require(ItemPath(), for: self.subject, as: .manager)
         let prefix = Tables.audit.prefix(self.drive)
