@@ -48,6 +48,23 @@ package struct UserDrives: Sendable {
         return shares
     }
 
+    /// Returns the user's notifications, newest first. That of a share ends with the share.
+    package func notifications(unreadOnly: Bool = false) async throws -> [InboxItem] {
+        let inbox = try await self.access.query(
+            InboxQuery(of: self.subject.user), deadline: self.deadline)
+        let entries = inbox.entries.filter { !unreadOnly || !$0.isRead }
+        var states: [DriveItem: ShareState] = [:]
+        if entries.contains(where: { $0.notification.kind == .shared }) {
+            for share in try await self.shares() { states[share.notice.item] = share.state }
+        }
+        return entries.compactMap { entry -> InboxItem? in
+            guard entry.notification.kind == .shared else {
+                return InboxItem(entry: entry, shareState: nil)
+            }
+            return states[entry.notification.item].map { InboxItem(entry: entry, shareState: $0) }
+        }.filter { !unreadOnly || !$0.isRead }
+    }
+
     /// Returns whether a share is upload-only, is still in effect, and its item isn't deleted.
     ///
     /// The list of shares lags behind the grants, so only the drive's group can confirm a share.
@@ -88,6 +105,17 @@ package struct UserDrives: Sendable {
             drives += try await self.access.objects.buckets.listBuckets(
                 of: team.team.owner, deadline: self.deadline
             ).filter(\.isDrive).map(\.name)
+        }
+        return drives
+    }
+
+    /// Returns the user's own drive, their teams' drives, and those that are shared as a whole.
+    package func wholeDrives() async throws -> [BucketName] {
+        var drives = try await self.teamDrives()
+        drives.insert(self.subject.user.drive, at: 0)
+        for share in try await self.shares()
+        where share.notice.item.number == .root && !drives.contains(share.notice.item.drive) {
+            drives.append(share.notice.item.drive)
         }
         return drives
     }

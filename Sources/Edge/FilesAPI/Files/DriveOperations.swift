@@ -20,14 +20,7 @@ enum DriveOperations {
     /// Returns the user's own drive, their teams' drives, and the drives shared with them as a
     /// whole.
     static func drives(_ request: FilesRequest) async throws -> [BucketName] {
-        let subject = try request.subject
-        var drives = try await request.userDrives.teamDrives()
-        drives.insert(subject.user.drive, at: 0)
-        for share in try await request.userDrives.shares()
-        where share.notice.item.number == .root && !drives.contains(share.notice.item.drive) {
-            drives.append(share.notice.item.drive)
-        }
-        return drives
+        try await request.userDrives.wholeDrives()
     }
 
     static func backlog(_ request: FilesRequest) async throws {

@@ -9,37 +9,19 @@ import Primitives
 /// Lists a user's notifications, and marks them as read.
 enum InboxOperations {
     static func list(_ request: FilesRequest) async throws {
-        let inbox = try await request.query(InboxQuery(of: try request.subject.user))
-        var states: [DriveItem: ShareState] = [:]
-        if inbox.entries.contains(where: { $0.notification.kind == .shared }) {
-            for share in try await request.userDrives.shares() {
-                states[share.notice.item] = share.state
-            }
-        }
-        // The notification of a share ends with the share.
-        let entries = inbox.entries.filter {
-            $0.notification.kind != .shared || states[$0.notification.item] != nil
-        }
-        let documents = entries.map { entry in
-            let notification = entry.notification
-            return self.describe(
-                entry, state: notification.kind == .shared ? states[notification.item] : nil)
-        }
+        let documents = try await request.userDrives.notifications().map(self.describe)
         let unread = documents.count { !$0.read }
         await request.respond(.ok, InboxDocument(notifications: documents, unread: unread))
     }
 
-    /// - Parameter state: The state of the share, if the entry announces one. Once the user has
-    ///   answered it, on any device, the entry counts as read.
-    private static func describe(
-        _ entry: Inbox.Entry, state: ShareState?
-    ) -> InboxDocument.Entry {
+    private static func describe(_ item: InboxItem) -> InboxDocument.Entry {
+        let entry = item.entry
         let notification = entry.notification
         return InboxDocument.Entry(
             id: String(entry.id.rawValue), kind: "\(notification.kind)",
             fileID: notification.item.fileID, name: notification.name, actors: notification.actors,
             count: Int(entry.count), time: ISOTime.text(notification.time),
-            shareState: state.map { "\($0)" }, read: entry.isRead || state ?? .pending != .pending,
+            shareState: item.shareState.map { "\($0)" }, read: item.isRead,
             deadline: notification.deadline.map(ISOTime.text),
             massChange: notification.massChange.map {
                 InboxDocument.Damage(
