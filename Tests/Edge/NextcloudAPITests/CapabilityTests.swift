@@ -28,6 +28,8 @@ import Testing
             """
         ),
         (PushTests.self, "notify_push.endpoints.websocket notify_push.type"),
+        (AppNotificationTests.self, "notifications.ocs-endpoints"),
+        (AppActivityTests.self, "activity.apiv2"),
         ("EndToEnd/webdav/test_sync.py", "uploadConflictFiles"),
     ]
 

@@ -14,12 +14,15 @@ import Testing
         return socket
     }
 
-    /// Checks that a text frame arrives within two seconds, or nothing within three.
+    /// Checks that text frames arrive within two seconds, or nothing within three.
     private static func expect(
-        _ text: String?, on socket: OpenRequest, sourceLocation: SourceLocation = #_sourceLocation
+        _ texts: String..., on socket: OpenRequest,
+        sourceLocation: SourceLocation = #_sourceLocation
     ) async throws {
-        let frame: [UInt8] = text.map { [0x81, UInt8($0.utf8.count)] + $0.utf8 } ?? []
-        let received = try await socket.read(for: .seconds(text == nil ? 3 : 2))
+        let frame: [UInt8] = texts.flatMap { text -> [UInt8] in
+            [0x81, UInt8(text.utf8.count)] + Array(text.utf8)
+        }
+        let received = try await socket.read(for: .seconds(texts.isEmpty ? 3 : 2))
         // A close frame may follow.
         let bytes = received.isClosed ? Array(received.bytes.prefix(frame.count)) : received.bytes
         expectEqual(bytes, frame, received.text, sourceLocation: sourceLocation)
@@ -32,23 +35,36 @@ import Testing
         }
     }
 
+    @Test func `a new notification is announced without starting a sync run`() throws {
+        try DAVClient.run(.nextcloud) { dora, carl in
+            try await carl.create("Plans/")
+            let socket = try await Self.connect(dora, password: APIClient.password)
+            try await Self.expect("authenticated", on: socket)
+            try await carl.offer("Plans", to: "dora")
+            try await Self.expect("notify_notification", on: socket)
+        }
+    }
+
     @Test func `a client is notified of changes in its drive and shares, and of no others`() throws
     {
         try DAVClient.run(.nextcloud) { dora, carl in
             try await carl.create("Plans/")
             try await carl.share("Plans", with: dora)
             try await dora.waitFor("Plans (carl)/", permissions: "SGDNVCK")
+            try await dora.api.eventually {
+                try await dora.api.get("me/notifications").list("notifications").count == 1
+            }
             let socket = try await Self.connect(dora, password: APIClient.password)
             try await Self.expect("authenticated", on: socket)
             try await dora.create("a")
-            try await Self.expect("notify_file", on: socket)
+            try await Self.expect("notify_file", "notify_activity", on: socket)
             try await carl.api.put("carl/Plans/a", "x")
-            try await Self.expect("notify_file", on: socket)
+            try await Self.expect("notify_file", "notify_activity", on: socket)
             try await carl.api.put("carl/unseen", "x")
-            try await Self.expect(nil, on: socket)
+            try await Self.expect(on: socket)
             // The connection was silent, not closed.
             try await dora.create("b")
-            try await Self.expect("notify_file", on: socket)
+            try await Self.expect("notify_file", "notify_activity", on: socket)
         }
     }
 }

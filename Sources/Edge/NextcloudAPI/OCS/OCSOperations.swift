@@ -49,6 +49,10 @@ enum OCSOperations {
             let problem = DAVProblem(of: error)
             if problem == .unknownEndpoint { api.unknown.note(request.head) }
             guard !problem.status.isTransient else { throw error }
+            if problem.status == .notModified {
+                await request.respond(.notModified)
+                return true
+            }
             (status, message) = (problem.status, problem.message)
         }
         // OCS v1 always responds with HTTP 200, and has its own status codes.
@@ -67,7 +71,9 @@ enum OCSOperations {
         if query.containsBytes("format=json") || accepts.containsBytes("application/json") {
             await self.respond(request.exchange, ["ocs": document], isV2 ? status : .ok)
         } else {
-            let body = XMLWriter.document("ocs") { document.write(to: &$0) }
+            // The desktop client looks for the status only after exactly this declaration.
+            let root = XMLWriter.fragment { xml in xml.element("ocs") { document.write(to: &$0) } }
+            let body = Array("<?xml version=\"1.0\"?>\n\(root)".utf8)
             await self.respond(request.exchange, body, XMLWriter.contentType, isV2 ? status : .ok)
         }
         return true
@@ -87,6 +93,12 @@ enum OCSOperations {
             _ = try await api.dav.users.revoke(
                 request.signedIn.session.token, of: request.user, for: request.exchange)
             return []
+        case (_, _) where words.starts(with: OCSNotifications.prefix):
+            return try await OCSNotifications(request).call(words)
+        case (_, _) where words.starts(with: OCSPendingShares.prefix):
+            return try await OCSPendingShares(request).call(words)
+        case ("GET", _) where words.starts(with: OCSActivity.prefix):
+            return try await OCSActivity(request).call(words)
         case ("GET", "config"): return ["version": "1.7", "website": "Holdfast", "ssl": "false"]
         case ("GET", _) where words.starts(with: ["search", "providers"]):
             return try await SearchMethods.call(words.dropFirst(2), request)
@@ -129,7 +141,9 @@ enum OCSOperations {
                 "dav": .object(dav),
                 "files": .object(files),
                 "files_sharing": OCSShareOperations.capabilities(under: rules),
-                "notify_push": ["type": ["files"], "endpoints": ["websocket": .text(push)]],
+                "notify_push": PushConnection.capabilities(at: String(push)),
+                "notifications": OCSNotifications.capabilities,
+                "activity": OCSActivity.capabilities,
                 "checksums": [
                     "supportedTypes": ["SHA1", "MD5"], "preferredUploadType": "SHA1",
                 ],

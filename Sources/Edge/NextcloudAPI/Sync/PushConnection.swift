@@ -1,5 +1,6 @@
 import Catalog
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import HTTPTransport
@@ -19,6 +20,10 @@ struct PushConnection {
     private static let pingInterval: Duration = .seconds(30)
     /// The minimum time between notifications, each of which starts a sync run.
     private static let minInterval: Duration = .seconds(1)
+
+    static func capabilities(at url: String) -> JSONValue {
+        ["type": ["files", "activities", "notifications"], "endpoints": ["websocket": .text(url)]]
+    }
 
     static func isRequested(by head: RequestHead) -> Bool {
         head.path.elementsEqual(Self.path.utf8) && head.headers.contains("upgrade")
@@ -51,15 +56,15 @@ struct PushConnection {
         try await socket.send("authenticated")
         var lastSent = loop.now
         while try await socket.processIncoming() {
-            let hasChanged: Bool
+            let messages: [String]
             do {
-                hasChanged = try await tree.next(until: loop.now + Self.checkInterval)
+                messages = try await tree.next(until: loop.now + Self.checkInterval)
             } catch {
                 // The session has expired or metadata is unavailable. The client will reconnect.
                 return
             }
-            if hasChanged {
-                try await socket.send("notify_file")
+            if !messages.isEmpty {
+                for message in messages { try await socket.send(message) }
                 lastSent = loop.now
                 do { try await loop.sleep(for: Self.minInterval) } catch { return }
             } else if loop.now - lastSent >= Self.pingInterval {
@@ -70,7 +75,7 @@ struct PushConnection {
     }
 }
 
-/// Watches all drives in a user's tree for changes.
+/// Watches all drives in a user's tree, and the user's notifications, for changes.
 @Memberwise private final class TreeWatch {
     private static let stepTimeout: Duration = .seconds(10)
 
@@ -83,30 +88,46 @@ struct PushConnection {
     private var watch: DriveWatch?
     /// The last ETag of the tree's root, which changes with anything below it.
     private var etag: String?
+    private var unread: [VersionID] = []
+    private var teams: [Membership] = []
 
     func end() { if let watch { self.dav.drives.watchers.end(watch) } }
 
-    /// Waits until about `deadline` for a change. Returns whether the tree changed since the last
-    /// call.
-    func next(until deadline: Instant) async throws -> Bool {
-        let isDue: Bool
-        if let watch { isDue = await !watch.next(until: deadline).isEmpty } else { isDue = true }
+    /// Waits until about `deadline` for a change. Returns the messages that announce what has
+    /// changed since the last call.
+    func next(until deadline: Instant) async throws -> [String] {
+        let due = await self.watch?.next(until: deadline)
         let user = try await self.dav.users.user(
             named: self.name, password: self.password,
             label: WebDAVAPI.sessionLabel(self.exchange.head), for: self.exchange,
             deadline: self.exchange.loop.now + Self.stepTimeout)
         guard let user else { throw DAVProblem.notSignedIn }
-        guard isDue else { return false }
         let subject = user.subject(at: self.exchange.clientAddress)
+        // A new team's drive isn't watched yet, so no change announces it.
+        if let due, due.isEmpty, subject.teams == self.teams { return [] }
+        let hasOtherTeams = subject.teams != self.teams
+        self.teams = subject.teams
         let step = self.exchange.loop.now + Self.stepTimeout
         // Start watching before reading, so that no change is missed in between.
+        let watched = self.watched
         try await self.follow(subject, step)
         let known = self.etag
         let root = try await self.dav.drives.find(
             ItemPath(), in: subject.user.drive, for: subject, deadline: step)
         let found = try await FoundMounts(of: subject, self.dav.mounts, self.dav.drives, step)
         self.etag = found.etag(of: root.item)
-        return self.etag != known
+        var messages: [String] = self.etag == known ? [] : ["notify_file", "notify_activity"]
+        // The inbox counts as part of the user's own drive. A replaced watch may have missed it.
+        if subject.scope == nil,
+            watched != self.watched || due?.contains(subject.user.drive) == true
+        {
+            let inbox = try await self.dav.drives.query(
+                InboxQuery(of: subject.user), deadline: step)
+            let unread = inbox.entries.filter { !$0.isRead }.map(\.id)
+            if unread != self.unread || hasOtherTeams { messages.append("notify_notification") }
+            self.unread = unread
+        }
+        return messages
     }
 
     private func follow(_ subject: Subject, _ deadline: Instant) async throws {

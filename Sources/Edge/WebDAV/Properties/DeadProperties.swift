@@ -7,7 +7,7 @@ import Primitives
 package struct DeadProperties: Equatable {
     private static let headerName = PutFile.propertiesHeader
 
-    private(set) var all: [XMLElement] = []
+    package private(set) var all: [XMLElement] = []
 
     package init(of item: Item?) {
         guard let item, let text = Self.text(of: item) else { return }
@@ -24,7 +24,7 @@ package struct DeadProperties: Equatable {
         return header.flatMap { Base64.decode($0.value) }
     }
 
-    mutating func set(_ property: XMLElement) {
+    package mutating func set(_ property: XMLElement) {
         if let place = self.all.firstIndex(where: { $0.fullName == property.fullName }) {
             self.all[place] = property
         } else {
@@ -35,7 +35,7 @@ package struct DeadProperties: Equatable {
     mutating func remove(_ name: XMLName) { self.all.removeAll { $0.fullName == name } }
 
     /// The stored form, which is empty if there are no properties.
-    var bytes: [UInt8] {
+    package var bytes: [UInt8] {
         guard !self.all.isEmpty else { return [] }
         var xml = XMLWriter(hasDeclaration: false, invalidCharacters: .replace)
         xml.element("p") { xml in
@@ -55,7 +55,7 @@ package struct DeadProperties: Equatable {
         metadata.filter { $0.name != Self.headerName } + self.headers
     }
 
-    func fits(_ item: Item) -> Bool {
+    package func fits(_ item: Item) -> Bool {
         guard let file = item.file else {
             return self.bytes.count <= CatalogLimits.folderPropertyBytes
         }

@@ -1,0 +1,175 @@
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import IORuntime
+import Primitives
+import WebDAV
+
+/// Nextcloud's activity API. Like the web app, it shows an item's changes to those who can read it,
+/// and all changes in a drive to its managers.
+@Memberwise struct OCSActivity {
+    static let prefix = ["apps", "activity", "api", "v2", "activity"]
+    static var capabilities: JSONValue { ["apiv2": ["rich-strings"]] }
+
+    private static let defaultLimit = 50
+    /// The number of pages that are read of each drive's log, most of which may be about reads.
+    private static let maxPages = 20
+    /// The actions that are shown, with Nextcloud's type for each.
+    private static let kinds: [AuditAction: (type: String, verb: String)] = [
+        .created: ("file_created", "added"), .changed: ("file_changed", "edited"),
+        .renamed: ("file_changed", "renamed"), .moved: ("file_changed", "moved"),
+        .deleted: ("file_deleted", "deleted"), .restored: ("file_restored", "restored"),
+        .permanentlyDeleted: ("file_deleted", "permanently deleted"),
+        .shared: ("shared", "shared"), .unshared: ("shared", "removed access to"),
+        .linkCreated: ("shared", "created a link to"),
+        .linkDeleted: ("shared", "deleted a link to"),
+    ]
+
+    @Label("_") private let request: DAVRequest
+
+    func call(_ path: [String]) async throws -> JSONValue {
+        let form = try await RequestParameters(self.request.exchange)
+        let isDesktop = ClientQuirks(self.request.head).isDesktopSync
+        let now = self.request.drives.environment.wallClock
+        // The desktop client sorts by itself, and stops reading at the first old activity.
+        var page = ActivityPage(
+            after: Int64(form["since"] ?? "") ?? 0,
+            limit: Int(form["limit"] ?? "") ?? Self.defaultLimit,
+            isAscending: form["sort"] == "asc" && !isDesktop, now: now)
+        // The desktop client sends 0 for a file ID of more than 31 bits, which nearly all have.
+        let lacksID = isDesktop && form["object_id"] == "0"
+        let filter = lacksID ? "all" : path.dropFirst(Self.prefix.count).joined(separator: "/")
+        switch filter {
+        case "", "all", "files":
+            for drive in try await self.request.userDrives.wholeDrives() {
+                do { try await self.read(drive, into: &page) } catch is DriveRefusal {
+                    // The user doesn't manage this drive.
+                }
+            }
+        case "filter":
+            guard form["object_type"] == "files", let id = UInt64(form["object_id"] ?? "") else {
+                throw DAVProblem.malformed("object_type must be files, and object_id a file's ID")
+            }
+            let item = try await self.request.item(ofSyncID: id)
+            let entries = try await self.request.query(
+                ActivityQuery(of: item, for: self.request.subject))
+            page.add(entries, of: item.drive)
+        default: throw DAVProblem.unknownEndpoint
+        }
+        let activities = page.activities
+        var documents = try await self.describe(activities, showsFormerNames: filter != "filter")
+        if lacksID { documents.insert(Self.hint(at: now), at: 0) }
+        guard !documents.isEmpty else { throw DAVProblem(.notModified, "No more activity") }
+        if let last = activities.last { self.addPagingHeaders(after: self.id(of: last)) }
+        return .array(documents)
+    }
+
+    private func read(_ drive: BucketName, into page: inout ActivityPage) async throws {
+        var cursor = page.end.map { AuditQuery.cursor(before: $0, in: drive) }
+        for index in 0..<Self.maxPages {
+            let query = AuditQuery(
+                of: drive, for: self.request.subject, after: cursor,
+                limit: index == 0 ? ActivityPage.maxLimit : CatalogLimits.listPage)
+            let log = try await self.request.query(query)
+            // Edges set the properties of folders for their own bookkeeping.
+            let changes = log.items.filter {
+                Self.kinds[$0.action] != nil && $0.details[.changed] != "properties"
+            }
+            page.add(changes, of: drive)
+            guard let next = log.next else { return }
+            if let last = log.items.last, !page.needsEntries(upTo: last.time) { return }
+            cursor = next
+        }
+    }
+
+    // MARK: Responses
+
+    private func id(of activity: ActivityPage.Activity) -> Int64 {
+        // The iOS app stores activities, and loads more only if it sees a higher ID.
+        let isIOS = self.request.head.userAgent?.containsBytes("Nextcloud-iOS") == true
+        return ActivityPage.id(at: activity.entry.time, wraps: !isIOS)
+    }
+
+    private func addPagingHeaders(after id: Int64) {
+        let head = self.request.head
+        let query = head.query.map { String(repairing: $0) } ?? ""
+        var parameters = query.splitBytes(separator: "&").map { String($0) }
+        parameters.removeAll { $0.hasBytePrefix("since=") }
+        parameters.append("since=\(id)")
+        let url = self.request.exchange.url(of: String(repairing: head.path))
+        let next = parameters.joined(separator: "&")
+        self.request.exchange.extendHeaders {
+            $0.addChecked("X-Activity-Last-Given", String(id))
+            $0.addChecked("Link", "<\(url)?\(next)>; rel=\"next\"")
+        }
+    }
+
+    private static func hint(at time: Timestamp) -> JSONValue {
+        [
+            "activity_id": .integer(1), "datetime": .text(ISOTime.textInSeconds(time)),
+            "subject": "Showing all changes in the drives that you manage",
+            "message": "For this item's own activity, choose “Open in browser” in its menu.",
+        ]
+    }
+
+    /// - Parameter showsFormerNames: Whether to use the names in the log, which only managers see.
+    private func describe(
+        _ activities: [ActivityPage.Activity], showsFormerNames: Bool
+    ) async throws -> [JSONValue] {
+        let request = self.request
+        let items = try await request.userDrives.locatedItems(of: activities.map(\.item))
+        let mounts = try await request.mounts.list(of: request.subject, deadline: request.deadline)
+        var documents: [JSONValue] = []
+        for activity in activities {
+            let (entry, item) = (activity.entry, activity.item)
+            guard let kind = Self.kinds[entry.action] else { continue }
+            let names = items[item].map { self.path(of: $0, in: item.drive, mounts.items) } ?? []
+            var name = showsFormerNames ? entry.name : names.last ?? "this item"
+            if name.isEmpty { name = item.drive.text }
+            let path = names.joined(separator: "/")
+            let number = SyncID(
+                item.number, in: item.drive, isOwn: item.drive == request.user.drive
+            ).number
+            let link = request.exchange.url(of: "/ui/#/files/\(item.drive):\(item.number)")
+            let actor = await request.directory.displayName(of: entry.user)
+            let isBatch =
+                showsFormerNames && entry.count > 1 && [.created, .changed].contains(entry.action)
+            let verb = isBatch ? "\(kind.verb) \(entry.count) files in" : kind.verb
+            let more = activity.others > 0 ? "And \(activity.others) more at the same time" : ""
+            let parameters: JSONValue = [
+                "user": ["type": "user", "id": .text(entry.user.text), "name": .text(actor)],
+                "file": [
+                    "type": "file", "id": .text(String(number)), "name": .text(name),
+                    "path": .text(path), "link": .text(link),
+                ],
+            ]
+            documents.append([
+                "activity_id": .integer(self.id(of: activity)), "app": "files",
+                "type": .text(kind.type), "user": .text(entry.user.text),
+                "affecteduser": .text(request.user.text),
+                "subject": .text("\(actor) \(verb) \(name)"),
+                "subject_rich": [.text("{user} \(verb) {file}"), parameters],
+                "message": .text(more), "object_type": "files", "object_id": .integer(number),
+                "object_name": .text(path.isEmpty ? "" : "/\(path)"), "link": .text(link),
+                "icon": "", "previews": [], "datetime": .text(ISOTime.textInSeconds(entry.time)),
+            ])
+        }
+        return documents
+    }
+
+    /// Returns the names that lead to an item in the user's tree, or none if it isn't mounted.
+    private func path(of located: LocatedItem, in drive: BucketName, _ mounts: [MountedItem])
+        -> [String]
+    {
+        var names = located.folders.map(\.name.description)
+        if located.item.number != located.top { names.append(located.item.name.description) }
+        guard drive != self.request.user.drive else { return names }
+        for mount in mounts where mount.item.drive == drive {
+            guard let depth = located.ancestors.firstIndex(of: mount.item.number) else { continue }
+            return [mount.name.description] + Array(names.dropFirst(depth))
+        }
+        return []
+    }
+}

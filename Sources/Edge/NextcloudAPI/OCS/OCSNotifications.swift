@@ -1,0 +1,184 @@
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import IORuntime
+import Primitives
+import WebDAV
+
+/// Nextcloud's notifications API. It lists the user's unread notifications.
+@Memberwise struct OCSNotifications {
+    static let prefix = ["apps", "notifications", "api", "v2"]
+    static var capabilities: JSONValue {
+        ["ocs-endpoints": ["list", "get", "delete", "delete-all", "action-web"]]
+    }
+
+    /// The other kinds are warnings, which a stolen or infected device must not be able to hide.
+    private static let dismissible: [UserNotification.Kind] = [
+        .shared, .filesReceived, .addedToTeam,
+    ]
+
+    @Label("_") private let request: DAVRequest
+    private var hints: TeamDriveHints { TeamDriveHints(self.request) }
+
+    func call(_ path: [String]) async throws -> JSONValue {
+        let words = Array(path.dropFirst(Self.prefix.count))
+        switch (self.request.head.method.description, words.first, words.count) {
+        case ("GET", "notifications", 1): return try await self.list()
+        case ("GET", "notifications", 2):
+            if let mount = try await self.hint(words[1]) { return self.describe(hint: mount) }
+            guard let entry = try await self.entry(words[1]) else { throw DAVProblem.notFound }
+            return try await self.describe([entry])[0]
+        case ("DELETE", "notifications", 1):
+            try await self.dismiss(self.unread())
+            try await self.hints.dismiss(self.hints.pending())
+        case ("DELETE", "notifications", 2):
+            if let mount = try await self.hint(words[1]) { try await self.hints.dismiss([mount]) }
+            guard let entry = try await self.entry(words[1]) else { break }
+            if !Self.dismissible.contains(entry.notification.kind) {
+                try self.refuseAction(DAVProblem(.forbidden, "Review this warning in the web app"))
+            }
+            try await self.dismiss([entry])
+        // Phones try to register whatever the capabilities say, and work without it.
+        case ("POST", "push", 1): throw DAVProblem(.notFound, "Push to phones isn't supported")
+        case ("DELETE", "push", 1): break
+        default: throw DAVProblem.unknownEndpoint
+        }
+        return []
+    }
+
+    /// Returns the unread notifications. A scoped session has none.
+    func unread() async throws -> [Inbox.Entry] {
+        guard self.request.subject.scope == nil else { return [] }
+        return try await self.request.userDrives.notifications(unreadOnly: true).map(\.entry)
+    }
+
+    /// Marks notifications as read, except for warnings.
+    func dismiss(_ entries: [Inbox.Entry]) async throws {
+        let ids = entries.filter { Self.dismissible.contains($0.notification.kind) }.map(\.id)
+        guard !ids.isEmpty else { return }
+        _ = try await self.request.submit(MarkNotificationsRead(ids, of: self.request.user))
+    }
+
+    /// Throws `problem`, except for a desktop client. That counts a failed action as finished
+    /// twice, and then fetches no notifications until it is restarted.
+    func refuseAction(_ problem: DAVProblem) throws {
+        if !ClientQuirks(self.request.head).isDesktopSync { throw problem }
+    }
+
+    /// Returns a stable, positive ID of 31 bits, which is what the apps can parse.
+    static func id(for text: String) -> UInt64 { max(StableHash.of(text.utf8) & 0x7fff_ffff, 1) }
+
+    private static func id(of entry: Inbox.Entry) -> UInt64 {
+        Self.id(for: String(entry.id.rawValue))
+    }
+
+    private func hint(_ id: String) async throws -> MountedItem? {
+        try await self.hints.pending().first { self.hints.id(of: $0) == UInt64(id) }
+    }
+
+    private func entry(_ id: String) async throws -> Inbox.Entry? {
+        try await self.unread().first { Self.id(of: $0) == UInt64(id) }
+    }
+
+    private func list() async throws -> JSONValue {
+        let entries = try await self.unread()
+        let mounts = try await self.hints.pending()
+        var state = entries.map { "\($0.id.rawValue) \($0.notification.time.milliseconds)" }
+        state += mounts.map { $0.name.description }
+        let etag = String(StableHash.of(state.joined(separator: ",").utf8), radix: 16)
+        self.request.exchange.extendHeaders { $0.addChecked("ETag", "\"\(etag)\"") }
+        if self.request.head.headers.text("if-none-match")?.containsBytes(etag) == true {
+            throw DAVProblem(.notModified, "No new notifications")
+        }
+        let documents = try await self.describe(entries)
+        return .array(documents + mounts.map { self.describe(hint: $0) })
+    }
+
+    // MARK: Responses
+
+    private func describe(_ entries: [Inbox.Entry]) async throws -> [JSONValue] {
+        var names: [String: String] = [:]
+        // The senders of files have no accounts.
+        for entry in entries where entry.notification.kind != .filesReceived {
+            for actor in entry.notification.actors where names[actor] == nil {
+                guard let user = UserName(actor), user != .system else { continue }
+                do {
+                    names[actor] = try await self.request.query(UserQuery(user)).fullName
+                } catch DriveRefusal.noSuchItem {
+                    names[actor] = actor
+                }
+            }
+        }
+        return entries.map { entry in
+            self.describe(entry, by: entry.notification.actors.map { names[$0] ?? $0 })
+        }
+    }
+
+    private func describe(_ entry: Inbox.Entry, by actors: [String]) -> JSONValue {
+        let (event, id) = (entry.notification, Self.id(of: entry))
+        let isWarning = !Self.dismissible.contains(event.kind)
+        let (isShare, share) = (event.kind == .shared, OCSPendingShares.id(of: event.item))
+        let route =
+            isWarning || isShare
+            ? "notifications" : "files/\(event.item.drive):\(event.item.number)"
+        let link = self.request.exchange.url(of: "/ui/#/\(route)")
+        // The desktop client doesn't list a notification without actions.
+        var actions = [Self.action(isWarning ? "Review" : "Open", "WEB", link)]
+        if isShare {
+            let path = OCSPendingShares.prefix.joined(separator: "/")
+            let url = self.request.exchange.url(of: "/ocs/v2.php/\(path)/\(share)")
+            // It also has no button for an action with the method DELETE.
+            actions = [
+                Self.action("Accept", "POST", url),
+                Self.action("Decline", "POST", url + "/decline", isPrimary: false),
+            ]
+        }
+        let subject = entry.sentence(by: actors) { HTTPDate.text($0) }
+        let app: String = isShare ? "files_sharing" : "holdfast"
+        let type: String = isShare ? "share" : "\(event.kind)"
+        let object = String(isShare ? share : id)
+        return [
+            "notification_id": .integer(id), "app": .text(app),
+            "user": .text(self.request.user.text),
+            "datetime": .text(ISOTime.textInSeconds(event.time)),
+            "object_type": .text(type), "object_id": .text(object),
+            "subject": .text(subject), "subjectRich": "", "subjectRichParameters": .object([]),
+            "message": .text(self.message(of: event)), "messageRich": "",
+            "messageRichParameters": .object([]), "link": .text(link), "icon": "",
+            "actions": .array(actions),
+        ]
+    }
+
+    private func describe(hint mount: MountedItem) -> JSONValue {
+        let link = self.request.exchange.url(of: "/ui/#/files/\(mount.item.drive)")
+        let now = self.request.drives.environment.wallClock
+        let steps = "Click your name, then Settings, tick the folder and click Apply."
+        return [
+            "notification_id": .integer(self.hints.id(of: mount)), "app": "holdfast",
+            "user": .text(self.request.user.text), "datetime": .text(ISOTime.textInSeconds(now)),
+            "object_type": "teamDrive", "object_id": .text(mount.item.drive.text),
+            "subject": .text("To sync “\(mount.name)”, select it in Settings"),
+            "message": .text("\(steps) What you delete in it is deleted for the whole team."),
+            "link": .text(link), "actions": [Self.action("Open", "WEB", link)],
+        ]
+    }
+
+    private func message(of event: UserNotification) -> String {
+        guard !Self.dismissible.contains(event.kind) else { return "" }
+        let advice = "This stays until you review it in the web app."
+        guard let change = event.massChange else { return advice }
+        let device = change.device.isEmpty ? "" : " by “\(change.device)”"
+        return "\(change.changed) rewritten and \(change.deleted) deleted\(device). \(advice)"
+    }
+
+    private static func action(
+        _ label: String, _ type: String, _ link: String, isPrimary: Bool = true
+    ) -> JSONValue {
+        [
+            "label": .text(label), "link": .text(link), "type": .text(type),
+            "primary": .bool(isPrimary),
+        ]
+    }
+}

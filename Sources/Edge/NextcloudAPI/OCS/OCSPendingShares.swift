@@ -1,0 +1,78 @@
+import Catalog
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import Primitives
+import WebDAV
+
+/// Lists, accepts and declines the shares that a user hasn't answered.
+@Memberwise struct OCSPendingShares {
+    static let prefix = ["apps", "files_sharing", "api", "v1", "shares", "pending"]
+
+    @Label("_") private let request: DAVRequest
+
+    /// Returns the ID of a received share, which has 31 bits.
+    static func id(of item: DriveItem) -> UInt64 {
+        StableHash.of("\(item.drive):\(item.number)".utf8) & 0x7fff_ffff
+    }
+
+    func call(_ path: [String]) async throws -> JSONValue {
+        guard self.request.subject.scope == nil else {
+            throw DAVProblem(.forbidden, "A scoped session can't answer shares")
+        }
+        let words = Array(path.dropFirst(Self.prefix.count))
+        switch (self.request.head.method.description, words.count, words.last) {
+        case ("GET", 0, _): return try await self.list()
+        case ("POST", 1, _): try await self.answer(words[0], isDeclined: false)
+        case ("DELETE", 1, _), ("POST", 2, "decline"):
+            try await self.answer(words[0], isDeclined: true)
+        default: throw DAVProblem.unknownEndpoint
+        }
+        return []
+    }
+
+    private func answer(_ id: String, isDeclined: Bool) async throws {
+        let notifications = OCSNotifications(self.request)
+        let shares = try await self.request.userDrives.shares()
+        guard let share = shares.first(where: { Self.id(of: $0.notice.item) == UInt64(id) }) else {
+            return try notifications.refuseAction(
+                DAVProblem(.notFound, "This is no longer shared with you"))
+        }
+        // An outdated notification must not remove a folder that was accepted on another device.
+        guard share.state != .accepted else { return }
+        let item = share.notice.item
+        let entries = try await notifications.unread().filter {
+            $0.notification.kind == .shared && $0.notification.item == item
+        }
+        try await self.request.userDrives.answerShare(of: item, isDeclined: isDeclined)
+        // This wakes the user's push connections, even if the answer is in a team's group.
+        try await notifications.dismiss(entries)
+    }
+
+    private func list() async throws -> JSONValue {
+        let shares = try await self.request.userDrives.shares().filter { $0.state == .pending }
+        var items = try await self.request.userDrives.locatedItems(of: shares.map(\.notice.item))
+        var documents: [JSONValue] = []
+        for share in shares {
+            let notice = share.notice
+            // An item may be shared with both the user and a team.
+            guard let located = items.removeValue(forKey: notice.item) else { continue }
+            let number = self.request.syncID(of: located.item, in: notice.item.drive).number
+            let sender = await self.request.directory.displayName(of: notice.sharedBy)
+            let path = JSONValue.text("/\(notice.name)")
+            let kind: Int = notice.recipient == self.request.user ? 0 : 1
+            let seconds = share.recorded.milliseconds / 1_000
+            documents.append([
+                "id": .text(String(Self.id(of: notice.item))), "share_type": .integer(kind),
+                "share_with": .text(notice.recipient.text),
+                "permissions": .integer(located.role.sharePermissions(on: located.item)),
+                "stime": .integer(seconds), "uid_owner": .text(notice.sharedBy.text),
+                "displayname_owner": .text(sender), "path": path, "file_target": path,
+                "item_type": notice.isFolder ? "folder" : "file",
+                "item_source": .integer(number), "file_source": .integer(number),
+            ])
+        }
+        return .array(documents)
+    }
+}

@@ -1,0 +1,63 @@
+import Formats
+import SimulatedAPI
+import TestSupport
+import Testing
+
+/// The activity of drives and files in Nextcloud's apps.
+@Suite struct AppActivityTests {
+    private static let line = "GET /ocs/v2.php/apps/activity/api/v2/activity"
+    private static let all = line + "?format=json"
+    private static let ofFile = line + "/filter?format=json&object_type=files&object_id="
+
+    @Test func `pages have each change once, newest first, and end with 304`() throws {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            for name in ["a", "b", "c"] {
+                try await dora.create(name)
+                try await dora.api.wait(.milliseconds(10))
+            }
+            let unfiltered = try await dora.desktop.expect(200, Self.ofFile + "0&sort=asc")
+            expectEqual(unfiltered.string("ocs.data.1.subject"), "dora added c")
+            for app in MobileApp.allCases {
+                let phone = dora.with(headers: app.headers)
+                var since = "0"
+                for paths in [["/c", "/b"], ["/a"]] {
+                    let page = try await phone.expect(200, "\(Self.all)&limit=2&since=\(since)")
+                    expectEqual(page.rows("ocs.data", "object_name"), paths)
+                    since = page.requiredHeader("x-activity-last-given")
+                    expectTrue(app == .iOS || Int32(since) != nil)
+                }
+                try await phone.expect(304, "\(Self.all)&since=\(since)")
+            }
+        }
+    }
+
+    @Test func `a recipient sees a file's changes since the share, without former names`() throws {
+        try DAVClient.run(.nextcloud) { dora, carl in
+            try await carl.create("Plans/", "Plans/old", "secret")
+            try await carl.share("Plans", with: dora)
+            try await dora.waitFor("Plans (carl)/", permissions: "SGDNVCK")
+            try await carl.expect(204, "PUT Plans/old", "new")
+            try await carl.api.wait(.milliseconds(10))
+            try await carl.expect(201, "MOVE Plans/old", to: "Plans/a")
+            let id = try await dora.property("oc:fileid", of: "Plans (carl)/a")
+            let page = try await dora.expect(200, Self.ofFile + id)
+            expectEqual(page.rows("ocs.data", "subject"), ["carl renamed a", "carl edited a"])
+            expectEqual(page.string("ocs.data.0.object_name"), "/Plans (carl)/a")
+            let secret = try await carl.property("oc:fileid", of: "secret")
+            try await dora.expect(404, Self.ofFile + secret)
+            try await dora.expect(304, Self.all)
+        }
+    }
+
+    @Test func `a team's editor sees a file's changes, but not the drive's log`() throws {
+        try DAVClient.run(.nextcloud, withSlotsFor: ["ada", "crew"]) { dora, _ in
+            try await DAVClient.createTeam(of: dora)
+            try await dora.api.eventually { try await dora.permissions()["crew (team)/"] != nil }
+            try await dora.create("crew (team)/a")
+            let id = try await dora.property("oc:fileid", of: "crew (team)/a")
+            let page = try await dora.expect(200, Self.ofFile + id)
+            expectEqual(page.rows("ocs.data", "object_name"), ["/crew (team)/a"])
+            try await dora.expect(304, Self.all)
+        }
+    }
+}
