@@ -156,11 +156,26 @@ package final class DriveAccess: Sendable {
         package var conditions: SaveConditions?
         /// If set, the content becomes an old version of the file.
         var imported: ImportedVersion?
+        /// If set, a failed precondition creates a conflict copy at the first free path of these.
+        /// They are numbered from 1, and end with `nil`.
+        package var conflictPath: (@Sendable (Int) -> ItemPath?)?
+        private var conflictCount = 0
 
         package init(to path: ItemPath, in drive: BucketName, by subject: some SubjectConvertible) {
             self.path = path
             self.drive = drive
             self.subject = subject.subject
+        }
+
+        /// Moves on to the next `conflictPath`. Returns `false` if the refusal is final.
+        package mutating func divert(after refusal: DriveRefusal) -> Bool {
+            guard refusal == .changed, let path = self.conflictPath?(self.conflictCount + 1) else {
+                return false
+            }
+            self.conflictCount += 1
+            self.path = path
+            self.precondition = .absent
+            return true
         }
     }
 
@@ -168,23 +183,25 @@ package final class DriveAccess: Sendable {
     package func store(
         _ source: any BodySource, _ upload: Upload, on loop: any EventLoop, deadline: Instant
     ) async throws -> LocatedItem {
+        var upload = upload
         guard upload.attributes.fitsDrive else { throw DriveRefusal.mediaTypeTooLong }
         try self.objects.bodies.checkSize(upload.declared)
         let bucket = try await self.open(upload.drive, deadline: deadline)
         let isOwn = bucket.bucket.owner == upload.subject.user.owner
         let size = upload.declared.sizeBytes
         let isInline = size.map { $0 <= self.objects.bodies.inlineBytes } ?? false
-        let isTrusted = isOwn && size ?? 0 < Self.largeFileBytes
+        let isTrusted = isOwn && size ?? 0 < Self.largeFileBytes && upload.conflictPath == nil
         // An old version doesn't count against the quota for files.
         if upload.imported == nil, !isTrusted, !isInline {
-            try await self.preflight(for: upload, deadline: deadline)
+            try await self.preflight(for: &upload, deadline: deadline)
         }
         if !isOwn, !isInline {
             self.requireWritePermission(at: upload.path, in: upload.drive, for: upload.subject)
         }
         let outcome: DriveOutcome
         do {
-            outcome = try await self.store(source, upload, in: bucket, on: loop, deadline: deadline)
+            outcome = try await self.store(
+                source, &upload, in: bucket, on: loop, deadline: deadline)
         } catch AccessError.quotaExceeded { throw DriveRefusal.quotaExceeded }
         switch outcome {
         case .itemChanged(let located):
@@ -207,7 +224,14 @@ package final class DriveAccess: Sendable {
     /// Throws if the group would refuse the file, so that large bodies aren't sent and stored in
     /// vain. The group still decides at commit. Owners' small files skip this, since they arrive
     /// faster than the check. So do all inline files, which reach no store before the commit.
-    func preflight(for upload: Upload, deadline: Instant) async throws {
+    func preflight(for upload: inout Upload, deadline: Instant) async throws {
+        while let refusal = try await self.expectedRefusal(of: upload, deadline: deadline) {
+            guard upload.divert(after: refusal) else { throw refusal }
+        }
+    }
+
+    private func expectedRefusal(of upload: Upload, deadline: Instant) async throws -> DriveRefusal?
+    {
         var query = UploadPreflightQuery(
             for: upload.declared.sizeBytes ?? 0, at: upload.path, in: upload.drive,
             by: upload.subject
@@ -215,9 +239,7 @@ package final class DriveAccess: Sendable {
         query.now = self.clusterTime
         query.precondition = upload.precondition
         query.createsParents = upload.createsParents
-        if let refusal = try await self.query(query, deadline: deadline).refusal {
-            throw refusal
-        }
+        return try await self.query(query, deadline: deadline).refusal
     }
 
     /// Returns a drive's usage. It asks as the owner, since an uploader may not see it.
@@ -241,8 +263,8 @@ package final class DriveAccess: Sendable {
     private static let largeFileBytes: UInt64 = 256 << 10
 
     private func store(
-        _ source: any BodySource, _ upload: Upload, in bucket: OpenBucket, on loop: any EventLoop,
-        deadline: Instant
+        _ source: any BodySource, _ upload: inout Upload, in bucket: OpenBucket,
+        on loop: any EventLoop, deadline: Instant
     ) async throws -> DriveOutcome {
         let bodies = self.objects.bodies
         let sender = LiveSubject(upload.subject, self)
@@ -256,7 +278,7 @@ package final class DriveAccess: Sendable {
             source, declared, for: destination, on: loop, deadline: deadline)
         let file = NewFile(body, attributes: upload.attributes, details: upload.details)
         let subject = try await sender.current(deadline: body.commitDeadline)
-        func put(_ content: FileContent) -> PutFile {
+        func put(_ content: FileContent, as upload: Upload) -> PutFile {
             var put = PutFile(
                 file, content, to: upload.path, in: upload.drive, by: subject,
                 missingFolders: upload.missingFolders, precondition: upload.precondition)
@@ -264,20 +286,27 @@ package final class DriveAccess: Sendable {
             put.conditions = upload.conditions
             return put
         }
-        switch body.content {
-        case .row(let row):
-            return try await bodies.submit(
-                referencing: row, in: bucket, on: loop, deadline: body.commitDeadline
-            ) { put(.object($0)) }
-        case .upload(let long):
-            return try await bodies.submit(
-                put(.upload(long.name.id, revision: long.revision, long.parts)), referencing: long,
-                on: loop, deadline: body.commitDeadline
-            ) { outcome in
-                if case .driveRefused = outcome { bodies.abandon(long, on: loop) }
-                return outcome
+        func commit(_ upload: Upload) async throws -> DriveOutcome {
+            switch body.content {
+            case .row(let row):
+                return try await bodies.submit(
+                    referencing: row, in: bucket, on: loop, deadline: body.commitDeadline
+                ) { put(.object($0), as: upload) }
+            case .upload(let long):
+                return try await bodies.submit(
+                    put(.upload(long.name.id, revision: long.revision, long.parts), as: upload),
+                    referencing: long, on: loop, deadline: body.commitDeadline
+                ) { $0 }
             }
         }
+        var outcome = try await commit(upload)
+        while case .driveRefused(let refusal) = outcome, upload.divert(after: refusal) {
+            outcome = try await commit(upload)
+        }
+        if case .driveRefused = outcome, case .upload(let long) = body.content {
+            bodies.abandon(long, on: loop)
+        }
+        return outcome
     }
 
     // MARK: Revoking transfers in progress (see `LiveAuthorization`)

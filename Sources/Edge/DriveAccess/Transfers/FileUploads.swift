@@ -280,12 +280,12 @@ package struct FileUploads: Sendable {
         _ parts: UploadParts, as target: DriveAccess.Upload, checksums: [ObjectChecksum] = [],
         on loop: any EventLoop
     ) async throws -> LocatedItem {
+        var target = target
         let (table, drive) = (try parts.table(), parts.name.bucket)
         let sender = LiveSubject(target.subject, self.drives)
         // Hashing may read gigabytes. The parts count against the quota already.
-        var unsized = target
-        unsized.declared.sizeBytes = nil
-        try await self.drives.preflight(for: unsized, deadline: self.drives.objects.callDeadline)
+        target.declared.sizeBytes = nil
+        try await self.drives.preflight(for: &target, deadline: self.drives.objects.callDeadline)
         let hashes = try await parts.hashes(from: self.drives, on: loop)
         var details = target.details
         details.contentHash = hashes.content
@@ -296,12 +296,21 @@ package struct FileUploads: Sendable {
             checksums: checksums + (hasCRC ? [] : parts.checksums), attributes: target.attributes,
             details: details)
         let subject = try await sender.current(deadline: self.drives.objects.callDeadline)
-        var put = PutFile(
-            file, .upload(parts.name.id, revision: parts.revision, table, leftOut: parts.leftOut),
-            to: target.path, in: drive, by: subject, missingFolders: target.missingFolders,
-            precondition: target.precondition)
-        put.blocks = hashes.spanning
-        return try await self.drives.change(put, deadline: self.drives.objects.callDeadline)
+        while true {
+            var put = PutFile(
+                file,
+                .upload(parts.name.id, revision: parts.revision, table, leftOut: parts.leftOut),
+                to: target.path, in: drive, by: subject, missingFolders: target.missingFolders,
+                precondition: target.precondition)
+            put.blocks = hashes.spanning
+            do {
+                return try await self.drives.change(put, deadline: self.drives.objects.callDeadline)
+            } catch {
+                guard let refusal = error as? DriveRefusal, target.divert(after: refusal) else {
+                    throw error
+                }
+            }
+        }
     }
 
     // MARK: Combining parts
