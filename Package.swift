@@ -206,7 +206,7 @@ let table = """
     Sources/Edge/SignedURLs: Catalog ClusterClient Cryptography Formats Gateway HTTPSyntax
         HTTPTransport IORuntime ObjectAccess Primitives Signing
     Sources/Edge/WebDAV: Catalog Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport
-        IORuntime ObjectAccess Primitives
+        IORuntime ObjectAccess Primitives SyncPlan
     Sources/Edge/WebUI: Catalog ClusterClient Compression Cryptography DriveAccess Formats Gateway
         HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives WebApp
 

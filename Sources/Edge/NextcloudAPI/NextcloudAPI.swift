@@ -42,7 +42,10 @@ package struct NextcloudAPI: EdgeAPI {
         do {
             if try await self.respondWithoutCredentials(to: exchange) { return }
             var request = try await self.dav.authenticate(exchange)
-            if ClientQuirks(exchange.head).isDesktopSync {
+            let quirks = ClientQuirks(exchange.head)
+            if quirks.isFileProvider {
+                request.makeDevice = { FileProviderDevice($0, in: $1) }
+            } else if quirks.isDesktopSync {
                 request.makeDevice = { DesktopDevice($0, in: $1) }
             }
             if try await OCSOperations.handle(request, self) { return }
@@ -104,7 +107,7 @@ package struct NextcloudAPI: EdgeAPI {
     private func noteRefusal(of request: DAVRequest, at path: DAVPath?) async throws {
         let isMove = request.head.method == Method("MOVE")
         guard isMove || [.put, .delete, Method("MKCOL")].contains(request.head.method),
-            request.makeDevice != nil
+            ClientQuirks(request.head).isSyncEngine
         else { return }
         func note(_ path: DAVPath?) async throws {
             guard case .item(let drive, let item) = path?.place else { return }

@@ -12,6 +12,9 @@ package struct ClientQuirks {
     /// that they replace, so an upload or move without a condition expects the destination to be
     /// new.
     package let isDesktopSync: Bool
+    /// Whether a WebDAV request is from the desktop client's virtual files on macOS. Unlike the
+    /// sync engine, the File Provider has no sync runs, and often replaces files without an ETag.
+    package let isFileProvider: Bool
     /// Whether the client treats names that differ only in case as the same file.
     let isCaseInsensitive: Bool
 
@@ -27,10 +30,20 @@ package struct ClientQuirks {
         let isOwnCloudPhone = agent.containsBytes("ownCloud-android/")
         self.unreadableProperty = isOwnCloudPhone ? .dav("creationdate") : nil
         self.unlimitedQuota = isOwnCloudPhone ? -3 : nil
-        self.isDesktopSync = agent.containsBytes("mirall/")
+        let isExtension = agent.hasBytePrefix("Nextcloud-macOS/")
+        let isDesktop = isExtension || agent.containsBytes("mirall/")
+        self.isDesktopSync = isDesktop
+        // Both have the same User-Agent. Only the File Provider sends the first header, and only
+        // the sync engine the second, though a proxy may add it.
+        self.isFileProvider =
+            isDesktop && (isExtension || agent.containsBytes("(Macintosh)"))
+            && (head.headers.contains("ocs-apirequest") || !head.headers.contains("x-request-id"))
         self.isCaseInsensitive = ["Microsoft-WebDAV", "Microsoft Office", "WebDAVFS", "WebDAVLib"]
             .contains { agent.hasPrefix($0) }
     }
+
+    /// Whether this is a desktop client that mirrors folders in sync runs.
+    package var isSyncEngine: Bool { self.isDesktopSync && !self.isFileProvider }
 
     /// Returns whether a client that requests `path` means this item.
     ///
@@ -68,13 +81,13 @@ package struct ClientQuirks {
         guard [.get, .head, Method("PROPFIND")].contains(method) else {
             return try self.checkCaseConflict(asked, of: present)
         }
-        throw self.isDesktopSync ? DAVProblem.moved : DAVProblem.notFound
+        throw self.isSyncEngine ? DAVProblem.moved : DAVProblem.notFound
     }
 
     private func distinguishes(_ one: ItemName, _ other: ItemName) -> Bool {
         guard !self.isCaseInsensitive else { return false }
         // Two Unicode normalizations are different names on Linux, but the same name on macOS.
-        return self.isDesktopSync ? one.utf8 != other.utf8 : one.description != other.description
+        return self.isSyncEngine ? one.utf8 != other.utf8 : one.description != other.description
     }
 
     private func checkCaseConflict(_ asked: ItemName, of present: ItemName) throws {
@@ -119,7 +132,7 @@ extension DAVRequest {
     /// moved with its parent; after a 404, the client would skip it and miss its changes.
     func checkFolder(ofMissing item: ItemPath, in drive: BucketName) async throws {
         let quirks = ClientQuirks(self.head)
-        guard quirks.isDesktopSync, !item.names.isEmpty else { return }
+        guard quirks.isSyncEngine, !item.names.isEmpty else { return }
         let path = ItemPath(from: item.start, item.names.dropLast())
         guard let folder = try await self.find(path, in: drive),
             quirks.matches(folder.located, by: path)

@@ -12,6 +12,12 @@ package protocol SyncDevice {
     /// Records that the client has the current state of items, after a transfer or a move.
     func didTransfer(_ items: [LocatedItem]) async
 
+    /// Records that the client has downloaded or uploaded all of a file's current version.
+    func didTransferContent(of file: Item) async
+
+    /// Returns the version of a file that the client last transferred, or `nil` if it is unknown.
+    func lastVersion(of file: Item) async throws -> VersionID?
+
     /// Prepares for a file to be stored at `target`, and returns the target's new state.
     func prepareForFile(at target: DAVTarget) async throws -> DAVTarget
 

@@ -9,7 +9,7 @@ import WebDAV
 
 extension DesktopDevice {
     /// A subtree that the device has seen completely.
-    private struct Part: Sendable {
+    struct Part: Sendable {
         let number: ItemNumber
         let change: VersionID
     }
@@ -28,8 +28,7 @@ extension DesktopDevice {
             deadline: self.request.deadline)
         guard let run = page.run, let notes = page.items.last else { throw DAVProblem.unknownRun }
         switch SyncEvidence(run, page.items).verdict(on: ItemState(item), notes) {
-        case .unseen:
-            throw DAVProblem(.preconditionFailed, "The item has changed on the server. Sync again")
+        case .unseen: throw DAVProblem.unseen
         case .seen: break
         case .folderSeen(let evidence):
             var parts: [Part] = []
@@ -71,7 +70,7 @@ extension DesktopDevice {
     }
 
     /// Deletes the given subtrees and keeps the rest of the folder.
-    private func delete(_ parts: [Part], of folder: Item) async throws {
+    func delete(_ parts: [Part], of folder: Item) async throws {
         // The client forgets the folder, and finds it again only if its ancestors' ETags change.
         if parts.isEmpty {
             try await self.renewETag(of: folder)

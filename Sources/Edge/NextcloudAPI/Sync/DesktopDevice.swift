@@ -22,10 +22,10 @@ struct DesktopDevice: SyncDevice {
     /// How long a completed transfer waits for its note.
     private static let transferNoteTimeout: Duration = .seconds(2)
 
-    init(_ request: DAVRequest, in drive: BucketName) {
+    init(_ request: DAVRequest, in drive: BucketName, table: DeviceNotes.Table = .syncEngine) {
         self.request = request
         self.drive = drive
-        self.notes = DeviceNotes(request, in: drive)
+        self.notes = DeviceNotes(request, in: drive, table: table)
     }
 
     func willList(_ page: ListedPage) async throws -> [DriveItem: String] {
@@ -56,6 +56,10 @@ struct DesktopDevice: SyncDevice {
     func didTransfer(_ items: [LocatedItem]) async {
         await self.note(items.map { .transferred(ItemState($0.item), ancestors: $0.ancestors) })
     }
+
+    /// The sync engine sends the ETag of each file that it replaces, so versions aren't noted.
+    func didTransferContent(of file: Item) async {}
+    func lastVersion(of file: Item) async throws -> VersionID? { nil }
 
     func note(_ transfers: [SyncNote]) async {
         do {
@@ -154,7 +158,7 @@ struct DesktopDevice: SyncDevice {
         let device: DesktopDevice
         /// The path of item numbers that ends with the folder.
         let ancestors: [ItemNumber]
-        let run: SyncRun
+        let run: SyncRun?
         var buffered: ArraySlice<(Item, ItemNotes)> = []
         var after: [UInt8]?
         var hasMore = true
@@ -181,6 +185,9 @@ struct DesktopDevice: SyncDevice {
 }
 
 extension DAVProblem {
+    /// The client deletes an item in a state that it isn't known to have seen.
+    static let unseen = DAVProblem(
+        .preconditionFailed, "The item has changed on the server. Sync again")
     /// The leader lacks some of the client's listings. The client lists again and retries.
     static let unknownRun = DAVProblem(
         .preconditionFailed, "The sync was interrupted on the server. Sync again")

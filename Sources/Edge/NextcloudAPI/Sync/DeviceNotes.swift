@@ -10,18 +10,25 @@ import WebDAV
 
 /// The notes that the leader of a drive's group keeps on the sync client behind a request.
 struct DeviceNotes: Sendable {
+    /// Separates the notes on one device, which may run both a sync engine and a File Provider.
+    enum Table: String {
+        case syncEngine, placeholders, contents
+    }
+
     private let metadata: Metadata
     private let drive: BucketName
     private let device: UInt64
 
-    init(_ request: DAVRequest, in drive: BucketName) {
+    init(_ request: DAVRequest, in drive: BucketName, table: Table = .syncEngine) {
         // A password opens a session at each edge and every hour, so that can't identify a device.
         // The address and the label separate machines that share a password or token.
         let (session, label) = (request.signedIn.session, WebDAVAPI.sessionLabel(request.head))
-        let credential =
-            WebDAVAPI.isOpenedByPassword(session) ? "password" : session.token.description
-        let name =
-            "\(drive) \(request.user) \(credential) \(request.exchange.clientAddress) \(label)"
+        let hasPassword = WebDAVAPI.isOpenedByPassword(session)
+        let credential = hasPassword ? "password" : session.token.description
+        // A File Provider's notes must outlast a change of network, since no run renews them.
+        let address = hasPassword || table == .syncEngine ? "\(request.exchange.clientAddress)" : ""
+        let prefix = table == .syncEngine ? "" : "\(table.rawValue)/"
+        let name = "\(prefix)\(drive) \(request.user) \(credential) \(address) \(label)"
         self.metadata = request.drives.objects.metadata
         self.drive = drive
         // The client chooses its label, and must not be able to pass for another device.

@@ -29,7 +29,8 @@ extension ChunkedUploads {
             throw DAVProblem(.preconditionFailed, "The destination already exists")
         }
         try await self.request.checkConditions(target)
-        let precondition = try self.request.precondition(forBytesAt: target)
+        var file = FileMethods.upload(to: target, self.request)
+        try await FileMethods.setPrecondition(of: &file, at: target, nil, self.request)
         let sums = try ClientChecksums(self.request.head.headers)
         var parts = try await self.parts(of: folder)
         let size =
@@ -38,17 +39,15 @@ extension ChunkedUploads {
             throw DAVProblem.malformed("Some chunks of the file are missing")
         }
         parts.keep(only: chunks.map(\.number))
-        var file = FileMethods.upload(to: target, self.request)
         file.details.modifiedNanoseconds = try FileMethods.modified(self.request.head.headers)
         file.details.createdSeconds = FileMethods.created(self.request.head.headers)
-        file.precondition = precondition
         file.declared.sizeBytes = chunks.reduce(0) { $0 + $1.size }
         file.declared.md5 = sums.md5
         let loop = self.request.exchange.loop
         let source = ObjectBody(try await parts.read(from: self.request.drives.objects, on: loop))
         let body = SHA1Body(source, expected: sums.sha1)
         let located: LocatedItem
-        if target.drive == folder.upload.bucket {
+        if file.drive == folder.upload.bucket {
             // No edge has seen the whole file, so its checksums are verified by reading it back.
             var md5 = MD5Digest()
             while sums.sha1 != nil || sums.md5 != nil {
@@ -66,7 +65,8 @@ extension ChunkedUploads {
             try? await self.abort(folder, isStored: true)
         }
         await FileMethods.respond(
-            located, in: target.drive, isNew: target.located == nil, self.request)
+            stored: located, in: file.drive, isNew: located.item.number != target.item?.number,
+            self.request)
     }
 
     private static let readBytes = 8 << 20

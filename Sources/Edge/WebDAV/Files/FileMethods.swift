@@ -31,7 +31,9 @@ package enum FileMethods {
             found, in: drive, for: request.subject, of: request.drives, to: request.exchange,
             modified: quirks.time(found.item.modified), etag: found.item.davETag)
         if request.head.method == .get, request.exchange.cause == nil {
-            await request.device(in: drive)?.didTransfer([found.located])
+            let device = request.device(in: drive)
+            if request.exchange.status == .ok { await device?.didTransferContent(of: found.item) }
+            await device?.didTransfer([found.located])
         }
     }
 
@@ -68,9 +70,23 @@ package enum FileMethods {
         try await request.checkConditions(target)
         var upload = self.upload(to: target, request)
         let sums = try self.describe(&upload, by: request.head)
-        upload.precondition = try request.precondition(forBytesAt: target, sums)
+        try await self.setPrecondition(of: &upload, at: target, sums, request)
         let stored = try await self.store(SHA1Body(source, expected: sums.sha1), upload, request)
-        await self.respond(stored, in: target.drive, isNew: target.located == nil, request)
+        await self.respond(
+            stored: stored, in: upload.drive, isNew: stored.item.number != target.item?.number,
+            request)
+    }
+
+    /// Limits what an upload may replace. An `UnconditionalSave` may also change its destination.
+    package static func setPrecondition(
+        of upload: inout DriveAccess.Upload, at target: DAVTarget, _ sums: ClientChecksums?,
+        _ request: DAVRequest
+    ) async throws {
+        if UnconditionalSave.isRequested(by: request.head) {
+            try await UnconditionalSave.prepare(&upload, at: target, request)
+        } else {
+            upload.precondition = try request.precondition(forBytesAt: target, sums)
+        }
     }
 
     package static func upload(to target: DAVTarget, _ request: DAVRequest) -> DriveAccess.Upload {
@@ -144,6 +160,14 @@ package enum FileMethods {
         } catch DriveRefusal.noSuchItem { throw DAVProblem.noFolder }
     }
 
+    /// Sends the response to a successful upload.
+    package static func respond(
+        stored: LocatedItem, in drive: BucketName, isNew: Bool, _ request: DAVRequest
+    ) async {
+        await request.device(in: drive)?.didTransferContent(of: stored.item)
+        await self.respond(stored, in: drive, isNew: isNew, request)
+    }
+
     /// Sends the response to a successful write: 201 or 204, with the item's ETag and ID.
     package static func respond(
         _ located: LocatedItem, in drive: BucketName, isNew: Bool, _ request: DAVRequest
@@ -193,7 +217,7 @@ package enum FileMethods {
     static func delete(_ request: DAVRequest, _ path: DAVPath) async throws {
         do { try await self.findAndDelete(request, path) } catch {
             throw DAVProblem(of: error).status == .notFound
-                && ClientQuirks(request.head).isDesktopSync
+                && ClientQuirks(request.head).isSyncEngine
                 ? DAVProblem.moved : error
         }
     }

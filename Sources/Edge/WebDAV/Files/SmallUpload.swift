@@ -17,7 +17,8 @@ struct SmallUpload {
     /// Returns `nil` unless the request is such a `PUT`.
     init?(_ head: RequestHead) {
         guard head.method == .put, !head.isChunked, let size = head.contentLength,
-            size <= CatalogLimits.inlineBytes, var rest = Conditions(head.headers)
+            size <= CatalogLimits.inlineBytes, !UnconditionalSave.isRequested(by: head),
+            var rest = Conditions(head.headers)
         else { return nil }
         let quirks = ClientQuirks(head)
         self.conditions.isCaseSensitive = !quirks.isCaseInsensitive
@@ -71,7 +72,7 @@ struct SmallUpload {
         do {
             stored = try await request.store(body, upload)
         } catch let refusal as DriveRefusal where refusal != .locked { return false }
-        await FileMethods.respond(stored, in: drive, isNew: !stored.isReplacement, request)
+        await FileMethods.respond(stored: stored, in: drive, isNew: !stored.isReplacement, request)
         return true
     }
 }
