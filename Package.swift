@@ -197,8 +197,8 @@ let table = """
         Primitives Signing WebApp Wire
     Sources/Edge/Gateway: CachePolicy Catalog ClusterClient Compression Cryptography DriveAccess
         Formats HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives Signing Telemetry Wire
-    Sources/Edge/NextcloudAPI: Catalog ClusterClient Cryptography DriveAccess Formats Gateway
-        HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives Signing Telemetry WebDAV
+    Sources/Edge/NextcloudAPI: Catalog ClusterClient Compression Cryptography DriveAccess Formats
+        Gateway HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives Signing Telemetry WebDAV
     Sources/Edge/ObjectAccess: CachePolicy Catalog ChunkProtocol ClusterClient Compression
         Cryptography IORuntime PeerTransport Placement Primitives Telemetry Wire
     Sources/Edge/S3API: Catalog Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport

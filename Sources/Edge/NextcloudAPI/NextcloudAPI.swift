@@ -16,7 +16,7 @@ import WebDAV
 /// The API for Nextcloud and ownCloud clients.
 ///
 /// It must precede `WebDAVAPI` in an edge's list of APIs, because it also takes the requests below
-/// `/dav` that need its extensions.
+/// `/dav` that need its extensions. It must precede `WebUI` too, for `WizardRequest`.
 package struct NextcloudAPI: EdgeAPI {
     let dav: WebDAVAPI
     let unknown: UnknownEndpoints
@@ -34,6 +34,7 @@ package struct NextcloudAPI: EdgeAPI {
 
     package static func handles(_ head: RequestHead) -> Bool {
         if self.prefixes.contains(where: head.hasPathPrefix) { return !head.isOnlyForS3 }
+        if WizardRequest(head) != nil { return true }
         return WebDAVAPI.handles(head)
             && (!WebDAVAPI.implements(head.method) || ClientQuirks(head).isDesktopSync)
     }
@@ -53,6 +54,7 @@ package struct NextcloudAPI: EdgeAPI {
             if exchange.head.path.elementsEqual("/remote.php/dav/bulk".utf8) {
                 return try await BulkUpload.serve(request)
             }
+            if try await AvatarOperations.handle(request) { return }
             if try await SearchMethods.handle(request) { return }
             try await self.respondWithWebDAV(to: request)
         } catch {
@@ -68,7 +70,10 @@ package struct NextcloudAPI: EdgeAPI {
         if head.method == .options {
             await WebDAVAPI.options(exchange)
         } else if isRead, head.path.elementsEqual("/status.php".utf8) {
-            await OCSOperations.respond(exchange, OCSOperations.status(for: head))
+            let brand = await self.dav.users.directory.brand()
+            await OCSOperations.respond(exchange, OCSOperations.status(for: head, brand))
+        } else if let wizard = WizardRequest(head) {
+            try await wizard.respond(to: exchange, self.logins)
         } else if isRead, head.path.elementsEqual("/index.php/204".utf8) {
             // The mobile apps' connectivity check.
             await exchange.respond(.noContent, exchange.makeHeaders())

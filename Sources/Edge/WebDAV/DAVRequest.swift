@@ -16,6 +16,7 @@ package struct DAVRequest: DriveRequest {
     package let exchange: APIExchange
     package let drives: DriveAccess
     package let mounts: Mounts
+    package let directory: UserDirectory
     package let signedIn: SignedInUser
     /// The identity that drives check permissions against.
     package let subject: Subject
@@ -24,11 +25,12 @@ package struct DAVRequest: DriveRequest {
 
     init(
         _ exchange: APIExchange, _ drives: DriveAccess, _ mounts: Mounts,
-        _ signedIn: SignedInUser
+        _ directory: UserDirectory, _ signedIn: SignedInUser
     ) {
         self.exchange = exchange
         self.drives = DriveAccess(drives, authorization: exchange.authorization)
         self.mounts = mounts
+        self.directory = directory
         self.signedIn = signedIn
         var subject = signedIn.subject(at: exchange.clientAddress)
         let tokens = exchange.head.ifText.flatMap(IfHeader.init)?.tokens ?? []
@@ -113,6 +115,13 @@ package struct DAVRequest: DriveRequest {
         } catch DriveRefusal.noSuchItem, DriveRefusal.noSuchDrive {
             return nil
         }
+    }
+
+    /// Returns the display name of an item's owner, or `nil` unless the client asks for it.
+    package func ownerName(of item: LocatedItem, for wanted: PropertySelection) async -> String? {
+        guard wanted.includes(.ownCloud("owner-display-name")), let name = UserName(item.owner.text)
+        else { return nil }
+        return await self.directory.displayName(of: name)
     }
 
     // MARK: Headers and body

@@ -50,7 +50,7 @@ package struct WebDAVAPI: EdgeAPI {
         let user = try await self.users.user(
             withBasicAuth: exchange, label: Self.sessionLabel(exchange.head))
         guard let user else { throw DAVProblem.notSignedIn }
-        return DAVRequest(exchange, self.drives, self.mounts, user)
+        return DAVRequest(exchange, self.drives, self.mounts, self.users.directory, user)
     }
 
     /// Returns the label of the session that a password opens for this client.

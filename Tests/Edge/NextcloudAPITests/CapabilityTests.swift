@@ -15,6 +15,14 @@ import Testing
             "checksums.preferredUploadType checksums.supportedTypes core.pollinterval core.webdav-root"
         ),
         (AppLockTests.self, "files.api-feature-lock-type files.locking"),
+        (
+            AppearanceTests.self,
+            """
+            theming.name theming.slogan theming.url theming.logo theming.color theming.color-text
+            theming.color-element theming.background theming.background-plain
+            theming.background-default
+            """
+        ),
         (BulkUploadTests.self, "dav.bulkupload"),
         (ChunkedUploadTests.self, "dav.chunking files.bigfilechunking"),
         (TrashAndVersionTests.self, "files.undelete files.versioning"),

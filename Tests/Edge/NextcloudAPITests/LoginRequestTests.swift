@@ -62,11 +62,10 @@ import Testing
             for path in [
                 "user_status/api/v1/user_status",
                 "user_status/api/v1/predefined_statuses", "files/api/v1/directEditing",
-                "recommendations/api/v1/recommendations", "terms_of_service/terms",
+                "recommendations/api/v1/recommendations",
             ] {
                 try await phone.ocs("GET apps/\(path)", status: 404)
             }
-            try await phone.expect(404, "GET /index.php/avatar/dora/128")
             try await phone.expect(
                 404, "POST /index.php/core/wipe/check", "token=\(phone.password ?? "")")
             try await phone.expect(204, "GET /index.php/204")

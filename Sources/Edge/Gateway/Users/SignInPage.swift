@@ -48,7 +48,7 @@ package enum SignInPage {
             <html lang="en">
             <meta charset="utf-8">
             <meta name="viewport" content="width=device-width, initial-scale=1">
-            <title>Sign in</title>
+            <title>Sign in to \(brand.name.escapedForXML)</title>
             \(brand.links)
             <link rel="stylesheet" href="/ui/link.css">
             <main class="sign-in">

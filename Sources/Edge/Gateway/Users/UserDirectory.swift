@@ -62,6 +62,9 @@ import Primitives
     private let configs = UserDirectory.settingCache(of: ClusterConfig.self)
     private let entries = TTLCache<Key, [Entry]>(
         lifetime: UserDirectory.lifetime, refreshAge: UserDirectory.lifetime, maxEntries: 1)
+    private let displayNames = TTLCache<UserName, String>(
+        lifetime: UserDirectory.lifetime, maxStaleAge: UserDirectory.maxPolicyAge,
+        maxEntries: 10_000)
 
     private static func settingCache<Value>(of _: Value.Type) -> TTLCache<Key, Value> {
         TTLCache(lifetime: Self.lifetime, maxStaleAge: Self.maxPolicyAge, maxEntries: 1)
@@ -106,6 +109,22 @@ import Primitives
 
     /// Evicts the branding from this edge's cache after it has changed.
     package func forgetBrand() { self.brands.forget(.all) }
+
+    /// Returns the cached display name of a user or team. Returns the name itself if there is none,
+    /// or if metadata doesn't answer soon.
+    package func displayName(of name: UserName) async -> String {
+        let deadline = self.environment.now + MetadataOutage.timeout
+        do {
+            return try await self.displayNames.valueOrStale(
+                name, in: self.environment, deadline: deadline
+            ) { (end: Instant) async throws -> String? in
+                if let user = try await self.find(UserQuery(name), deadline: end) {
+                    return user.displayName.isEmpty ? name.text : user.displayName
+                }
+                return try await self.find(TeamQuery(name), deadline: end)?.title ?? name.text
+            } ?? name.text
+        } catch { return name.text }
+    }
 
     /// Returns the first name that belongs to no user, team or owner of an access key.
     package func firstUnknown(of owners: [OwnerID], deadline: Instant) async throws -> OwnerID? {

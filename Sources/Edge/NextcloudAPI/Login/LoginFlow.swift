@@ -96,7 +96,7 @@ struct LoginApp {
     private let system: Int
 
     init(userAgent: String) {
-        let agent = userAgent.lowercased()
+        let agent = DeviceName.split(userAgent: userAgent).app.lowercased()
         func match(_ table: [(String, String)]) -> Int {
             table.dropLast().firstIndex { agent.contains($0.0) } ?? table.count - 1
         }

@@ -42,17 +42,18 @@ struct LoginOperations {
 
     // MARK: Apps that poll (version 2)
 
-    private func begin(_ exchange: APIExchange) async {
+    func begin(_ exchange: APIExchange) async {
         let token = LoginFlow.makePollToken(for: Self.app(of: exchange), in: self.environment)
         guard let flow = LoginFlow(pollToken: token, from: exchange.clientAddress) else {
             brokenInvariant("a new poll token is well-formed")
         }
         let address = exchange.url(of: Self.path + "v2/")
+        let query = DeviceName.declared(in: exchange.head)?.query ?? ""
         await OCSOperations.respond(
             exchange,
             [
                 "poll": ["token": .text(token), "endpoint": .text(address + "poll")],
-                "login": .text("\(address)flow/\(flow.pageToken)"),
+                "login": .text("\(address)flow/\(flow.pageToken)\(query)"),
             ])
     }
 
@@ -104,18 +105,23 @@ struct LoginOperations {
         _ exchange: APIExchange, for app: LoginApp, _ purpose: SignOnFlow.Purpose, isRemote: Bool,
         submit: (UserAuthenticator.SignIn) async throws -> Void
     ) async throws {
+        let device = DeviceName.declared(in: exchange.head)
+        exchange.extendHeaders { $0.addChecked("Accept-CH", DeviceName.modelHeader) }
         func respond(problem: String?, _ status: Status) async throws {
             let config = try await self.users.directory.config()
-            let link = await self.providerLink(config, purpose, label: app.name, exchange)
+            let label = self.label(of: app, on: device, exchange)
+            let link = await self.providerLink(config, purpose, label: label, exchange)
             let page = LoginPage.form(
                 for: app, isRemote: isRemote, providerLink: link, problem: problem,
-                showsPassword: config.allowsPasswords || problem != nil)
+                showsPassword: config.allowsPasswords || problem != nil,
+                asksForDevice: device == nil)
             await self.users.respond(exchange, page: page, status)
         }
         guard exchange.head.method == .post else { return try await respond(problem: nil, .ok) }
         let form = try await RequestParameters(exchange)
         var signIn = UserAuthenticator.SignIn(
-            name: form["username"] ?? "", password: form["password"] ?? "", label: app.name,
+            name: form["username"] ?? "", password: form["password"] ?? "",
+            label: self.label(of: app, on: DeviceName(form["label"] ?? "") ?? device, exchange),
             address: exchange.clientAddress)
         signIn.code = form["code"]?.prefix(bytes: SignInRequest.codeLimitBytes)
         signIn.scope = .allFiles
@@ -127,6 +133,15 @@ struct LoginOperations {
             }
             try await respond(problem: refusal.message, refusal.status)
         }
+    }
+
+    /// Returns a session's label. A device without a name gets a random suffix, since a user may
+    /// have two of a kind.
+    private func label(of app: LoginApp, on device: DeviceName?, _ exchange: APIExchange) -> String
+    {
+        if let device { return "\(app.name) (\(device.text))" }
+        let model = DeviceName.model(in: exchange.head).map { "\($0.text) " } ?? ""
+        return "\(app.name) (\(model)#\(Hex.encode(self.environment.randomBytes(2))))"
     }
 
     /// Returns the HTML of a link to the identity provider, if there is one.
@@ -153,10 +168,14 @@ private enum LoginPage {
          your browser's.</strong> Unless you use a VPN or a proxy, it is probably
          someone else's.</p>
         """
+    private static let deviceField = """
+        <label>What to call this device (optional) <input name="label" type="text"
+         maxlength="40" autocomplete="off"></label>
+        """
 
     static func form(
         for app: LoginApp, isRemote: Bool, providerLink: String, problem: String?,
-        showsPassword: Bool
+        showsPassword: Bool, asksForDevice: Bool
     ) -> String {
         let fields = """
             <label>Username or email <input name="username" type="text" autocomplete="username"
@@ -165,6 +184,7 @@ private enum LoginPage {
              autocomplete="current-password" required></label>
             <label>Two-factor code, if you use one <input name="code" type="text"
              inputmode="numeric" autocomplete="one-time-code"></label>
+            \(asksForDevice ? self.deviceField : "")
             \(problem.map(SignInPage.alert) ?? "")
             <button class="button\(providerLink.isEmpty ? " primary" : "")">Sign in</button>
             """

@@ -25,13 +25,13 @@ enum OCSOperations {
         self.isNextcloud(head) ? 60 : 30_000
     }
 
-    static func status(for head: RequestHead) -> JSONValue {
+    static func status(for head: RequestHead, _ brand: PageBrand) -> JSONValue {
         let version = self.version(for: head).map(String.init).joined(separator: ".")
         return [
             "installed": true, "maintenance": false, "needsDbUpgrade": false,
             "version": .text("\(version).0"), "versionstring": .text(version), "edition": "",
             // Without `extendedSupport`, the mobile apps warn that the server is outdated.
-            "productname": "Holdfast", "extendedSupport": true,
+            "productname": .text(brand.name), "extendedSupport": true,
         ]
     }
 
@@ -87,8 +87,10 @@ enum OCSOperations {
             let rules = try await request.drive(request.user.drive).linkRules()
             let hasLocks = try await request.drives.objects.metadata.hasReached(
                 .secondRelease, deadline: request.deadline)
-            return self.capabilities(for: request.exchange, rules, hasLocks: hasLocks)
-        case ("GET", "cloud/user"): return try await self.user(request)
+            let brand = await request.directory.brand()
+            return self.capabilities(for: request.exchange, rules, brand, hasLocks: hasLocks)
+        case ("GET", _) where OCSAccount.handles(words):
+            return try await OCSAccount.call(words, request)
         case ("DELETE", "core/apppassword"):
             _ = try await api.dav.users.revoke(
                 request.signedIn.session.token, of: request.user, for: request.exchange)
@@ -114,7 +116,7 @@ enum OCSOperations {
     /// Returns the capabilities. Clients enable features from this list alone, so it has only
     /// features that are tested.
     private static func capabilities(
-        for exchange: APIExchange, _ rules: LinkRules, hasLocks: Bool
+        for exchange: APIExchange, _ rules: LinkRules, _ brand: PageBrand, hasLocks: Bool
     ) -> JSONValue {
         let numbers = self.version(for: exchange.head)
         // http becomes ws, and https becomes wss.
@@ -147,32 +149,11 @@ enum OCSOperations {
                 "checksums": [
                     "supportedTypes": ["SHA1", "MD5"], "preferredUploadType": "SHA1",
                 ],
+                "theming": OCSAccount.theming(brand, exchange),
                 // Otherwise a conflicted copy stays local, and the client deletes it with its
                 // folder.
                 "uploadConflictFiles": true,
             ],
-        ]
-    }
-
-    private static func user(_ request: DAVRequest) async throws -> JSONValue {
-        let use = try await request.drive(request.user.drive).usage()
-        let used = use.root.bytes + use.row.reservedBytes
-        var quota: [JSONValue.Member] = [.init("used", .integer(used))]
-        if let total = use.row.quotaBytes {
-            let share = total > 0 ? Double(used) / Double(total) * 100 : 100
-            quota += [
-                .init("free", .integer(total - min(total, used))), .init("total", .integer(total)),
-                .init("relative", .number("\((share * 100).rounded() / 100)")),
-                .init("quota", .integer(total)),
-            ]
-        } else {
-            // -3 means unlimited.
-            quota += [.init("relative", .integer(0)), .init("quota", .integer(-3))]
-        }
-        let name = JSONValue.text(request.user.text)
-        return [
-            "id": name, "display-name": name, "displayname": name, "email": "",
-            "enabled": true, "quota": .object(quota),
         ]
     }
 

@@ -78,6 +78,7 @@ enum SearchMethods {
             var view = ItemView(
                 item, id: found.id, owner: found.located.owner, role: found.located.role,
                 mount: found.mount)
+            view.ownerName = await request.ownerName(of: found.located, for: wanted)
             view.displayName = found.names.last?.description
             view.isFavorite = found.isFavorite
             let path = base + DAVPath.escaped(found.names.map(\.description))

@@ -39,6 +39,7 @@ struct Listing {
     private let wantedIfUnlocked: PropertySelection
     /// The locks of the listed files, if the client asks for them.
     private var appLocks: [ItemNumber: AppLock] = [:]
+    private var ownerName: String?
     private var after: [UInt8]?
     private(set) var isAtEnd = false
     /// The folder's change number at the first of several pages, and the items listed since.
@@ -70,6 +71,7 @@ struct Listing {
                     children: children, folder: located, isSyncRoot: self.isSyncRoot,
                     mounts: self.mounts.present) : ListedPage(children: children))
         await self.findAppLocks(of: located.item.isFolder ? children : [located.item], page.locks)
+        self.ownerName = await self.request.ownerName(of: located, for: self.wanted)
         if isFirst { try await self.describeTop(page, &response) }
         for child in children {
             // The item was just created. Given two entries with one name, a client would drop one.
@@ -153,6 +155,7 @@ struct Listing {
                 href: self.path(of: item, named: mount.name), wanted: self.wanted,
                 hasChildren: false, request: self.request)
             listing.mount = mount
+            listing.ownerName = await self.request.ownerName(of: found.located, for: self.wanted)
             listing.isEntry = true
             listing.etags = self.etags
             listing.favorites = self.favorites
@@ -236,6 +239,7 @@ struct Listing {
         view.media = media
         view.isFavorite = self.favorites.contains(DriveItem(item.number, in: self.drive))
         view.availableBytes = self.availableBytes
+        view.ownerName = self.ownerName
         view.displayName = isSelf ? self.displayName : nil
         if isSelf, !self.isEntry {
             // Clients poll the ETag of their root folder, so a refused change must not alter it.

@@ -11,6 +11,8 @@ package struct ItemView {
     let item: Item
     let id: SyncID
     let owner: OwnerID
+    /// The owner's display name, if it was requested.
+    package var ownerName: String?
     let role: DriveRole
     /// The mount that contains the item, if any.
     let mount: MountedItem?
@@ -157,7 +159,7 @@ struct LiveProperty: Sendable {
         .text(.ownCloud("size")) { "\($0.item.bytes)" },
         .text(Self.favoriteName) { $0.isFavorite ? "1" : "0" },
         .text(.ownCloud("owner-id")) { $0.owner.text },
-        .text(.ownCloud("owner-display-name")) { $0.owner.text },
+        .text(.ownCloud("owner-display-name")) { $0.ownerName ?? $0.owner.text },
         .text(.nextcloud("has-preview")) { $0.item.mayHaveThumbnail ? "true" : "false" },
         // The Android app reports a conflict with its own upload unless these two match.
         .text(.nextcloud("creation_time")) { $0.item.file?.details.createdSeconds.map { "\($0)" } },

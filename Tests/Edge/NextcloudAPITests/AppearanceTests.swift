@@ -1,0 +1,80 @@
+import Formats
+import SimulatedAPI
+import Simulation
+import TestSupport
+import Testing
+
+/// The names, avatars and branding that the apps show, and the addresses that their wizards accept.
+@Suite struct AppearanceTests {
+    @Test func `the apps get the branding, with a color that is dark enough for white text`() throws
+    {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            let ada = try await APIClient(dora.api.testbed, "ada")
+            try await ada.expect(
+                204, "PUT branding", ["name": "Fern", "color": "#ffffff", "logo": "iVBORw0KGgo="])
+            try await dora.anonymous.expect(200, "GET /status.php").has(["productname": "Fern"])
+            let theming = try await dora.capabilities().value("theming")
+                .has(["name": "Fern", "slogan": "", "color": "#757575", "color-text": "#ffffff"])
+            try await dora.anonymous.expect(200, "GET \(theming.string("logo"))")
+        }
+    }
+
+    @Test func `profiles, owners and avatars have the display name, but not for strangers`() throws
+    {
+        try DAVClient.run(.nextcloud) { dora, carl in
+            let name: JSONValue = "Édith van Moor"
+            try await dora.api.expect(200, "PATCH me", ["display_name": name])
+            try await dora.ocs("GET cloud/user").has(["id": "dora", "display-name": name])
+            let profile = try await carl.ocs("GET cloud/users/dora").has(["displayname": name])
+            expectTrue(profile.names?.contains("quota") == false)
+            try await carl.ocs("GET hovercard/v1/dora").has(["displayName": name])
+            let items = try await dora.list("", "oc:owner-display-name")
+            expectTrue(items.first?["oc:owner-display-name"] == name.text)
+            for path in ["/index.php/avatar/dora/9999", "/remote.php/dav/avatars/dora/256.png"] {
+                let etag = try await carl.expect(200, "GET \(path)").requiredHeader("etag")
+                expectTrue(etag.hasPrefix("\"em-") && etag.hasSuffix("-256\""), etag)
+                try await carl.expect(304, "GET \(path)", headers: ["If-None-Match": etag])
+                try await carl.anonymous.expect(401, "GET \(path)")
+            }
+        }
+    }
+
+    @Test func `a wizard finds the server from the address of any page`() throws {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            let app = dora.anonymous.with(headers: MobileApp.android.headers)
+            for page in ["/ui", "/ui/a/b", "/ui/?a=b", "/s/a", "/remote.php/dav/files/dora"] {
+                let moved = try await app.expect(301, "GET \(page)/status.php")
+                expectEqual(moved.requiredHeader("location"), dora.origin + "/status.php")
+                try await app.expect(401, "HEAD \(page)/remote.php/dav")
+                let flow = try await app.expect(200, "POST \(page)/index.php/login/v2")
+                expectEqual(flow.string("poll.endpoint"), dora.origin + "/index.php/login/v2/poll")
+            }
+            try await app.expect(301, "GET /ui/")
+            try await dora.create("status.php")
+            try await dora.desktop.expectFile("status.php", "old")
+            try await dora.anonymous.expect(401, "GET status.php")
+        }
+    }
+
+    @Test func `a session is named after its device, which the sign-in page doesn't show`() throws {
+        try DAVClient.run(.nextcloud, hasAllSlots: true) { dora, _ in
+            let browser = dora.anonymous
+            let app = browser.with(agent: "android-lab (Desktop Client - Linux)")
+            let flow = try await app.expect(200, "POST /index.php/login/v2")
+            let page = try await browser.expect(200, "GET \(flow.string("login"))").text
+            expectTrue(!page.contains("android-lab"))
+            try await browser.expect(200, "POST \(flow.string("login"))", dora.loginForm)
+            try await app.expect(
+                200, "POST /index.php/login/v2/poll", "token=" + flow.string("poll.token"))
+            let phone = browser.with(headers: MobileApp.android.headers)
+                .with(headers: ["Sec-CH-UA-Model": "\"Pixel 8\""])
+            for field in ["", "&label=Work%0Aphone"] {
+                try await phone.expect(303, "POST /index.php/login/flow", dora.loginForm + field)
+            }
+            let sessions = try await dora.api.get("sessions").text
+            for label in ["Linux (android-lab)", "Android (Pixel 8 #", "Android (Work phone)"] {
+                expectTrue(sessions.contains(label), sessions)
+            }
+        }
+    }
+}
