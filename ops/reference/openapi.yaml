@@ -1348,6 +1348,7 @@ paths:
   /v1/files:
     get:
       summary: Get a file or folder by path
+      description: The path may also be a colon and the number in an internal link (`/index.php/f/NUMBER`).
       parameters:
         - {name: path, in: query, required: true, schema: {type: string}, example: ada/photos/2026}
         - name: children

@@ -13,7 +13,14 @@ enum FileOperations {
         guard let path = request.parameter("path") else {
             throw Refusal.invalid("path", "path is missing: /v1/files?path=ada/photos")
         }
-        let file = try FileReference(path: path, field: "path")
+        let file: FileReference
+        if path.hasBytePrefix(":"), let id = UInt64(String(repairing: path.utf8.dropFirst())) {
+            // An internal link from one of Nextcloud's apps.
+            let item = try await request.userDrives.item(withFileID: id)
+            file = FileReference(item.drive, ItemPath(from: item.number))
+        } else {
+            file = try FileReference(path: path, field: "path")
+        }
         guard request.parameter("children") != nil else {
             return try await self.respond(with: file, request)
         }
