@@ -77,6 +77,11 @@ package struct NextcloudAPI: EdgeAPI {
         } else if isRead, head.path.elementsEqual("/index.php/204".utf8) {
             // The mobile apps' connectivity check.
             await exchange.respond(.noContent, exchange.makeHeaders())
+        } else if isRead, let id = SyncID.number(inLink: head.path) {
+            // The web app looks the item up after sign-in, so this response reveals nothing.
+            var headers = exchange.makeHeaders()
+            headers.addChecked("Location", "/ui/#/files/:\(id)")
+            await exchange.respond(.seeOther, headers)
         } else if PushConnection.isRequested(by: head) {
             try await PushConnection.serve(exchange, self.dav)
         } else {
@@ -90,6 +95,7 @@ package struct NextcloudAPI: EdgeAPI {
         let collection = try UserCollection(segments: segments, for: request.user)
         let path =
             collection == nil ? try await request.locate(segments: segments, isTarget: true) : nil
+        if let path { try OCSShareOperations.checkLeaving(path, request.head) }
         do {
             try await collection?.respond(to: request)
             guard let path else { return }

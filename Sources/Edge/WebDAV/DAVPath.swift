@@ -107,7 +107,7 @@ package struct DAVPath: Equatable {
     package var isTreeRoot: Bool { self.isInTree && self.mount == nil && self.names.isEmpty }
 
     /// Whether the path is a mount point itself.
-    var isMount: Bool { self.mount != nil && self.names.isEmpty }
+    package var isMount: Bool { self.mount != nil && self.names.isEmpty }
 
     /// Returns the path resolved into the mount that its first name matches, or else unchanged.
     package func entering(_ mounts: [MountedItem]) -> DAVPath {

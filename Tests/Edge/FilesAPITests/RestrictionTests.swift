@@ -62,7 +62,7 @@ import Testing
             let file = "path=/a.txt&shareType=0&shareWith=ben"
             let unset = "expireDate=&password=&hideDownload=false&attributes=[]"
             for (form, permissions) in [
-                (user, 15), ("\(user)&permissions=31&\(unset)", 15), ("\(file)&permissions=19", 15),
+                (user, 15), ("\(user)&permissions=31&\(unset)", 15), ("\(file)&permissions=19", 3),
                 ("\(file)&permissions=17", 1), ("\(link)&shareWith=&\(unset)", 1),
                 ("\(link)&permissions=4", 4), ("\(link)&publicUpload=true", 15),
             ] {

@@ -33,6 +33,7 @@ import Testing
             files_sharing.public.enabled files_sharing.public.expire_date.enabled
             files_sharing.public.multiple_links files_sharing.public.password.enforced
             files_sharing.public.upload files_sharing.resharing files_sharing.user.expire_date.enabled
+            files_sharing.public.upload_files_drop files_sharing.user.send_mail
             """
         ),
         (PushTests.self, "notify_push.endpoints.websocket notify_push.type"),

@@ -31,18 +31,25 @@ import Testing
 
     @Test func `only a manager's listing has a link's URL, at any edge and after restarts`() throws
     {
-        try DAVClient.run(.nextcloud) { dora, _ in
-            try await dora.create("a.txt")
-            let token = try await dora.ocs("POST \(Self.shares)", "path=%2Fa.txt&shareType=3")
-                .value("token")
-            let listing = "GET \(Self.shares)?path=/a.txt"
-            let viewer = try await dora.api.signIn(["scope": ["role": "viewer"]])
+        try DAVClient.run(.nextcloud, withSlotsFor: ["ada", "crew", "band"]) { dora, _ in
+            var links: [(SharingPlace, JSONValue)] = []
+            for place in try await SharingPlace.create(for: dora) {
+                try await place.files.create("a.txt")
+                let form = "path=\(place.path)/a.txt&shareType=3"
+                links.append((place, try await dora.ocs("POST \(Self.shares)", form)))
+            }
+            let session = try await dora.api.signIn(["scope": ["role": "viewer"]])
+            let viewer = dora.with(password: session.token).at(2)
             try await dora.api.testbed.restartEveryNode()
 
-            try await dora.at(1).ocs(listing).has([["token": token]])
-            expectEqual(try await dora.with(password: viewer.token).at(2).ocs(listing), [])
-            let actions = try await dora.api.at(2).get("audit?drive=dora").list("entries")
-            expectEqual(actions.count { $0.string("action") == "linkCopied" }, 1)
+            for (place, link) in links {
+                let listing = "GET \(Self.shares)?path=\(place.path)/a.txt"
+                try await dora.at(1).ocs(listing).has([["token": link.value("token")]])
+                expectEqual(try await viewer.ocs(listing), [])
+                try await viewer.ocs("GET \(Self.shares)/\(link.string("id"))", status: 404)
+                let log = try await place.owner.at(2).get("audit?drive=\(place.drive)")
+                expectEqual(log.list("entries").count { $0.string("action") == "linkCopied" }, 1)
+            }
         }
     }
 
@@ -67,41 +74,49 @@ import Testing
     }
 
     @Test func `a share with a user is created, listed, changed and deleted`() throws {
-        try DAVClient.run(.nextcloud, withSlotsFor: ["unknown"]) { dora, carl in
-            try await dora.create("given/", "given/a.txt")
-            try await dora.ocs("GET \(Self.shares)?path=/given").has([])
-            let form = "path=%2Fgiven&shareType=0&permissions=1&shareWith="
+        try SharingPlace.run { dora, carl, place in
+            try await dora.ocs("GET \(Self.shares)?path=\(place.path)/given").has([])
+            let form = "path=\(place.path)/given&shareType=0&permissions=1&shareWith="
             try await dora.ocs("POST \(Self.shares)", form + "unknown", status: 404)
             let id = try await dora.ocs("POST \(Self.shares)", form + "carl")
-                .has(["permissions": 1, "item_type": "folder", "path": "/given"]).string("id")
+                .has([
+                    "permissions": 1, "item_type": "folder", "path": .text("\(place.path)/given"),
+                ]).string("id")
             expectTrue(Int32(id) ?? 0 > 0, id)
             try await dora.ocs("GET \(Self.shares)").has([["id": .text(id), "share_with": "carl"]])
-            try await carl.api.accept(try await dora.id(of: "given"))
-            try await carl.waitFor("given (dora)/", permissions: "SGDNV")
-            try await carl.expectFile("given (dora)/a.txt", "old")
+            try await carl.api.accept(try await place.id(of: "given"))
+            try await carl.waitFor("\(place.mount)/", permissions: "SGDNV")
+            try await carl.expectFile("\(place.mount)/a.txt", "old")
             try await carl.ocs("GET \(Self.shares)?shared_with_me=true")
-                .has([["path": "/given (dora)", "uid_owner": "dora", "permissions": 1]])
-            try await carl.expect(403, "PUT given (dora)/a.txt", "x")
+                .has([
+                    [
+                        "path": .text("/\(place.mount)"), "uid_owner": .text(place.drive),
+                        "permissions": 1,
+                    ]
+                ])
+            try await carl.expect(403, "PUT \(place.mount)/a.txt", "x")
 
             // All permissions make an editor, because a manager could delete permanently.
             try await dora.ocs("PUT \(Self.shares)/\(id)", "permissions=31")
                 .has(["id": .text(id), "permissions": 15])
             try await dora.ocs("PUT \(Self.shares)/\(id)", "expireDate=2099-12-31")
                 .has(["permissions": 15, "expiration": "2099-12-31 00:00:00"])
-            try await carl.expect(204, "PUT given (dora)/a.txt", "x")
+            try await carl.expect(204, "PUT \(place.mount)/a.txt", "x")
             try await dora.ocs("DELETE \(Self.shares)/\(id)")
             try await dora.ocs("GET \(Self.shares)/\(id)", status: 404)
-            try await carl.api.eventually { try await carl.status("GET given (dora)/a.txt") == 404 }
+            try await carl.api.eventually {
+                try await carl.status("GET \(place.mount)/a.txt") == 404
+            }
         }
     }
 
     @Test func `a share link is created, changed, listed and deleted`() throws {
-        try DAVClient.run(.nextcloud) { dora, carl in
-            try await dora.create("given/", "given/a.txt")
-            try await dora.share("given", with: carl)
+        try SharingPlace.run { dora, carl, place in
+            try await place.give(to: carl, as: "editor")
             let link = try await dora.ocs(
                 "POST \(Self.shares)",
-                "path=%2Fgiven%2Fa.txt&shareType=3&password=open+sesame&expireDate=2099-12-31"
+                "path=\(place.path)/given/a.txt&shareType=3"
+                    + "&password=open+sesame&expireDate=2099-12-31"
             ).has(["expiration": "2099-12-31 00:00:00"])
             expectTrue(link.string("url").hasPrefix("\(dora.origin)/s/hl_"))
             try await dora.anonymous.expect(401, "GET \(link.string("url"))")
@@ -114,37 +129,39 @@ import Testing
                 ])
             try await dora.anonymous.expectFile(link.string("url"), "old")
             try await dora.ocs("PUT \(target)", "permissions=3&expireDate=")
-                .has(["permissions": 15, "expiration": .null, "label": "for all"])
+                .has(["permissions": 3, "expiration": .null, "label": "for all"])
 
             let all = try await dora.ocs("GET \(Self.shares)").list("")
             try all.only { $0["id"] == id }.has(["share_type": 3])
             try all.only { $0["id"] != id }.has(["share_with": "carl"])
-            try await dora.ocs("GET \(Self.shares)?path=/given&subfiles=true").has([["id": id]])
+            try await dora.ocs("GET \(Self.shares)?path=\(place.path)/given&subfiles=true").has([
+                ["id": id]
+            ])
             try await dora.ocs("DELETE \(target)")
             try await dora.ocs("GET \(target)", status: 404)
             try await dora.anonymous.expect(404, "GET \(link.string("url"))")
         }
     }
 
-    @Test func `a folder has several links, without password or expiry, and one allows uploads`()
+    @Test func `a folder has several links, without password or expiry, and two allow uploads`()
         throws
     {
-        try DAVClient.run(.nextcloud) { dora, _ in
+        try SharingPlace.run { dora, _, place in
             try await dora.capabilities().value("files_sharing").has([
                 "public": [
                     "enabled": true, "upload": true, "multiple_links": true,
+                    "upload_files_drop": true,
                     "password": ["enforced": false], "expire_date": ["enabled": false],
                 ],
-                "user": ["expire_date": ["enabled": false]],
+                "user": ["send_mail": false, "expire_date": ["enabled": false]],
             ])
-            try await dora.create("given/")
             var links: [JSONValue] = []
-            for permissions in [1, 15] {
-                let form = "path=%2Fgiven&shareType=3&permissions=\(permissions)"
+            for permissions in [1, 15, 4] {
+                let form = "path=\(place.path)/given&shareType=3&permissions=\(permissions)"
                 let link = try await dora.ocs("POST \(Self.shares)", form)
                 links.append(link.has(["password": .null, "expiration": .null]))
             }
-            for (link, allowsUploads) in zip(links, [false, true]) {
+            for (link, allowsUploads) in zip(links, [false, true, true]) {
                 let page = try await dora.anonymous.expect(
                     200, "GET \(link.string("url"))", headers: ["Accept": "text/html"])
                 expectEqual(page.text.contains("type=\"file\""), allowsUploads)
@@ -153,45 +170,45 @@ import Testing
     }
 
     @Test func `a share with a team reaches its members with the default permissions`() throws {
-        try DAVClient.run(.nextcloud, withSlotsFor: ["ada", "crew"]) { dora, carl in
-            try await DAVClient.createTeam(of: dora, carl)
-            try await dora.create("given/")
+        try SharingPlace.run { dora, carl, place in
             try await dora.api.eventually {
-                try await dora.ocs(Self.sharees + "crew").list("exact.groups").map { $0["value"] }
-                    == [["shareType": 1, "shareWith": "crew"]]
+                try await dora.ocs(Self.sharees + "band").list("exact.groups").map { $0["value"] }
+                    == [["shareType": 1, "shareWith": "band"]]
             }
             let permissions = try await dora.capabilities().value(
                 "files_sharing.default_permissions")
-            try await dora.ocs("POST \(Self.shares)", "path=%2Fgiven&shareType=1&shareWith=crew")
-                .has(["share_type": 1, "permissions": permissions])
-            try await carl.api.accept(try await dora.id(of: "given"))
-            try await carl.waitFor("given (dora)/", permissions: "SGNVCK")
-            try await carl.create("given (dora)/a")
+            try await dora.ocs(
+                "POST \(Self.shares)", "path=\(place.path)/given&shareType=1&shareWith=band"
+            )
+            .has(["share_type": 1, "permissions": permissions])
+            try await carl.api.accept(try await place.id(of: "given"))
+            try await carl.waitFor("\(place.mount)/", permissions: "SGNVCK")
+            try await carl.create("\(place.mount)/a")
         }
     }
 
     @Test func `a manager can reshare, and an editor can't`() throws {
-        try DAVClient.run(.nextcloud) { dora, carl in
+        try SharingPlace.run { dora, carl, place in
             try await dora.capabilities().has(["files_sharing": ["resharing": true]])
-            try await dora.create("given/")
             for (role, flags, status) in [("editor", "SGDNVCK", 403), ("manager", "SRGDNVCK", 200)]
             {
-                try await dora.share("given", with: carl, as: role)
-                try await carl.waitFor("given (dora)/", permissions: flags)
-                expectEqual(try await carl.property("oc:permissions", of: "given (dora)/"), flags)
+                try await place.give(to: carl, as: role)
+                try await carl.waitFor("\(place.mount)/", permissions: flags)
+                expectEqual(try await carl.property("oc:permissions", of: "\(place.mount)/"), flags)
                 try await carl.ocs(
-                    "POST \(Self.shares)", "path=%2Fgiven+%28dora%29&shareType=3", status: status)
+                    "POST \(Self.shares)", "path=/\(place.mount)&shareType=3", status: status)
             }
         }
     }
 
     @Test func `both mobile apps edit a link without losing its URL or password`() throws {
-        try DAVClient.run(.nextcloud) { dora, _ in
+        try SharingPlace.run { dora, _, place in
             let android = try await dora.signIn(.android)
-            let query = "?path=%2Flent%2F&reshares=true&subfiles=false"
-            try await android.create("lent/")
+            let query = "?path=\(place.path)/given%2F&reshares=true&subfiles=false"
             expectEqual(try await Self.xmlShares(android, "GET", query), [])
-            let form = "path=%2Flent%2F&shareType=3&shareWith=&password=open+sesame&permissions=1"
+            let form =
+                "path=\(place.path)/given%2F&shareType=3&shareWith="
+                + "&password=open+sesame&permissions=1"
             let id = try await Self.xmlShares(android, "POST", "", form: form).only().string("id")
             // The app takes the URL from a second request, which may go to another edge.
             let url = try await Self.xmlShares(android.at(1), "GET", "/\(id)").only().string("url")
@@ -222,10 +239,9 @@ import Testing
     }
 
     @Test func `the Android app changes a share with a user by JSON`() throws {
-        try DAVClient.run(.nextcloud) { dora, _ in
+        try SharingPlace.run { dora, _, place in
             let android = try await dora.signIn(.android)
-            try await android.create("lent/")
-            let form = "path=%2Flent%2F&shareType=0&shareWith=carl&permissions=31"
+            let form = "path=\(place.path)/given%2F&shareType=0&shareWith=carl&permissions=31"
             let id = try await Self.xmlShares(android, "POST", "", form: form).only().string("id")
             let change: JSONValue = [
                 "permissions": "1", "note": "", "expireDate": "", "hideDownload": "false",
@@ -233,7 +249,7 @@ import Testing
             try await Self.xmlShares(android, "PUT", "/\(id)", json: change).only().has([
                 "id": .text(id)
             ])
-            try await Self.xmlShares(android, "GET", "?path=%2Flent%2F").only()
+            try await Self.xmlShares(android, "GET", "?path=\(place.path)/given%2F").only()
                 .has(["id": .text(id), "permissions": "1", "share_with": "carl"])
             try await Self.xmlShares(android, "DELETE", "/\(id)")
             expectEqual(try await Self.xmlShares(android, "GET", ""), [])

@@ -20,6 +20,7 @@ package struct DAVClient: Sendable {
 
     fileprivate static let namespaces = [
         "d": "DAV:", "oc": "http://owncloud.org/ns", "nc": "http://nextcloud.org/ns",
+        "x1": "http://open-collaboration-services.org/ns",
     ]
 
     /// The same user as a client of the files API.

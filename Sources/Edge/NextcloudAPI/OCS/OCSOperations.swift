@@ -142,7 +142,7 @@ enum OCSOperations {
                 ],
                 "dav": .object(dav),
                 "files": .object(files),
-                "files_sharing": OCSShareOperations.capabilities(under: rules),
+                "files_sharing": OCSShareOperations.capabilities(under: rules, for: exchange.head),
                 "notify_push": PushConnection.capabilities(at: String(push)),
                 "notifications": OCSNotifications.capabilities,
                 "activity": OCSActivity.capabilities,

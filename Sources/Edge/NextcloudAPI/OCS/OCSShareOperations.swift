@@ -13,66 +13,43 @@ import WebDAV
 @Memberwise struct OCSShareOperations {
     static let prefix = ["apps", "files_sharing", "api", "v1"]
 
-    static func capabilities(under rules: LinkRules) -> JSONValue {
+    static func capabilities(under rules: LinkRules, for head: RequestHead) -> JSONValue {
         let expiry: JSONValue? = rules.maxLifetimeDays.map {
             ["enabled": true, "enforced": true, "days": .integer(Int($0))]
         }
         return [
             "api_enabled": true, "resharing": true, "group_sharing": true,
-            "default_permissions": .integer(SharePermissions.editor),
-            "user": ["expire_date": ["enabled": false]],
+            "default_permissions": .integer(SharePermissions.defaults(for: head)),
+            // The Android app rejects all capabilities if `send_mail` is missing.
+            "user": ["send_mail": false, "expire_date": ["enabled": false]],
             "public": [
                 "enabled": .bool(rules.allowsLinks), "upload": .bool(rules.allowsLinks),
                 "multiple_links": true, "password": ["enforced": .bool(rules.requiresPassword)],
+                "upload_files_drop": .bool(rules.allowsLinks),
                 "expire_date": expiry ?? ["enabled": false],
             ],
         ]
     }
 
-    /// The placeholder that clients receive instead of a link's password.
-    private static let hiddenPassword = "***redacted***"
-
-    private enum Kind: UInt64 {
-        case user = 0
-        case team = 1
-        case link = 3
-    }
-
-    /// A share as OCS sees it: a grant or a link.
-    private enum Share {
-        case grant(ItemGrant, BucketName)
-        case link(ShareLink, LocatedItem)
-
-        /// A stable ID of 31 bits, which is what the mobile apps can parse.
-        var id: UInt64 {
-            let text =
-                switch self {
-                case .grant(let grant, let drive):
-                    "\(drive):\(grant.located.item.number):\(grant.recipient)"
-                case .link(let link, _): Hex.encode(link.token.sha256)
-                }
-            return StableHash.of(text.utf8) & 0x7fff_ffff
-        }
-    }
+    private static let noSuchShare = DAVProblem(.notFound, "The share doesn't exist or has expired")
 
     @Label("_") private let request: DAVRequest
     @Label("_") private let directory: UserDirectory
-    private var own: BucketName { self.request.user.drive }
 
     func call(_ words: [String]) async throws -> JSONValue {
         let form = try await RequestParameters(self.request.exchange)
         switch (self.request.head.method.description, words.first, words.count) {
         case ("GET", "sharees", 1): return try await self.recipients(form["search"] ?? "")
-        case ("GET", "shares", 1): return try await self.list(form)
+        case ("GET", "shares", 1): return .array(try await self.list(form))
         case ("POST", "shares", 1): return try await self.create(form)
-        case ("GET", "shares", 2): return .array(try await self.reveal([self.share(words[1])]))
-        case ("PUT", "shares", 2):
-            switch try await self.share(words[1]) {
-            case .grant(let grant, let drive): return try await self.change(grant, in: drive, form)
-            case .link(let link, let located): return try await self.change(link, to: located, form)
+        case ("GET", "shares", 2), ("PUT", "shares", 2), ("DELETE", "shares", 2):
+            guard let id = UInt64(words[1]) else { throw DAVProblem.unknownEndpoint }
+            guard let share = try await self.share(id) else {
+                return try await self.call(received: id)
             }
-        case ("DELETE", "shares", 2):
-            try await self.delete(try await self.share(words[1]))
+            if self.request.head.method == .get { return .array(try await self.reveal([share])) }
+            if self.request.head.method == .put { return try await self.change(share, form) }
+            try await self.delete(share.access)
             return []
         default: throw DAVProblem.unknownEndpoint
         }
@@ -80,35 +57,80 @@ import WebDAV
 
     // MARK: Listing
 
-    private func list(_ form: RequestParameters) async throws -> JSONValue {
+    private func list(_ form: RequestParameters) async throws -> [JSONValue] {
         if form["shared_with_me"] == "true" {
-            let mounts = try await FoundMounts(self.request).present
-            return .array(mounts.filter { $0.mount.origin != .teamDrive }.map(self.describe))
+            var received = try await self.received()
+            if let path = form["path"] {
+                let (located, drive) = try await self.locate(path)
+                received.removeAll { $0.mount.item != DriveItem(located.item.number, in: drive) }
+            }
+            return try await self.documents().describe(received: received)
         }
-        guard let path = form["path"] else { return .array(try await self.reveal(self.all())) }
+        guard let path = form["path"] else {
+            let user = self.request.user
+            var all: [JSONValue] = []
+            for drive in try await self.drives() {
+                let includesOthers = drive == user.drive || form["reshares"] == "true"
+                let shares = try await self.request.drive(drive)
+                    .shares(where: { includesOthers || $0.creator == user })
+                all += try await self.reveal(shares)
+            }
+            return all
+        }
         let (located, drive) = try await self.locate(path)
-        if form["subfiles"] == "true" {
-            // The apps ask this for every folder that they open, to mark shared items. URLs in the
-            // response would fill the audit log.
-            let all = drive == self.own ? try await self.all() : []
-            return .array(
-                all.filter { self.item(of: $0).item.folder == located.item.number }
-                    .map { self.describe($0) })
+        guard form["subfiles"] == "true" else {
+            return try await self.reveal(self.request.drive(drive).shares(of: located))
         }
-        // Only managers see who else has access.
-        guard located.role == .manager else { return [] }
-        return .array(try await self.reveal(self.shares(of: located, in: drive)))
+        // The apps ask this for every folder that they open, to mark shared items. URLs in the
+        // response would fill the audit log.
+        let shares = try await self.shares(in: located, self.request.drive(drive))
+        return try await self.documents().describe(shares)
+    }
+
+    /// Returns the shares of a folder's children. Unless the user manages it, only their own.
+    private func shares(in folder: LocatedItem, _ drive: DriveHandle) async throws -> [ItemShare] {
+        guard folder.role == .manager else {
+            return try await drive.shares(where: { $0.creator == self.request.user })
+                .filter { $0.located.item.folder == folder.item.number }
+        }
+        var items: Set<ItemNumber> = []
+        var after: [UInt8]?
+        repeat {
+            let page = try await drive.page(
+                of: ItemPath(from: folder.item.number), after: after, withSharing: true)
+            items.formUnion(page.shared + page.linked)
+            after = page.nextKey
+        } while after != nil && items.count < CatalogLimits.listPage
+        guard !items.isEmpty else { return [] }
+        return try await drive.shares(where: { items.contains($0.item.number) })
     }
 
     /// Describes shares of one drive, with the URLs of their links. This is audited.
-    private func reveal(_ shares: [Share]) async throws -> [JSONValue] {
+    private func reveal(_ shares: [ItemShare]) async throws -> [JSONValue] {
+        guard let drive = shares.first?.access.item.drive else { return [] }
         var links: [(link: ShareLink, item: Item)] = []
-        for case .link(let link, let located) in shares { links.append((link, located.item)) }
-        guard let drive = links.first?.link.item.drive else {
-            return shares.map { self.describe($0) }
+        for share in shares {
+            if case .link(let link) = share.access { links.append((link, share.located.item)) }
         }
         let secrets = try await self.request.drive(drive).revealSecrets(of: links)
-        return shares.map { self.describe($0, secrets: secrets) }
+        return try await self.documents().describe(shares, secrets: secrets)
+    }
+
+    private func documents() async throws -> ShareDocuments {
+        ShareDocuments(request: self.request, mounts: try await self.mounts(bypassCache: false))
+    }
+
+    private func mounts(bypassCache: Bool) async throws -> [MountedItem] {
+        try await self.request.mounts.list(
+            of: self.request.subject, bypassCache: bypassCache, deadline: self.request.deadline
+        ).items
+    }
+
+    /// Returns the drives in the user's tree, beginning with their own.
+    private func drives() async throws -> [BucketName] {
+        var seen: Set<BucketName> = []
+        let others = try await self.mounts(bypassCache: true).map(\.item.drive)
+        return [self.request.user.drive] + others.filter { seen.insert($0).inserted }
     }
 
     private func locate(_ path: String) async throws -> (LocatedItem, BucketName) {
@@ -118,82 +140,110 @@ import WebDAV
         return (item, target.drive)
     }
 
-    private func shares(of located: LocatedItem, in drive: BucketName) async throws -> [Share] {
-        let path = ItemPath(from: located.item.number)
-        let grants = try await self.request.drive(drive).grants(on: path)
-        let links = try await self.request.query(
-            ShareLinksQuery(to: path, in: drive, for: self.request.subject))
-        let rules = try await self.request.drive(drive).linkRules()
-        return grants.filter { $0.located.item.number == located.item.number }
-            .map { .grant($0, drive) } + links.map { .link(rules.limiting($0), located) }
+    /// Finds a share that the user may change. Its ID is too short to name the drive.
+    private func share(_ id: UInt64) async throws -> ItemShare? {
+        for drive in try await self.drives() {
+            let shares = try await self.request.drive(drive).shares(where: { $0.shareID == id })
+            guard shares.count <= 1 else {
+                throw DAVProblem(.conflict, "Two shares have this ID. Use the web app")
+            }
+            if let share = shares.first { return share }
+        }
+        return nil
     }
 
-    /// Returns all shares in the user's own drive.
-    private func all() async throws -> [Share] {
-        let own = self.own
-        let grants = try await self.request.drive(own).grants(on: nil)
-        let links = try await self.request.drive(own).allLinks()
-        var shares = grants.map { Share.grant($0, own) }
-        for link in links {
-            let found = try await self.request.find(ItemPath(from: link.item.number), in: own)
-            if let found { shares.append(.link(link, found.located)) }
-        }
-        return shares
+    // MARK: Received shares
+
+    private func received() async throws -> [FoundMount] {
+        try await FoundMounts(self.request).present.filter { $0.mount.origin != .teamDrive }
     }
 
-    private func share(_ id: String) async throws -> Share {
-        let number = UInt64(id)
-        if let share = try await self.all().first(where: { $0.id == number }) { return share }
-        for found in try await FoundMounts(self.request).present
-        where found.located.role == .manager {
-            let shares = try await self.shares(of: found.located, in: found.mount.item.drive)
-            if let share = shares.first(where: { $0.id == number }) { return share }
+    /// Describes or leaves a share that the user has received.
+    private func call(received id: UInt64) async throws -> JSONValue {
+        let found = try await self.received().filter { $0.mount.receivedShareID == id }
+        guard let mount = found.first?.mount else { throw Self.noSuchShare }
+        if self.request.head.method == .get {
+            return .array(try await self.documents().describe(received: found))
         }
-        throw DAVProblem(.notFound, "The share doesn't exist or has expired")
+        guard self.request.head.method == .delete else {
+            throw DAVProblem(.forbidden, "You can't change a share that you have received")
+        }
+        try await self.request.mounts.decline(
+            mount.item, for: self.request.subject, deadline: self.request.deadline)
+        return []
+    }
+
+    /// Refuses the desktop client's "Leave this share" unless it is for the share itself.
+    ///
+    /// The client offers it for everything inside a share too, and sends a `DELETE`, which would
+    /// delete the owner's item. Only the OCS header tells it from a deletion, except on a Mac,
+    /// whose virtual files always send that.
+    static func checkLeaving(_ path: DAVPath, _ head: RequestHead) throws {
+        guard head.method == .delete, head.headers.contains("ocs-apirequest"), !path.isMount,
+            ClientQuirks(head).isDesktopSync, let agent = head.userAgent,
+            agent.containsBytes("(Linux)") || agent.containsBytes("(Windows)")
+        else { return }
+        throw DAVProblem(.forbidden, "To leave a share, choose its top folder")
     }
 
     // MARK: Changes
 
     private func create(_ form: RequestParameters) async throws -> JSONValue {
         guard let path = form["path"] else { throw DAVProblem.malformed("path is missing") }
-        guard let kind = form["shareType"].flatMap({ UInt64($0) }).flatMap(Kind.init) else {
-            throw DAVProblem.malformed("shareType must be 0 (user), 1 (team) or 3 (link)")
-        }
-        let (located, drive) = try await self.locate(path)
+        guard let type = UInt64(form["shareType"] ?? ""), let kind = Sharee.Kind(rawValue: type)
+        else { throw DAVProblem.malformed("You can share with a user or a team, or by a link") }
+        let (located, name) = try await self.locate(path)
+        let drive = try self.request.drive(name)
         let role = try SharePermissions.role(in: form, on: located.item, isLink: kind == .link)
-        guard kind == .link else {
-            let name = form["shareWith"].flatMap { UserName($0) }
-            guard let name, try await self.isKnown(name, kind) else {
-                throw DAVProblem(.notFound, "No user or team has this name")
-            }
-            try await self.set(
-                role ?? .editor, for: name, on: located, in: drive, expires: try self.expiry(form))
-            let shares = try await self.shares(of: located, in: drive)
-            for case .grant(let grant, _) in shares where grant.recipient == name {
-                return self.describe(.grant(grant, drive))
-            }
-            throw DAVProblem(.notFound, "The share was just removed")
+        if kind == .link {
+            return try await self.createLink(to: located, in: drive, as: role ?? .viewer, form)
         }
-        return try await self.createLink(to: located, in: drive, as: role ?? .viewer, form)
+        guard let recipient = form["shareWith"].flatMap({ UserName($0) }),
+            try await ShareeLookup(self.request).find(recipient)?.kind == kind
+        else { throw DAVProblem(.notFound, "No user or team has this name") }
+        func isTheirs(_ share: ItemShare) -> Bool {
+            guard case .grant(_, let user, _) = share.access else { return false }
+            return user == recipient
+        }
+        // The desktop client sends no permissions, so sharing again must not promote a viewer.
+        let before = try await drive.shares(of: located).first(where: isTheirs)
+        try await drive.setRole(
+            role ?? before?.access.role ?? .editor, of: recipient,
+            on: ItemPath(from: located.item.number), expires: try self.expiry(form))
+        let shares = try await drive.shares(of: located).filter(isTheirs)
+        guard let document = try await self.reveal(shares).first else { throw Self.noSuchShare }
+        return document
     }
 
     private func createLink(
-        to located: LocatedItem, in drive: BucketName, as role: DriveRole, _ form: RequestParameters
+        to located: LocatedItem, in drive: DriveHandle, as role: DriveRole,
+        _ form: RequestParameters
     ) async throws -> JSONValue {
         var link = DriveAccess.NewShareLink()
-        link.label = (form["label"] ?? form["note"] ?? "").prefix(
-            bytes: CatalogLimits.userLabelBytes)
+        link.label = try Self.label(form) ?? ""
         link.password = form["password"]
         link.options.role = role
         link.lifetimeSeconds = try self.lifetimeSeconds(form)
-        let secret = try await self.request.drive(drive)
-            .createLink(link, to: ItemPath(from: located.item.number))
+        let secret = try await drive.createLink(link, to: ItemPath(from: located.item.number))
         let token = TokenHash(of: secret.text)
-        let shares = try await self.shares(of: located, in: drive)
-        for case .link(let made, _) in shares where made.token == token {
-            return self.describe(.link(made, located), secrets: [token: secret.text])
+        let shares = try await drive.shares(of: located).filter { share in
+            guard case .link(let made) = share.access else { return false }
+            return made.token == token
         }
-        throw DAVProblem(.notFound, "The link was just revoked")
+        let documents = try await self.documents().describe(shares, secrets: [token: secret.text])
+        guard let document = documents.first else { throw Self.noSuchShare }
+        return document
+    }
+
+    /// Returns a link's label, which the desktop client also calls its name, or `nil` if the form
+    /// has neither.
+    private static func label(_ form: RequestParameters) throws -> String? {
+        guard form.has("label") || form.has("name") else { return nil }
+        let label = form["label"] ?? form["name"] ?? ""
+        guard label.utf8.count <= CatalogLimits.userLabelBytes else {
+            throw DAVProblem.malformed("The label is too long")
+        }
+        return label
     }
 
     /// Returns the lifetime that `expireDate` implies, or `nil` if the link doesn't expire.
@@ -217,72 +267,53 @@ import WebDAV
         return NewSetting(try self.lifetimeSeconds(form).map { now + .seconds(Int64($0)) })
     }
 
-    private func change(
-        _ grant: ItemGrant, in drive: BucketName, _ form: RequestParameters
-    ) async throws -> JSONValue {
-        let role = try SharePermissions.role(in: form, on: grant.located.item, isLink: false)
-        try await self.set(
-            role ?? grant.grant.role, for: grant.recipient, on: grant.located, in: drive,
-            expires: try self.expiry(form))
-        let shares = try await self.shares(of: grant.located, in: drive)
-        return shares.first { $0.id == Share.grant(grant, drive).id }.map { self.describe($0) }
-            ?? []
+    /// Updates a share. An empty value clears a setting.
+    ///
+    /// The iOS app also sends back the unchanged ones. They must not extend an expiry to the end of
+    /// its day, or turn a private label into the heading of a file request.
+    private func change(_ share: ItemShare, _ form: RequestParameters) async throws -> JSONValue {
+        let access = share.access
+        let drive = try self.request.drive(access.item.drive)
+        let role = try SharePermissions.role(in: form, changing: share, self.request.head)
+        let day: String? = form["expireDate"]?.prefix(bytes: 10)
+        let hasNewExpiry = form.has("expireDate") && day != access.expires.map(ShareDocuments.day)
+        switch access {
+        case .grant(let grant, let recipient, let item):
+            var expires: NewSetting<Timestamp>?
+            if hasNewExpiry { expires = try self.expiry(form) }
+            try await drive.setRole(
+                role ?? grant.role, of: recipient, on: ItemPath(from: item.number), expires: expires
+            )
+        case .link(let link):
+            var changes = ShareLinkChanges()
+            changes.role = role
+            if let label = try Self.label(form), label != link.label { changes.label = label }
+            if hasNewExpiry { changes.lifetimeSeconds = NewSetting(try self.lifetimeSeconds(form)) }
+            let isNew = form.has("password") && form["password"] != ShareDocuments.hiddenPassword
+            let password = isNew ? NewSetting(form["password"]) : nil
+            try await drive.change(link, changes, password: password)
+        }
+        // A manager who has lowered their own role no longer sees the share.
+        let path = ItemPath(from: access.item.number)
+        guard let found = try await self.request.find(path, in: access.item.drive) else {
+            return []
+        }
+        let changed = try await drive.shares(of: found.located)
+            .filter { $0.access.shareID == access.shareID }
+        return try await self.reveal(changed).first ?? []
     }
 
-    /// Updates a link. Clients send only changed parameters, and an empty value to clear one.
-    private func change(
-        _ link: ShareLink, to located: LocatedItem, _ form: RequestParameters
-    ) async throws -> JSONValue {
-        var changes = ShareLinkChanges()
-        if form.has("label") {
-            changes.label = (form["label"] ?? "").prefix(bytes: CatalogLimits.userLabelBytes)
+    private func delete(_ access: ItemShare.Access) async throws {
+        let drive = try self.request.drive(access.item.drive)
+        switch access {
+        case .grant(_, let recipient, let item):
+            try await drive.setRole(nil, of: recipient, on: ItemPath(from: item.number))
+        case .link(let link):
+            guard try await drive.revoke(link) else { throw Self.noSuchShare }
         }
-        changes.role = try SharePermissions.role(in: form, on: located.item, isLink: true)
-        if form.has("expireDate") {
-            changes.lifetimeSeconds = NewSetting(try self.lifetimeSeconds(form))
-        }
-        // Some clients echo the placeholder.
-        let isNew = form.has("password") && form["password"] != Self.hiddenPassword
-        let password = isNew ? NewSetting(form["password"]) : nil
-        try await self.request.drive(link.item.drive).change(link, changes, password: password)
-        let shares = try await self.shares(of: located, in: link.item.drive)
-        for case .link(let changed, _) in shares where changed.token == link.token {
-            return try await self.reveal([.link(changed, located)])[0]
-        }
-        throw DAVProblem(.notFound, "The link was just revoked")
-    }
-
-    private func delete(_ share: Share) async throws {
-        switch share {
-        case .grant(let grant, let drive):
-            try await self.set(nil, for: grant.recipient, on: grant.located, in: drive)
-        case .link(let link, _):
-            let isRevoked = try await self.request.drive(link.item.drive).revoke(link)
-            guard isRevoked else { throw DAVProblem.notFound }
-        }
-    }
-
-    private func set(
-        _ role: DriveRole?, for name: UserName, on located: LocatedItem, in drive: BucketName,
-        expires: NewSetting<Timestamp>? = nil
-    ) async throws {
-        try await self.request.drive(drive)
-            .setRole(role, of: name, on: ItemPath(from: located.item.number), expires: expires)
     }
 
     // MARK: Recipients
-
-    private func isKnown(_ name: UserName, _ kind: Kind) async throws -> Bool {
-        do {
-            if kind == .team {
-                _ = try await self.request.query(TeamQuery(name))
-                return true
-            }
-            return try await !self.request.query(UserQuery(name)).isRemoved
-        } catch DriveRefusal.noSuchItem {
-            return false
-        }
-    }
 
     /// Searches the directory for recipients.
     private func recipients(_ text: String) async throws -> JSONValue {
@@ -291,7 +322,7 @@ import WebDAV
         }
         let found = try await self.directory.search(text, by: self.request.signedIn)
         func lists(_ entries: [UserDirectory.Entry]) -> [JSONValue.Member] {
-            func list(_ kind: Kind) -> JSONValue {
+            func list(_ kind: Sharee.Kind) -> JSONValue {
                 .array(
                     entries.filter { $0.isTeam == (kind == .team) && $0.name != self.request.user }
                         .map { Self.describe($0, as: kind) })
@@ -304,110 +335,11 @@ import WebDAV
         return .object([.init("exact", exact)] + lists(found.others))
     }
 
-    private static func describe(_ entry: UserDirectory.Entry, as kind: Kind) -> JSONValue {
-        let (name, title) = (entry.name.text, entry.displayName)
+    private static func describe(_ entry: UserDirectory.Entry, as kind: Sharee.Kind) -> JSONValue {
+        let sharee = Sharee(kind, name: entry.name.text, displayName: entry.displayName)
         return [
-            // Users choose their display names, so the label also has the unique name.
-            "label": .text(title.isEmpty || title == name ? name : "\(title) (\(name))"),
-            "value": ["shareType": .integer(kind.rawValue), "shareWith": .text(name)],
-        ]
-    }
-}
-
-extension OCSShareOperations {
-    // MARK: Responses
-
-    private func item(of share: Share) -> LocatedItem {
-        switch share {
-        case .grant(let grant, _): grant.located
-        case .link(_, let located): located
-        }
-    }
-
-    private static func day(_ time: Timestamp?) -> JSONValue {
-        time.map { .text("\(ISOTime.text($0).prefix(10)) 00:00:00") } ?? .null
-    }
-
-    private func describe(_ share: Share, secrets: [TokenHash: String] = [:]) -> JSONValue {
-        let located = self.item(of: share)
-        var members: [JSONValue.Member] = [.init("id", .text("\(share.id)"))]
-        let drive: BucketName
-        switch share {
-        case .grant(let grant, let ofGrant):
-            drive = ofGrant
-            let isTeam = self.request.subject.teams.contains { $0.team == grant.recipient }
-            members += [
-                .init("share_type", .integer((isTeam ? Kind.team : .user).rawValue)),
-                .init("share_with", .text(grant.recipient.text)),
-                .init("share_with_displayname", .text(grant.recipient.text)),
-                .init("permissions", .integer(SharePermissions.of(grant.grant.role))),
-                .init("stime", .integer(grant.grant.granted.milliseconds / 1_000)),
-                .init("uid_owner", .text(grant.grant.grantedBy.text)),
-                .init("displayname_owner", .text(grant.grant.grantedBy.text)),
-                .init("expiration", Self.day(grant.grant.expires)),
-            ]
-        case .link(let link, _):
-            drive = link.item.drive
-            let secret = secrets[link.token]
-            let url = secret.map { self.request.exchange.url(of: "/s/\($0)") }
-            members += [
-                .init("share_type", .integer(Kind.link.rawValue)),
-                .init("share_with", link.password == nil ? .null : .text(Self.hiddenPassword)),
-                .init("share_with_displayname", .text(link.label)),
-                .init("password", link.password == nil ? .null : .text(Self.hiddenPassword)),
-                .init("permissions", .integer(SharePermissions.of(link.options.role))),
-                .init("stime", .integer(link.created.milliseconds / 1_000)),
-                .init("uid_owner", .text(link.creator.text)),
-                .init("displayname_owner", .text(link.creator.text)),
-                .init("expiration", Self.day(link.expires)),
-                .init("label", .text(link.label)), .init("name", .text(link.label)),
-                .init("url", .text(url ?? "")), .init("token", .text(secret ?? "")),
-            ]
-        }
-        let names = located.folders.map(\.name) + [located.item.name]
-        return .object(
-            members
-                + self.members(
-                    of: located, in: drive,
-                    at: "/" + names.map(\.description).joined(separator: "/"))
-        )
-    }
-
-    /// Describes an item that is shared with the user.
-    private func describe(_ found: FoundMount) -> JSONValue {
-        let (mount, located) = (found.mount, found.located)
-        let id = StableHash.of("\(mount.item.drive):\(mount.item.number)".utf8) & 0x7fff_ffff
-        let isTeam = mount.origin == .teamShare
-        return .object(
-            [
-                .init("id", .text("\(id)")),
-                .init("share_type", .integer((isTeam ? Kind.team : .user).rawValue)),
-                .init("share_with", .text(self.request.user.text)),
-                .init("share_with_displayname", .text(self.request.user.text)),
-                .init("permissions", .integer(SharePermissions.of(located.role))),
-                .init("stime", .integer(located.item.created.milliseconds / 1_000)),
-                .init("uid_owner", .text(located.owner.text)),
-                .init("displayname_owner", .text(located.owner.text)), .init("expiration", .null),
-            ] + self.members(of: located, in: mount.item.drive, at: "/\(mount.name)"))
-    }
-
-    private func members(
-        of located: LocatedItem, in drive: BucketName, at path: String
-    ) -> [JSONValue.Member] {
-        let item = located.item
-        let number = JSONValue.integer(self.request.syncID(of: item, in: drive).number)
-        let type = item.mediaType
-        return [
-            .init("path", .text(path)), .init("file_target", .text(path)),
-            .init("item_type", item.isFolder ? "folder" : "file"),
-            .init("mimetype", .text(type ?? "httpd/unix-directory")),
-            .init("item_source", number), .init("file_source", number),
-            .init("file_parent", .integer(item.folder.rawValue)), .init("parent", .null),
-            .init("uid_file_owner", .text(located.owner.text)),
-            .init("displayname_file_owner", .text(located.owner.text)),
-            .init("storage", .integer(1)), .init("mail_send", .integer(0)),
-            .init("hide_download", .integer(0)), .init("note", ""), .init("has_preview", false),
-            .init("can_edit", true), .init("can_delete", true),
+            "label": .text(sharee.label),
+            "value": ["shareType": .integer(kind.rawValue), "shareWith": .text(sharee.name)],
         ]
     }
 }

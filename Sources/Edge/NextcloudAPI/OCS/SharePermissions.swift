@@ -1,5 +1,9 @@
 import Catalog
+import DriveAccess
 import Formats
+import Gateway
+import HTTPSyntax
+import Primitives
 import WebDAV
 
 /// Translates between roles and the permission bits of the OCS Share API.
@@ -12,15 +16,40 @@ enum SharePermissions {
     private static let create: UInt64 = 4
     private static let delete: UInt64 = 8
     private static let share: UInt64 = 16
-    static let editor = read | update | create | delete
+    private static let editor = read | update | create | delete
 
-    static func of(_ role: DriveRole) -> UInt64 {
-        switch role {
-        case .viewer: self.read
-        case .uploader: self.create
-        case .editor: self.editor
-        case .manager: self.editor | self.share
+    /// Returns the permissions that a client should suggest. The desktop client 3.7 takes them for
+    /// the user's own, and disables its dialog unless they include sharing.
+    static func defaults(for head: RequestHead) -> UInt64 {
+        ClientQuirks(head).isDesktopSync ? self.editor | self.share : self.editor
+    }
+
+    /// The role that a request to change a share asks for, or `nil` if it names none.
+    ///
+    /// - Throws: Status 400 if the share wouldn't do what the request asks for.
+    static func role(
+        in form: RequestParameters, changing old: ItemShare, _ head: RequestHead
+    ) throws -> DriveRole? {
+        let (item, bits) = (old.located.item, UInt64(form["permissions"] ?? "") ?? 0)
+        var isLink = false
+        if case .link = old.access { isLink = true }
+        // "Allow editing" in the desktop client 3.7 flips only the update bit, even for a folder.
+        let toggled: [UInt64: DriveRole] = [
+            self.read | self.update: .editor, self.editor ^ self.update: .viewer,
+        ]
+        if ClientQuirks(head).isDesktopSync, item.isFolder, let role = toggled[bits & self.editor] {
+            try self.rejectUnsupportedRestrictions(in: form, isLink: isLink)
+            return role
         }
+        let role = try self.role(in: form, on: item, isLink: isLink)
+        guard !isLink, bits & self.share != 0 else { return role }
+        if old.access.role == .manager, role == .editor { return .manager }
+        // The Android app's "Can edit" includes resharing, also when only the expiry changes.
+        let isPreset = role == .editor && head.userAgent?.containsBytes("(Android)") == true
+        guard role != old.access.role || isPreset else {
+            throw DAVProblem.malformed("Only managers can reshare. Assign that role in the web app")
+        }
+        return role
     }
 
     /// The role that a request to create or change a share asks for, or `nil` if it names none.
@@ -55,6 +84,9 @@ enum SharePermissions {
         if form.hasArray("attributes") {
             throw DAVProblem.malformed("Share attributes must be sent as JSON")
         }
+        if form["note"] != nil {
+            throw DAVProblem.malformed("A share can't have a note. Leave it empty")
+        }
         if isOn("sendPasswordByTalk") {
             throw DAVProblem.malformed("Video verification isn't supported")
         }
@@ -62,8 +94,8 @@ enum SharePermissions {
             throw DAVProblem.malformed(
                 "A link can't be limited to one recipient. Share with the user")
         }
-        if !isLink, form["password"] != nil {
-            throw DAVProblem.malformed("Only links can have a password")
+        if !isLink, form["password"] != nil || form["label"] != nil {
+            throw DAVProblem.malformed("Only links can have a password or a label")
         }
     }
 

@@ -1,5 +1,6 @@
 import Catalog
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import IORuntime
@@ -32,8 +33,11 @@ struct Listing {
     var isSyncRoot = false
 
     private let quirks: ClientQuirks
+    private let linkPrefix: String?
     /// The ETags on the current page that differ for this client.
     private var etags: [DriveItem: String] = [:]
+    /// Whom the items on the current page are shared with.
+    private var sharees: [ItemNumber: [Sharee]] = [:]
     /// Whether the item is an entry in another folder's listing, as a mount is.
     private var isEntry = false
     private let wantedIfUnlocked: PropertySelection
@@ -58,12 +62,15 @@ struct Listing {
         self.hasChildren = hasChildren
         self.request = request
         self.quirks = ClientQuirks(request.head)
+        self.linkPrefix =
+            wanted.includes(.privateLink) ? request.exchange.url(of: SyncID.linkPrefix) : nil
     }
 
     /// Adds the next page to the response.
     mutating func add(to response: inout MultiStatus) async throws {
         let isFirst = self.after == nil
         let page = try await self.page()
+        self.sharees = try await self.findSharees(on: page, includingFolder: isFirst)
         let (located, children, hasMore) = (page.located, page.children, page.hasMore)
         try await self.note(
             isFirst
@@ -178,6 +185,24 @@ struct Listing {
         }
     }
 
+    /// Finds out whom a page's items are shared with. For a desktop client this takes no query.
+    private func findSharees(
+        on page: Page, includingFolder: Bool
+    ) async throws -> [ItemNumber: [Sharee]] {
+        guard self.wanted.needsSharees, page.located.role == .manager else { return [:] }
+        var (granted, linked) = (page.granted, page.linked)
+        let (number, isDetailed) = (page.located.item.number, !self.quirks.isDesktopSync)
+        if includingFolder, isDetailed, number != .root {
+            granted.insert(number, at: 0)
+            let links = try await self.request.query(
+                ShareLinksQuery(to: self.folder, in: self.drive, for: self.request.subject))
+            if !links.isEmpty { linked.append(number) }
+        }
+        var lookup = ShareeLookup(self.request)
+        return try await lookup.sharees(
+            granted: granted, linked: linked, in: self.drive, withNames: isDetailed)
+    }
+
     /// Reports a page to a sync client's hooks.
     private mutating func note(_ page: ListedPage) async throws {
         // The client's folder pickers list folders too, but without ETags.
@@ -194,6 +219,9 @@ struct Listing {
         let located: LocatedItem
         var children: [Item] = []
         var hasMore = false
+        /// The children with grants, and those with links.
+        var granted: [ItemNumber] = []
+        var linked: [ItemNumber] = []
         /// Returns the user's role on a child.
         let role: (Item) -> DriveRole
         /// Returns the locks that cover the item or a child.
@@ -209,12 +237,15 @@ struct Listing {
             return Page(located: found.located, role: { _ in found.role })
         }
         let page = try await self.request.drive(self.drive)
-            .page(of: self.folder, after: self.after, limit: self.hasChildren ? Self.pageItems : 0)
+            .page(
+                of: self.folder, after: self.after, limit: self.hasChildren ? Self.pageItems : 0,
+                withSharing: self.wanted.needsSharees)
         guard page.folder.isPresent, self.quirks.matches(page.folder, by: self.folder) else {
             throw DAVProblem.notFound
         }
         return Page(
             located: page.folder, children: page.children.items, hasMore: page.children.hasMore,
+            granted: page.shared, linked: page.linked,
             role: page.role(on:), locks: page.locks(at: self.request.drives.clusterTime))
     }
 
@@ -238,6 +269,8 @@ struct Listing {
         view.driveCreated = driveCreated
         view.media = media
         view.isFavorite = self.favorites.contains(DriveItem(item.number, in: self.drive))
+        view.sharees = self.sharees[item.number] ?? []
+        view.linkPrefix = self.linkPrefix
         view.availableBytes = self.availableBytes
         view.ownerName = self.ownerName
         view.displayName = isSelf ? self.displayName : nil

@@ -25,6 +25,10 @@ package struct ItemView {
     var availableBytes: Int64?
     /// Overrides the item's name.
     package var displayName: String?
+    /// Whom the item itself is shared with, if a manager has requested that.
+    var sharees: [Sharee] = []
+    /// The URL of internal links up to the ID, if `oc:privatelink` was requested.
+    var linkPrefix: String?
     /// Overrides the item's ETag.
     var etag: String?
     /// Overrides the item's modification time.
@@ -153,6 +157,10 @@ struct LiveProperty: Sendable {
         },
         .text(.ownCloud("id")) { $0.id.text },
         .text(.ownCloud("fileid")) { "\($0.id.number)" },
+        .text(XMLName.privateLink) { view in view.linkPrefix.map { "\($0)\(view.id.number)" } },
+        .text(XMLName.sharePermissions) { "\($0.role.sharePermissions(on: $0.item))" },
+        LiveProperty(XMLName.shareTypes) { DAVProperty.Value.types(of: $0.sharees) },
+        LiveProperty(XMLName.sharees) { DAVProperty.Value.list(of: $0.sharees) },
         // When this changes, a desktop client uploads what the server lacks instead of deleting it.
         .text(.ownCloud("data-fingerprint")) { $0.driveCreated.map { "\($0.milliseconds)" } },
         .text(.ownCloud("permissions")) { $0.permissions },

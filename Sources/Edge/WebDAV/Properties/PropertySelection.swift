@@ -98,6 +98,9 @@ package enum PropertySelection: Equatable {
     var needsLocks: Bool { self.includes(.dav("lockdiscovery")) }
     var needsQuota: Bool { self.includes(.dav("quota-available-bytes")) }
 
+    /// Whether the client asks which items are shared.
+    var needsSharees: Bool { self.includes(.shareTypes) || self.includes(.sharees) }
+
     /// Whether `data-fingerprint` is requested. Desktop clients do so only for their sync root.
     var includesFingerprint: Bool {
         guard case .named(let names) = self else { return false }

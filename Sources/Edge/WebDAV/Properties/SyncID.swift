@@ -1,11 +1,13 @@
 import Catalog
+import DriveAccess
 import Primitives
 
 /// An item's ID across all drives that a user can see. Sync clients use it to detect moves.
 package struct SyncID: Equatable {
     /// The low bits hold the item's number, and the bits above them a hash of the drive.
     private static let itemBits = ItemNumber.bits
-    private static let driveBits: UInt64 = 22
+    /// The path of an internal link, up to the numeric ID. The apps build such links themselves.
+    static let linkPrefix = "/index.php/f/"
 
     package let drive: BucketName
     /// The numeric ID (`oc:fileid`). In the user's own drive it equals the item's number.
@@ -13,7 +15,7 @@ package struct SyncID: Equatable {
 
     package init(_ item: ItemNumber, in drive: BucketName, isOwn: Bool) {
         self.drive = drive
-        self.number = item.rawValue + (isOwn ? 0 : Self.mark(of: drive))
+        self.number = item.rawValue + (isOwn ? 0 : drive.fileIDOffset)
     }
 
     /// The textual ID (`oc:id`): the zero-padded number, `oc`, and the drive's name.
@@ -21,9 +23,10 @@ package struct SyncID: Equatable {
         String(self.number, width: 8) + "oc\(self.drive.text)"
     }
 
-    private static func mark(of drive: BucketName) -> UInt64 {
-        let hash = StableHash.of(drive.text.utf8) & ((1 << Self.driveBits) - 1)
-        return max(hash, 1) << Self.itemBits
+    /// Returns the numeric ID in the path of an internal link, or `nil` for any other path.
+    package static func number(inLink path: ArraySlice<UInt8>) -> UInt64? {
+        guard path.starts(with: Self.linkPrefix.utf8) else { return nil }
+        return UInt64(String(repairing: path.dropFirst(Self.linkPrefix.utf8.count)))
     }
 
     /// Returns the item with a numeric ID, or `nil` if it is in none of these drives.
@@ -35,6 +38,6 @@ package struct SyncID: Equatable {
         let mark = (number >> Self.itemBits) << Self.itemBits
         let item = ItemNumber(rawValue: number - mark)
         guard mark > 0 else { return DriveItem(item, in: own) }
-        return others.first { Self.mark(of: $0) == mark }.map { DriveItem(item, in: $0) }
+        return others.first { $0.fileIDOffset == mark }.map { DriveItem(item, in: $0) }
     }
 }

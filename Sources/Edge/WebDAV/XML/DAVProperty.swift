@@ -30,6 +30,12 @@ import Primitives
 
     func write(to xml: inout XMLWriter) {
         switch self.value {
+        case .text(let text) where self.name == .sharePermissions:
+            // The iOS app finds this property only by this prefix.
+            xml.element(
+                "x1:share-permissions",
+                attributes: #"xmlns:x1="http://open-collaboration-services.org/ns""#
+            ) { $0.text(text) }
         case .text(let text): xml.element(self.name) { $0.text(text) }
         case .elements(let content): xml.element(self.name, content)
         case .dead(let element):
