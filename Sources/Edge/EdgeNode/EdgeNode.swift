@@ -86,7 +86,7 @@ package final class EdgeNode: Sendable {
             FilesAPI(drives: drives, users: users, urls: driveURLs) {
                 EdgeOrigins(cluster, settings).mayUseSession(pageOf: $0, isSecure: $1, host: $2)
             },
-            NextcloudAPI(dav, logger: logger), dav, web, CloudFrontAPI(signedURLs),
+            NextcloudAPI(dav, urls: driveURLs, logger: logger), dav, web, CloudFrontAPI(signedURLs),
         ]
         let router = EdgeRouter(
             environment: environment, cluster: cluster, health: self.health,

@@ -19,6 +19,7 @@ import WebDAV
 /// `/dav` that need its extensions. It must precede `WebUI` too, for `WizardRequest`.
 package struct NextcloudAPI: EdgeAPI {
     let dav: WebDAVAPI
+    let urls: DriveURLs
     let unknown: UnknownEndpoints
     private let logins: LoginOperations
 
@@ -26,8 +27,9 @@ package struct NextcloudAPI: EdgeAPI {
         .map { Array($0.utf8) }
 
     /// Creates the API on top of `dav`.
-    package init(_ dav: WebDAVAPI, logger: Logger) {
+    package init(_ dav: WebDAVAPI, urls: DriveURLs, logger: Logger) {
         self.dav = dav
+        self.urls = urls
         self.unknown = UnknownEndpoints(logger)
         self.logins = LoginOperations(users: dav.users, environment: dav.drives.environment)
     }

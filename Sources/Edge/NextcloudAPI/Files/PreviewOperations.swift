@@ -9,17 +9,35 @@ import WebDAV
 /// Serves thumbnails to the mobile apps. They get the smallest size that covers `x` and `y`.
 enum PreviewOperations {
     static let path = "/index.php/core/preview"
-    private static let paths = [Self.path, Self.path + ".png"]
+    private static let paths = [
+        Self.path, Self.path + ".png", "/index.php/apps/files_trashbin/preview",
+    ]
+    /// An older form, which continues with `X/Y/PATH`.
+    private static let prefix = Array("/index.php/apps/files/api/v1/thumbnail/".utf8)
 
     /// Serves a preview request. Returns `false` for any other request.
     static func handle(_ request: DAVRequest) async throws -> Bool {
-        guard request.head.method == .get,
-            self.paths.contains(String(repairing: request.head.path))
-        else { return false }
+        guard request.head.method == .get else { return false }
+        let url = request.head.path
+        if url.starts(with: Self.prefix) {
+            let words = try DAVPath.segments(of: url.dropFirst(Self.prefix.count))
+            let file = try await self.file(at: words.dropFirst(2).joined(separator: "/"), request)
+            try await self.send(file, covering: Array(words.prefix(2)), request)
+            return true
+        }
+        guard self.paths.contains(String(repairing: url)) else { return false }
         let form = try await RequestParameters(request.exchange)
-        let (path, drive) = try await self.file(form, request)
+        let file = try await self.file(form, request)
+        try await self.send(file, covering: ["x", "y"].compactMap { form[$0] }, request)
+        return true
+    }
+
+    private static func send(
+        _ file: (ItemPath, BucketName), covering sides: [String], _ request: DAVRequest
+    ) async throws {
+        let (path, drive) = file
         let exchange = request.exchange
-        let pixels = ["x", "y"].compactMap { form[$0].flatMap { Int($0) } }.max() ?? 0
+        let pixels = sides.compactMap { Int($0) }.max() ?? 0
         let size = ThumbnailSize.allCases.first { $0.pixels >= pixels } ?? .large
         let thumbnail = try await request.drive(drive).thumbnail(
             of: path, size: size, on: exchange.loop)
@@ -29,7 +47,6 @@ enum PreviewOperations {
         var response = ObjectResponse()
         response.overrides = [ObjectHeader(name: "cache-control", value: "private, no-cache")]
         try await response.serve(thumbnail, in: drive, of: request.drives.objects, to: exchange)
-        return true
     }
 
     private static func file(
@@ -40,6 +57,12 @@ enum PreviewOperations {
             return (ItemPath(from: item.number), item.drive)
         }
         guard let file = form["file"] else { throw DAVProblem.malformed("fileId is missing") }
+        return try await self.file(at: file, request)
+    }
+
+    private static func file(
+        at file: String, _ request: DAVRequest
+    ) async throws -> (ItemPath, BucketName) {
         let place = try await request.locate(inTree: file)
         guard case .item(let drive, let path) = place.place else { throw DAVProblem.notFound }
         return (path, drive)

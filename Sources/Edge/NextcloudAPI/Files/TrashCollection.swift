@@ -22,12 +22,12 @@ struct TrashCollection {
         case ("PROPFIND", 1): try await self.list()
         case ("PROPFIND", _): try await self.listFolder(names)
         case ("DELETE", 1): try await self.empty()
-        case ("DELETE", 2):
-            let item = try await self.item(names[1])
+        case ("DELETE", _):
+            let item = try await self.item(at: names)
             try await self.request.drive(item.drive).purge(item.number)
             await self.request.respond(.noContent)
-        case ("MOVE", 2):
-            let item = try await self.item(names[1])
+        case ("MOVE", 2...):
+            let item = try await self.item(at: names)
             let target = self.request.head.headers.nonEmptyText("destination").flatMap(DAVPath.path)
             guard let target, target.path.starts(with: (self.base + "/restore/").utf8) else {
                 throw DAVProblem(.forbidden, "To restore an item, move it to \(self.base)/restore")
@@ -44,6 +44,20 @@ struct TrashCollection {
             let number = UInt64(name[name.index(after: mark)...])
         else { throw DAVProblem.notFound }
         return try await self.request.item(ofSyncID: number)
+    }
+
+    /// Returns an entry's item, or one inside a deleted folder.
+    private func item(at names: [String]) async throws -> DriveItem {
+        let entry = try await self.item(names[1])
+        guard names.count > 2 else { return entry }
+        let found = try await self.request.drive(entry.drive).find(Self.path(names, from: entry))
+        return DriveItem(found.item.number, in: entry.drive)
+    }
+
+    private static func path(_ names: [String], from entry: DriveItem) throws -> ItemPath {
+        let below = names.dropFirst(2).compactMap { ItemName($0) }
+        guard below.count == names.count - 2 else { throw DAVProblem.notFound }
+        return ItemPath(from: entry.number, below)
     }
 
     // MARK: Listing
@@ -84,46 +98,49 @@ struct TrashCollection {
         guard case .deleted(let time, _) = located.item.state else { return }
         let id = self.request.syncID(of: located.item, in: drive)
         let name = located.item.name.description
-        let above = mounts.first { $0.mount.item == DriveItem(located.top, in: drive) }
-        let folders = (above.map { [$0.mount.name] } ?? []) + located.folders.map(\.name)
-        let location = (folders.map(\.description) + [name]).joined(separator: "/")
-        let values =
-            Self.defaultValues(located.item, id) + [
-                DAVProperty(.nextcloud("trashbin-filename"), name),
-                DAVProperty(.nextcloud("trashbin-original-location"), location),
-                DAVProperty(.nextcloud("trashbin-deletion-time"), "\(time.milliseconds / 1_000)"),
-            ]
+        let location = Self.location(of: located, in: drive, mounts)
+        let values = Self.values(located.item, id, from: location, deleted: time)
         let href = top + DAVPath.escaped("\(name).d\(id.number)")
         wanted.describe(values, at: href + (located.item.isFolder ? "/" : ""), in: &response)
+    }
+
+    /// Returns the path that an item had in the user's tree.
+    private static func location(
+        of located: LocatedItem, in drive: BucketName, _ mounts: [FoundMount]
+    ) -> String {
+        let above = mounts.first { $0.mount.item == DriveItem(located.top, in: drive) }
+        let folders = (above.map { [$0.mount.name] } ?? []) + located.folders.map(\.name)
+        return (folders + [located.item.name]).map(\.description).joined(separator: "/")
     }
 
     /// Lists the contents of a deleted folder.
     private func listFolder(_ names: [String]) async throws {
         let wanted = try PropertySelection(try await self.request.document())
         let item = try await self.item(names[1])
-        let below = names.dropFirst(2).compactMap { ItemName($0) }
+        let path = try Self.path(names, from: item)
         let href = self.base + DAVPath.escaped(names)
         let drive = try self.request.drive(item.drive)
+        let entry = try await drive.find(ItemPath(from: item.number)).item
+        guard case .deleted(let time, _) = entry.state else { throw DAVProblem.notFound }
+        let mounts = try await FoundMounts(self.request).present
         var after: [UInt8]?
         var hasMore = true
         try await self.request.respond(MultiStatus()) { response in
             guard hasMore else { return false }
-            let page = try await drive.page(of: ItemPath(from: item.number, below), after: after)
-            guard !page.folder.isPresent, below.count == names.count - 2 else {
-                throw DAVProblem.notFound
-            }
+            let page = try await drive.page(of: path, after: after)
+            guard !page.folder.isPresent else { throw DAVProblem.notFound }
+            let location = Self.location(of: page.folder, in: item.drive, mounts)
             if after == nil {
                 let id = self.request.syncID(of: page.folder.item, in: item.drive)
                 wanted.describe(
-                    Self.defaultValues(page.folder.item, id),
+                    Self.values(page.folder.item, id, from: location, deleted: time),
                     at: href + (page.folder.item.isFolder ? "/" : ""), in: &response)
             }
             for child in page.children {
                 let id = self.request.syncID(of: child, in: item.drive)
                 let place = "\(href)/\(DAVPath.escaped(child.name.description))"
-                let name = DAVProperty(.nextcloud("trashbin-filename"), child.name.description)
                 wanted.describe(
-                    Self.defaultValues(child, id) + [name],
+                    Self.values(child, id, from: "\(location)/\(child.name)", deleted: time),
                     at: place + (child.isFolder ? "/" : ""), in: &response)
             }
             (after, hasMore) = (page.nextKey, page.children.hasMore)
@@ -131,7 +148,9 @@ struct TrashCollection {
         }
     }
 
-    private static func defaultValues(_ item: Item, _ id: SyncID) -> [DAVProperty] {
+    private static func values(
+        _ item: Item, _ id: SyncID, from location: String, deleted: Timestamp
+    ) -> [DAVProperty] {
         var values: [DAVProperty] = [
             .resourceType(isFolder: item.isFolder),
             DAVProperty(.dav("getlastmodified"), HTTPDate.text(item.modified)),
@@ -140,6 +159,10 @@ struct TrashCollection {
             // The mobile apps expect a number here, unlike in other listings.
             DAVProperty(.ownCloud("id"), "\(id.number)"),
             DAVProperty(.ownCloud("fileid"), "\(id.number)"),
+            DAVProperty(.nextcloud("has-preview"), "\(item.mayHaveThumbnail)"),
+            DAVProperty(.nextcloud("trashbin-filename"), item.name.description),
+            DAVProperty(.nextcloud("trashbin-original-location"), location),
+            DAVProperty(.nextcloud("trashbin-deletion-time"), "\(deleted.seconds)"),
         ]
         if let file = item.file {
             let type = item.name.mediaType(with: file.head.attributes)

@@ -20,7 +20,7 @@ struct VersionCollection {
             guard self.request.head.method == Method("PROPFIND") else { throw Self.notAllowed }
             return try await self.list(item, as: names[1])
         }
-        guard let version = UInt128(names[2]).map(VersionID.init) else { throw DAVProblem.notFound }
+        let version = try await self.version(named: names[2], of: item)
         switch self.request.head.method.description {
         case "GET", "HEAD": try await self.get(version, of: item)
         case "MOVE": try await self.restore(version, of: item)
@@ -31,22 +31,46 @@ struct VersionCollection {
     private static let notAllowed = DAVProblem(
         Refusal.methodNotAllowed(but: "PROPFIND, GET, HEAD, MOVE"))
 
+    /// Resolves a version's ID, which exceeds 64 bits, or its time in seconds. The Android app
+    /// ignores the listed URL, and builds one from the time.
+    private func version(named name: String, of item: DriveItem) async throws -> VersionID {
+        guard let seconds = Int64(name) else {
+            guard let id = UInt128(name) else { throw DAVProblem.notFound }
+            return VersionID(rawValue: id)
+        }
+        let match = try await self.versions(of: item).first { $0.seconds == seconds }
+        guard let match else { throw DAVProblem.notFound }
+        return match.head.version
+    }
+
+    /// Returns the old versions, newest first, each with a time of its own. Of two in the same
+    /// second the newer one is dated later, so that a new version changes no other's time.
+    private func versions(of item: DriveItem) async throws -> [(head: ObjectHead, seconds: Int64)] {
+        let all = try await self.request.drive(item.drive).versions(of: ItemPath(from: item.number))
+        let heads: [ObjectHead] = all.reversed().map(\.file.head)
+        var dated: [(head: ObjectHead, seconds: Int64)] = []
+        for head in heads.sorted(by: { $0.modified < $1.modified }) {
+            let earliest: Int64 = dated.last.map { $0.seconds + 1 } ?? Int64.min
+            dated.append((head, max(head.modified.seconds, earliest)))
+        }
+        return dated.reversed()
+    }
+
     private func list(_ item: DriveItem, as name: String) async throws {
         let wanted = try PropertySelection(try await self.request.document())
-        let versions = try await self.request.drive(item.drive)
-            .versions(of: ItemPath(from: item.number))
+        let versions = try await self.versions(of: item)
         let fileName = try await self.request.drive(item.drive).find(ItemPath(from: item.number))
             .item.name
         var response = MultiStatus()
         let top = "\(self.base)/versions/\(name)/"
         wanted.describe([.resourceType(isFolder: true)], at: top, in: &response)
-        for version in versions {
-            let head = version.file.head
+        for (head, seconds) in versions {
+            let modified = Timestamp(milliseconds: seconds * 1_000)
             let type = fileName.mediaType(with: head.attributes)
             wanted.describe(
                 [
                     .resourceType(isFolder: false),
-                    DAVProperty(.dav("getlastmodified"), HTTPDate.text(head.modified)),
+                    DAVProperty(.dav("getlastmodified"), HTTPDate.text(modified)),
                     DAVProperty(.dav("getcontentlength"), "\(head.size)"),
                     DAVProperty(.dav("getcontenttype"), type),
                     DAVProperty(.dav("getetag"), "\"\(item.number)-\(head.version)\""),

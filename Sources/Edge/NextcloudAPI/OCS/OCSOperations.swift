@@ -10,7 +10,7 @@ import WebDAV
 /// The server status and the OCS (Open Collaboration Services) API below `/ocs/`.
 enum OCSOperations {
     /// Returns the server version to report. Clients reject old servers, and Nextcloud and ownCloud
-    /// number their versions differently.
+    /// number their versions differently. See `ops/reference/phone-apps.md` before raising it.
     private static func version(for head: RequestHead) -> [Int] {
         self.isNextcloud(head) ? [25, 0, 0] : [10, 11, 0]
     }
@@ -101,6 +101,12 @@ enum OCSOperations {
             return try await OCSPendingShares(request).call(words)
         case ("GET", _) where words.starts(with: OCSActivity.prefix):
             return try await OCSActivity(request).call(words)
+        case ("POST", "apps/dav/api/v1/direct"):
+            return try await OCSDirectDownloads.call(request, api.urls)
+        // The mobile apps ask for these three lists regardless of the capabilities.
+        case ("GET", "apps/dashboard/api/v1/widgets"): return [:]
+        case ("GET", "apps/files/api/v1/directEditing"): return ["editors": [:], "creators": [:]]
+        case ("GET", "apps/user_status/api/v1/predefined_statuses"): return []
         case ("GET", "config"): return ["version": "1.7", "website": "Holdfast", "ssl": "false"]
         case ("GET", _) where words.starts(with: ["search", "providers"]):
             return try await SearchMethods.call(words.dropFirst(2), request)

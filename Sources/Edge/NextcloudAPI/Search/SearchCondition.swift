@@ -166,6 +166,18 @@ package indirect enum SearchCondition: Equatable {
         }
     }
 
+    /// A time that no matching item was last modified before, if the condition names one.
+    var modifiedSince: Timestamp? {
+        switch self {
+        case .compares(.greater, property: "getlastmodified", let literal),
+            .compares(.greaterOrEqual, property: "getlastmodified", let literal):
+            guard let seconds = literal.number, seconds > 0 else { return nil }
+            return Timestamp(milliseconds: min(seconds, 1 << 40) * 1_000)
+        case .all(let parts): return parts.compactMap(\.modifiedSince).max()
+        case .any, .not, .isFolder, .compares: return nil
+        }
+    }
+
     /// Whether only favorites can match.
     var requiresFavorite: Bool {
         switch self {

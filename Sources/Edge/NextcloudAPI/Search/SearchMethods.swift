@@ -119,7 +119,8 @@ enum SearchMethods {
         return [
             "title": .text(names.last ?? ""),
             "subline": .text("/" + names.dropLast().joined(separator: "/")),
-            "thumbnailUrl": .text(thumbnail), "resourceUrl": .text(exchange.url(of: "/")),
+            "thumbnailUrl": .text(thumbnail),
+            "resourceUrl": .text(exchange.url(of: "/index.php/f/\(found.id.number)")),
             "icon": "", "rounded": false,
             "attributes": [
                 "fileId": .text("\(found.id.number)"),

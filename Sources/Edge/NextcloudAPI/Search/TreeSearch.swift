@@ -80,6 +80,7 @@ struct TreeSearch {
         let part = condition.namePart
         var options = SearchOptions(part.utf8.count <= SearchOptions.maxTextBytes ? part : "")
         (options.order, options.until) = (.modified, condition.modifiedBefore)
+        options.from = condition.modifiedSince
         options.matchesPaths = false
         var search = DriveSearch(options, for: self.request.subject, self.request.drives)
         search.indexingTimeout = Self.indexingTimeout
