@@ -311,8 +311,8 @@ let table = """
         SimulatedAPI SimulatedRuntime Simulation Telemetry TestSupport Wire
     Tests/Edge/GatewayTests: Catalog Cryptography Gateway HTTPSyntax IORuntime Primitives Signing
     Tests/Edge/NextcloudAPITests: Catalog ClusterClient Cryptography Formats HTTPSyntax IORuntime
-        MetaNode NextcloudAPI Node Primitives SimulatedAPI SimulatedRuntime Simulation TestSupport
-        WebDAV Wire
+        MetaNode NextcloudAPI Node Primitives Signing SimulatedAPI SimulatedRuntime Simulation
+        TestSupport WebDAV Wire
     Tests/Edge/ObjectAccessTests: CachePolicy Catalog CatalogSupport ChunkProtocol ClusterClient
         Compression Cryptography IORuntime ObjectAccess OrderedStorage PeerTransport Placement
         Primitives SimulatedRuntime Telemetry TestSupport Wire

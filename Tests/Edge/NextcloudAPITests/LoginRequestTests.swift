@@ -60,9 +60,7 @@ import Testing
         try DAVClient.run(.nextcloud) { dora, _ in
             let phone = try await dora.signIn(app)
             for path in [
-                "user_status/api/v1/user_status",
-                "user_status/api/v1/predefined_statuses", "files/api/v1/directEditing",
-                "recommendations/api/v1/recommendations",
+                "user_status/api/v1/user_status", "recommendations/api/v1/recommendations",
             ] {
                 try await phone.ocs("GET apps/\(path)", status: 404)
             }

@@ -1,63 +1,301 @@
 import Formats
+import HTTPSyntax
+import Primitives
 import SimulatedAPI
 import TestSupport
 import Testing
 
-/// The requests with which mobile apps browse, search and upload, and what they read of the
-/// responses. The apps themselves don't run here.
+/// Replays the requests behind each screen in `ops/reference/phone-apps.md`, and checks what the
+/// apps read of the responses. The apps themselves don't run here.
 @Suite struct MobileAppTests {
-    private static func compare(_ operation: String, _ name: String, _ literal: String) -> String {
-        "<d:\(operation)>\(DAVClient.prop(name))<d:literal>\(literal)</d:literal></d:\(operation)>"
-    }
+    private static let overwrite = ["Overwrite": "T"]
 
-    private static func search(
-        _ phone: DAVClient, _ condition: String, in folder: String = "", limit: Int = 100,
-        orderBy order: String = "d:getlastmodified"
-    ) async throws -> [DAVItem] {
-        try await phone.multiStatus(
-            "SEARCH /remote.php/dav",
-            """
-            <d:searchrequest xmlns:d="DAV:"><d:basicsearch>
-            <d:select>\(DAVClient.prop(MobileApp.properties))</d:select>
-            <d:from><d:scope><d:href>/files/dora\(folder)</d:href><d:depth>infinity</d:depth></d:scope>
-            </d:from><d:where>\(condition)</d:where>
-            <d:orderby><d:order>\(DAVClient.prop(order))<d:descending/></d:order></d:orderby>
-            <d:limit><d:nresults>\(limit)</d:nresults></d:limit></d:basicsearch></d:searchrequest>
-            """)
-    }
-
-    private static func favorites(_ phone: DAVClient, _ app: MobileApp) async throws -> [DAVItem] {
-        guard app == .iOS else {
-            return try await self.search(phone, self.compare("eq", "oc:favorite", "yes"))
+    /// Checks the properties from which the apps build a row, and returns the items' paths.
+    private static func rows(_ items: [DAVItem]) -> [String] {
+        for item in items {
+            expectEqual(item["d:resourcetype"] == "collection", item.href.hasSuffix("/"))
+            for name in ["oc:fileid", "oc:size"] {
+                expectTrue(Int64(item.string(name)) != nil, name)
+            }
+            expectTrue(Int64(item.string("oc:id").prefix(8)) != nil)
+            for name in ["d:getetag", "oc:permissions", "oc:owner-id", "oc:owner-display-name"] {
+                expectTrue(item.string(name) != "", name)
+            }
+            expectTrue(isHTTPDate(item.string("d:getlastmodified")))
         }
-        return try await phone.multiStatus(
-            "REPORT /remote.php/dav/files/dora",
-            """
-            <oc:filter-files xmlns:d="DAV:" xmlns:oc="http://owncloud.org/ns">
-            \(DAVClient.prop(MobileApp.properties))
-            <oc:filter-rules><oc:favorite>1</oc:favorite></oc:filter-rules></oc:filter-files>
-            """)
+        return items.map(\.path)
     }
 
     @Test(arguments: MobileApp.allCases)
-    func `every listed item has the properties that the app needs`(app: MobileApp) throws {
-        try DAVClient.run(.nextcloud) { dora, carl in
-            let phone = try await dora.signIn(app)
-            try await phone.create("folder/", "file")
-            try await carl.create("Plans/")
-            try await carl.share("Plans", with: dora)
-            try await dora.waitFor("Plans (carl)/", permissions: "SGDNVCK")
+    func `the files screen lists, downloads, moves and copies`(app: MobileApp) throws {
+        try app.run { phone in
+            // The iOS app doesn't load the capabilities unless this succeeds.
+            try await phone.ocs(app == .iOS ? "GET cloud/users/dora" : "GET cloud/user")
+                .has(["id": "dora"])
+            try await phone.ocs("GET cloud/capabilities")
+                .has(["version": ["major": 25, "extendedSupport": true]])
+            try await phone.ocs("GET apps/files/api/v1/directEditing")
+                .has(["editors": [:], "creators": [:]])
+            try await phone.ocs("GET apps/dashboard/api/v1/widgets").has([:])
+            try await phone.ocs("GET apps/user_status/api/v1/predefined_statuses").has([])
             let items = try await phone.list("", MobileApp.properties)
-            expectTrue(items.count == 4 && items.first?.href == dora.root)
-            for item in items {
-                expectEqual(item["d:resourcetype"] == "collection", item.href.hasSuffix("/"))
-                expectTrue(
-                    Int(item.string("oc:fileid")) ?? 0 > 0 && UInt(item.string("oc:size")) != nil)
-                expectTrue(item.string("oc:id") != "" && item.string("d:getetag") != "")
-                expectTrue(isHTTPDate(item.string("d:getlastmodified")))
-            }
-            try items.only { $0.path == "folder/" }
+            expectEqual(Self.rows(items).first, "")
+            try items.only { $0.path == "Own/" }
                 .has(["oc:permissions": "RGDNVCK", "oc:owner-id": "dora"])
+            for top in MobileApp.folders {
+                let file = "\(top)/a.txt"
+                try await phone.create(file, "\(top)/b/")
+                let listed = try await phone.list(top, MobileApp.properties)
+                expectEqual(Self.rows(listed), ["\(top)/", file, "\(top)/b/"])
+                let download = try await phone.expectFile(file, "old")
+                expectTrue(download.requiredHeader("etag") != "")
+                expectTrue(isHTTPDate(download.requiredHeader("last-modified")))
+                let rest = try await phone.expect(
+                    206, "GET \(file)", headers: ["Range": "bytes=1-"])
+                expectEqual(rest.text, "ld")
+
+                // The Android app overwrites whatever HEAD doesn't find, so HEAD must find folders.
+                try await phone.expect(200, "HEAD \(top)/b")
+                try await phone.expect(404, "HEAD \(top)/c")
+                try await phone.expect(
+                    201, "MOVE \(top)/b", to: "\(top)/c", headers: Self.overwrite)
+                for (method, status) in [("COPY", 201), ("COPY", 412), ("MOVE", 412)] {
+                    try await phone.expect(
+                        status, "\(method) \(file)", to: "\(top)/c/a.txt",
+                        headers: ["Overwrite": "F"])
+                }
+            }
+        }
+    }
+
+    @Test(arguments: MobileApp.allCases)
+    func `the media screen finds the newest items between two dates, and plays a video`(
+        app: MobileApp
+    ) throws {
+        try app.run { phone in
+            for top in MobileApp.folders {
+                // One file for each June from 2001.
+                for (index, name) in ["1.jpg", "2.jpg", "3.mp4", "4.txt", "5.jpg"].enumerated() {
+                    let seconds: Int = 991_353_600 + index * 31_536_000
+                    try await phone.expect(
+                        201, "PUT \(top)/\(name)", "frames", headers: ["X-OC-Mtime": "\(seconds)"])
+                }
+            }
+            let bounds: [(String, String)] =
+                app == .android
+                ? [("gt", "1009843200"), ("lt", "1104537600")]
+                : [("gte", "2002-06-01T02:00:00+02:00"), ("lte", "2005-01-01T00:00:00Z")]
+            let dates = bounds.map { MobileApp.compare($0.0, "d:getlastmodified", $0.1) }
+            let types = ["image/%", "video/%"].map {
+                MobileApp.compare("like", "d:getcontenttype", $0)
+            }
+            let condition = "<d:and>\(dates.joined())<d:or>\(types.joined())</d:or></d:and>"
+            let newest = try await app.search(phone, condition, limit: 3)
+            expectEqual(Self.rows(newest).sorted(), MobileApp.folders.map { "\($0)/3.mp4" })
+            for top in MobileApp.folders {
+                let found = try await app.search(phone, condition, in: "/\(top)")
+                expectEqual(Self.rows(found), ["\(top)/3.mp4", "\(top)/2.jpg"])
+                for item in found { item.has(["nc:has-preview": "true"]) }
+                let url = try await phone.directURL(of: "\(top)/3.mp4")
+                expectTrue(url.hasPrefix(phone.origin), url)
+                let part = try await phone.anonymous.at(2)
+                    .expect(206, "GET \(url)", headers: ["Range": "bytes=1-3"])
+                expectEqual(
+                    [part.text, part.requiredHeader("content-type")], ["ram", "video/mp4"])
+            }
+        }
+    }
+
+    @Test(arguments: MobileApp.allCases)
+    func `the favorites screen lists what is marked`(app: MobileApp) throws {
+        try app.run { phone in
+            for top in MobileApp.folders {
+                let paths = ["\(top)/", "\(top)/a b.png"]
+                try await phone.create(paths[1])
+                for value in ["1", "0"] {
+                    for path in paths {
+                        try await phone.patch(path, "<oc:favorite>\(value)</oc:favorite>")
+                    }
+                    let listed = try await phone.list(top, MobileApp.properties)
+                    expectEqual(listed.map { $0.string("oc:favorite") }, [value, value])
+                    let favorites = try await app.favorites(phone)
+                    expectEqual(Self.rows(favorites).sorted(), value == "1" ? paths : [])
+                }
+            }
+        }
+    }
+
+    @Test(arguments: MobileApp.allCases)
+    func `the shares screen lists shares by the paths of their files`(app: MobileApp) throws {
+        try app.run(as: "manager") { phone in
+            let received = try await app.shares(phone, "shared_with_me=true").only()
+            expectEqual(received["path"], "/Trip (carl)")
+            let all =
+                app == .iOS
+                ? "reshares=false&subfiles=false&shared_with_me=false" : "include_tags=true"
+            for top in MobileApp.folders {
+                let file = "\(top)/a.txt"
+                try await phone.create(file)
+                try await phone.ocs("POST \(sharing)/shares", "path=/\(file)&shareType=3")
+                let link = try await app.shares(phone, all).only()
+                let number = try await phone.property("oc:fileid", of: file)
+                let expected: [String: String] = [
+                    "path": "/\(file)", "file_source": number, "item_type": "file",
+                    "share_type": "3", "permissions": "1", "uid_owner": "dora",
+                ]
+                expectEqual(link.filter { expected[$0.key] != nil }, expected)
+                let detail = try await app.shares(phone, "path=/\(file)&reshares=true").only()
+                expectTrue(detail["url"]?.contains("/s/") == true)
+                let id: Int32 = Int32(link["id"] ?? "") ?? 0
+                try await phone.ocs("DELETE \(sharing)/shares/\(id)")
+            }
+            expectEqual(try await app.shares(phone, all).count, 0)
+        }
+    }
+
+    @Test(arguments: MobileApp.allCases)
+    func `the trash screen opens a deleted folder, restores and purges`(app: MobileApp) throws {
+        try app.run { phone in
+            let base = "/remote.php/dav/trashbin/dora"
+            for top in MobileApp.folders {
+                try await phone.create("\(top)/d/", "\(top)/d/a.jpg", "\(top)/d/b", "\(top)/d/c")
+                try await phone.expect(204, "DELETE \(top)/d")
+                let folder = try await phone.list("\(base)/trash/", MobileApp.properties)
+                    .only { $0["nc:trashbin-original-location"] == "\(top)/d" }
+                    .has(["d:resourcetype": "collection", "nc:trashbin-filename": "d"])
+                // The Android app crashes on an item without a location.
+                let photo = try await phone.list(folder.href, MobileApp.properties)
+                    .only { $0["nc:trashbin-original-location"] == "\(top)/d/a.jpg" }
+                    .has(["nc:trashbin-filename": "a.jpg", "nc:has-preview": "true"])
+                for name in ["oc:id", "oc:fileid", "oc:size", "nc:trashbin-deletion-time"] {
+                    for item in [folder, photo] {
+                        expectTrue(Int64(item.string(name)) != nil, name)
+                    }
+                }
+                // Only managers delete permanently.
+                try await phone.expect(top == "Own" ? 204 : 403, "DELETE \(folder.href)b")
+                for item in [photo, folder] {
+                    let name = item.string("nc:trashbin-filename")
+                    try await phone.expect(
+                        201, "MOVE \(item.href)", to: phone.url("\(base)/restore/\(name)"),
+                        headers: Self.overwrite)
+                }
+                for path in ["a.jpg", "d/c"] { try await phone.expectFile("\(top)/\(path)", "old") }
+                try await phone.expect(top == "Own" ? 404 : 200, "HEAD \(top)/d/b")
+            }
+        }
+    }
+
+    @Test(arguments: MobileApp.allCases)
+    func `the versions screen shows activity, and on Android restores a version by its time`(
+        app: MobileApp
+    ) throws {
+        try app.run { phone in
+            let base = "/remote.php/dav/versions/dora"
+            for top in MobileApp.folders {
+                let file = "\(top)/a.txt"
+                try await phone.create(file)
+                for text in ["second", "third"] { try await phone.expect(204, "PUT \(file)", text) }
+                let id = try await phone.property("oc:fileid", of: file)
+                let activity = try await phone.ocs(
+                    "GET apps/activity/api/v2/activity/filter?object_type=files&object_id=\(id)")
+                expectTrue(
+                    activity.string("0.subject") != "" && activity.string("0.datetime") != "")
+                guard app == .android else { continue }
+                let versions = try await phone.list("\(base)/versions/\(id)", MobileApp.properties)
+                expectEqual(versions.map { $0["d:getcontentlength"] }, [nil, "6", "3"])
+                // They were saved within a second.
+                for (version, text) in zip(versions.dropFirst(), ["second", "old"]) {
+                    let date = Array(version.string("d:getlastmodified").utf8)
+                    let seconds = HTTPDate.parse(date[...])?.seconds ?? 0
+                    try await phone.expect(
+                        204, "MOVE \(base)/versions/\(id)/\(seconds)",
+                        to: phone.url("\(base)/restore/\(id)"), headers: Self.overwrite)
+                    try await phone.expectFile(file, text)
+                }
+            }
+        }
+    }
+
+    @Test(arguments: MobileApp.allCases)
+    func `the search screen finds files by name, and opens them`(app: MobileApp) throws {
+        try app.run { phone in
+            for top in MobileApp.folders {
+                try await phone.create("\(top)/day 1/", "\(top)/day 1/beach.jpg", "\(top)/other")
+            }
+            let paths = MobileApp.folders.map { "\($0)/day 1/beach.jpg" }
+            let named = try await app.search(
+                phone, MobileApp.compare("like", "d:displayname", "%BEACH%"))
+            expectEqual(Self.rows(named).sorted(), paths)
+            try await phone.ocs("GET search/providers").has([
+                ["id": "files", "name": "Files", "order": 0]
+            ])
+            let result = try await phone.ocs("GET search/providers/files/search?term=beach&limit=3")
+                .has(["isPaginated": false, "name": "Files"])
+            for path in paths {
+                let id = try await phone.property("oc:fileid", of: path)
+                let entry = try result.list("entries")
+                    .only { $0.string("attributes.path") == "/\(path)" }
+                    .has([
+                        "title": "beach.jpg", "rounded": false, "attributes": ["fileId": .text(id)],
+                    ])
+                for name in ["subline", "icon", "thumbnailUrl"] { _ = entry.string(name) }
+                expectTrue(entry.string("resourceUrl").hasSuffix("/index.php/f/\(id)"))
+                let found = try await app.search(phone, MobileApp.compare("eq", "oc:fileid", id))
+                expectEqual(Self.rows(found), [path])
+            }
+        }
+    }
+
+    @Test func `automatic upload on Android creates missing folders from the bottom up`() throws {
+        try MobileApp.android.run { phone in
+            for top in MobileApp.folders {
+                let (folder, file) = ("\(top)/2026/12", "\(top)/2026/12/IMG 1.jpg")
+                try await phone.expect(404, "HEAD \(folder)")
+                try await phone.expect(409, "MKCOL \(folder)")
+                for path in ["\(top)/2026", folder] {
+                    let created = try await phone.expect(201, "MKCOL \(path)")
+                    expectTrue(created.requiredHeader("oc-fileid") != "")
+                }
+                try await phone.expect(404, "HEAD \(file)")
+                let headers = [
+                    "Content-Type": "image/jpeg", "OC-Total-Length": "5",
+                    "X-OC-Mtime": mtime.seconds, "X-OC-Ctime": mtime.seconds,
+                ]
+                // The second upload is that of a user who has chosen to overwrite.
+                for status in [201, 204] {
+                    let response = try await phone.expect(
+                        status, "PUT \(file)", "photo", headers: headers)
+                    try await phone.item(file, MobileApp.properties).has([
+                        "d:getetag": .text(response.requiredHeader("etag")),
+                        "d:getcontentlength": "5", "d:getlastmodified": .text(mtime.date),
+                    ])
+                    try await phone.expect(200, "HEAD \(file)")
+                }
+            }
+        }
+    }
+
+    @Test func `automatic upload on iOS creates folders again, or lets the server do it`() throws {
+        try MobileApp.iOS.run { phone in
+            for top in MobileApp.folders {
+                let (file, time) = ("\(top)/2026/12/IMG.heic", mtime.seconds + ".250000")
+                try await phone.expect(405, "MKCOL \(top)")
+                for status in [201, 405] { try await phone.expect(status, "MKCOL \(top)/2026") }
+                try await phone.expect(404, "PROPFIND \(file)", headers: ["Depth": "0"])
+                try await phone.expect(409, "PUT \(file)", "photo")
+                let headers = [
+                    "Content-Type": "application/octet-stream", "X-NC-WebDAV-Auto-Mkcol": "1",
+                    "X-OC-MTime": time, "X-OC-CTime": time,
+                ]
+                let response = try await phone.expect(201, "PUT \(file)", "photo", headers: headers)
+                expectTrue(response.requiredHeader("oc-etag") != "")
+                expectTrue(isHTTPDate(response.requiredHeader("date")))
+                try await phone.item(file, MobileApp.properties).has([
+                    "d:getcontenttype": "image/heic",
+                    "oc:id": .text(response.requiredHeader("oc-fileid")),
+                ])
+            }
         }
     }
 
@@ -81,20 +319,6 @@ import Testing
         }
     }
 
-    @Test(arguments: MobileApp.allCases)
-    func `a file is marked and unmarked as a favorite`(app: MobileApp) throws {
-        try DAVClient.run(.nextcloud) { dora, _ in
-            let (phone, file) = (try await dora.signIn(app), "top/a b.png")
-            try await phone.create("top/", file)
-            for (value, favorites) in [("1", [file]), ("0", [])] {
-                try await phone.patch(file, "<oc:favorite>\(value)</oc:favorite>")
-                try await phone.list("top", MobileApp.properties).only { $0.path == file }
-                    .has(["oc:favorite": .text(value)])
-                expectEqual(try await Self.favorites(phone, app).map(\.path), favorites)
-            }
-        }
-    }
-
     @Test func `a viewer's favorite is their own, and the files API lists it`() throws {
         try DAVClient.run(.nextcloud) { dora, carl in
             let (phone, file) = (try await dora.signIn(.android), "Trip (carl)/a.png")
@@ -102,138 +326,9 @@ import Testing
             try await carl.share("Trip", with: dora, as: "viewer")
             try await dora.api.eventually { try await phone.status("HEAD \(file)") == 200 }
             try await phone.patch(file, "<oc:favorite>1</oc:favorite>")
-            expectEqual(try await Self.favorites(phone, .android).map(\.path), [file])
+            expectEqual(try await MobileApp.android.favorites(phone).map(\.path), [file])
             try await dora.api.get("favorites").has(["files": [["name": "a.png"]]])
             try await carl.api.get("favorites").has(["files": []])
-        }
-    }
-
-    @Test(arguments: MobileApp.allCases)
-    func `the gallery finds the newest images between two dates`(app: MobileApp) throws {
-        try DAVClient.run(.nextcloud) { dora, _ in
-            let phone = try await dora.signIn(app)
-            let options = try await phone.expect(200, "OPTIONS /remote.php/dav")
-            expectTrue(options.requiredHeader("allow").contains("SEARCH"))
-            try await phone.create("gallery/")
-            for year in 2001...2005 {
-                let june = ["X-OC-Mtime": "\(991_353_600 + (year - 2001) * 365 * 86_400)"]
-                for type in ["jpg", "txt"] {
-                    try await phone.expect(201, "PUT gallery/\(year).\(type)", "x", headers: june)
-                }
-            }
-            let (start, end) =
-                app == .android
-                ? ("1009843200", "1104537600")
-                : ("2002-01-01T01:00:00+01:00", "2005-01-01T00:00:00Z")
-            let types = ["image/%", "video/%"].map { Self.compare("like", "d:getcontenttype", $0) }
-            let dates = [("gt", start), ("lt", end)].map {
-                Self.compare($0, "d:getlastmodified", $1)
-            }
-            let found = try await Self.search(
-                phone, "<d:and>\(dates.joined())<d:or>\(types.joined())</d:or></d:and>",
-                in: "/gallery",
-                limit: 2)
-            expectEqual(found.map(\.path), ["gallery/2004.jpg", "gallery/2003.jpg"])
-        }
-    }
-
-    @Test(arguments: MobileApp.allCases)
-    func `searches by name and by file ID include shares`(app: MobileApp) throws {
-        try DAVClient.run(.nextcloud) { dora, carl in
-            let (phone, path) = (try await dora.signIn(app), "Trip (carl)/day 1/beach.jpg")
-            try await dora.create("gallery/", "gallery/beach.txt", "gallery/other.txt")
-            try await carl.create("x/", "x/Trip/", "x/Trip/day 1/", "x/Trip/day 1/beach.jpg")
-            try await carl.share("x/Trip", with: dora, as: "viewer")
-            try await dora.api.eventually { try await phone.status("HEAD \(path)") == 200 }
-            let found = try await Self.search(
-                phone, Self.compare("like", "d:displayname", "%BEACH%"), orderBy: "d:displayname")
-            expectEqual(found.map(\.path).sorted(), [path, "gallery/beach.txt"])
-            let id = try found.only { $0.path == path }.has(["oc:permissions": "SG"]).string(
-                "oc:fileid")
-            expectEqual(
-                try await Self.search(phone, Self.compare("eq", "oc:fileid", id)).map(\.path),
-                [path])
-
-            let providers = try await phone.ocs("GET search/providers").list("")
-            expectTrue(providers.contains(["id": "files", "name": "Files", "order": 0]))
-            let result = try await phone.ocs("GET search/providers/files/search?term=beach&limit=5")
-            expectTrue(result.has(["isPaginated": false]).string("name") != "")
-            let entry = try result.list("entries").only { $0["title"] == "beach.jpg" }
-            expectEqual(entry["attributes"], ["fileId": .text(id), "path": "/\(path)"])
-            for name in ["subline", "resourceUrl", "icon", "thumbnailUrl"] {
-                _ = entry.string(name)
-            }
-        }
-    }
-
-    @Test func `the Android app creates missing folders and uploads a photo`() throws {
-        try DAVClient.run(.nextcloud) { dora, _ in
-            let (phone, folder) = (try await dora.signIn(.android), "InstantUpload/2026/12")
-            try await phone.expect(404, "HEAD \(folder)")
-            for path in [folder, "InstantUpload/2026"] {
-                try await phone.expect(409, "MKCOL \(path)")
-            }
-            for path in ["InstantUpload", "InstantUpload/2026", folder] {
-                expectTrue(
-                    try await phone.expect(201, "MKCOL \(path)").requiredHeader("oc-fileid") != "")
-            }
-            try await phone.expect(200, "HEAD \(folder)")
-            let file = "\(folder)/IMG 1.jpg"
-            try await phone.expect(404, "HEAD \(file)")
-            let headers = [
-                "Content-Type": "image/jpeg", "OC-Total-Length": "5", "X-OC-Mtime": mtime.seconds,
-                "X-OC-Ctime": mtime.seconds,
-            ]
-            let response = try await phone.expect(201, "PUT \(file)", "photo", headers: headers)
-            try await phone.item(file, MobileApp.properties).has([
-                "d:getetag": .text(response.requiredHeader("etag")), "d:getcontentlength": "5",
-                "d:getlastmodified": .text(mtime.date),
-            ])
-            // The name is taken now, so the app looks for another.
-            try await phone.expect(200, "HEAD \(file)")
-            try await phone.expect(404, "HEAD \(folder)/IMG 1 (2).jpg")
-        }
-    }
-
-    @Test func `the iOS app lets the server create the folders of a photo`() throws {
-        try DAVClient.run(.nextcloud) { dora, _ in
-            let (phone, file) = (try await dora.signIn(.iOS), "Photos/2026/12/IMG.heic")
-            try await phone.expect(404, "PROPFIND Photos/2026/12", headers: ["Depth": "0"])
-            try await phone.expect(409, "PUT \(file)", "photo")
-            let time = mtime.seconds + ".250000"
-            let headers = [
-                "Content-Type": "application/octet-stream", "X-NC-WebDAV-Auto-Mkcol": "1",
-                "X-OC-MTime": time, "X-OC-CTime": time,
-            ]
-            let response = try await phone.expect(201, "PUT \(file)", "photo", headers: headers)
-            expectTrue(response.requiredHeader("oc-etag") != "")
-            expectTrue(isHTTPDate(response.requiredHeader("date")))
-            try await phone.item(file, MobileApp.properties).has([
-                "d:getcontenttype": "image/heic",
-                "oc:id": .text(response.requiredHeader("oc-fileid")),
-            ])
-        }
-    }
-
-    @Test(arguments: MobileApp.allCases)
-    func `an app downloads, moves and copies`(app: MobileApp) throws {
-        try DAVClient.run(.nextcloud) { dora, _ in
-            let phone = try await dora.signIn(app)
-            try await phone.create("full/", "full/a.txt", "empty/")
-            let download = try await phone.expectFile("full/a.txt", "old")
-            expectTrue(download.requiredHeader("etag") != "")
-            expectTrue(isHTTPDate(download.requiredHeader("last-modified")))
-            let rest = try await phone.expect(206, "GET full/a.txt", headers: ["Range": "bytes=1-"])
-            expectEqual(rest.text, "ld")
-
-            // The Android app overwrites whatever HEAD doesn't find, so HEAD must find folders.
-            try await phone.expect(200, "HEAD full")
-            try await phone.expect(404, "HEAD new")
-            try await phone.expect(201, "MOVE empty", to: "new", headers: ["Overwrite": "T"])
-            for (method, status) in [("COPY", 201), ("COPY", 412), ("MOVE", 412)] {
-                try await phone.expect(
-                    status, "\(method) full/a.txt", to: "new/a.txt", headers: ["Overwrite": "F"])
-            }
         }
     }
 }
