@@ -17,12 +17,6 @@ enum DriveOperations {
         return drive
     }
 
-    /// Returns the user's own drive, their teams' drives, and the drives shared with them as a
-    /// whole.
-    static func drives(_ request: FilesRequest) async throws -> [BucketName] {
-        try await request.userDrives.wholeDrives()
-    }
-
     static func backlog(_ request: FilesRequest) async throws {
         guard let drive = BucketName(request.captures[0]) else { throw DriveRefusal.noSuchDrive }
         let work = try await request.drive(drive).usage().thumbnails
@@ -37,7 +31,7 @@ enum DriveOperations {
             return try await self.list(ofOwner: owner, request)
         }
         var documents: [DriveDocument] = []
-        for drive in try await self.drives(request) {
+        for drive in try await request.userDrives.wholeDrives() {
             do {
                 let handle = try request.drive(drive)
                 documents.append(self.describe(try await handle.usage(), drive))

@@ -193,7 +193,7 @@ private final class ChangeView {
     /// Returns the user's drives and the items shared with them.
     private static func places(_ request: FilesRequest) async throws -> [Place] {
         if let item = try request.subject.scope?.item { return [Place(item: item)] }
-        var places = try await DriveOperations.drives(request).map {
+        var places = try await request.userDrives.wholeDrives().map {
             Place(item: DriveItem(.root, in: $0))
         }
         var indices = Dictionary(zip(places.map(\.item), places.indices)) { first, _ in first }

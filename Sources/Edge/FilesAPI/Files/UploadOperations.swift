@@ -68,7 +68,7 @@ enum UploadOperations {
             let documents = uploads.map { self.describe($0, UploadName(bucket: drive, id: $0.id)) }
             return await request.respond(.ok, DocumentList(documents))
         }
-        var drives = try await DriveOperations.drives(request)
+        var drives = try await request.userDrives.wholeDrives()
         for drive in try await request.userDrives.shares().map(\.notice.item.drive)
         where !drives.contains(drive) {
             drives.append(drive)

@@ -62,7 +62,7 @@ enum ShareOperations {
         let subject = try request.subject
         var grants: [GrantDocument] = []
         var links: [FileShareLinkDocument] = []
-        for drive in try await DriveOperations.drives(request) {
+        for drive in try await request.userDrives.wholeDrives() {
             do {
                 links += try await self.links(into: drive, request, subject)
                 let given = try await request.drive(drive).grants(on: nil)
