@@ -48,3 +48,9 @@ def test_the_dialog_shows_the_link_of_a_folder_above_and_offers_one_to_an_outsid
     (link,) = user.send("GET", f"files/{file['id']}/links")["links"]
     path = user.send("POST", f"files/{file['id']}/links/{link['id']}/reveal")["path"]
     assert ada.page.evaluate("navigator.clipboard.readText()").endswith(path)
+
+    # Whoever else got Eve's link would lose access with her.
+    expect(dialog).to_contain_text("Shared by a link below")
+    ada.press("Create link")
+    expect(ada.button("Copy link")).to_be_visible()
+    assert sorted(link["label"] for link in user.send("GET", f"files/{file['id']}/links")["links"]) == ["", "For eve@example.net"]

@@ -8,6 +8,11 @@ import {button, element} from "../core/dom.js";
 import {canEdit} from "../core/roles.js";
 import {copy, describeRules, isActive, passwordField, summaryOf, titleOfLink} from "./links.js";
 
+/** Whether `offerLink` made this link for one address. */
+export function isGuestLink({label}) {
+    return /^For \S+@\S+$/.test(label);
+}
+
 /** Offers to send or copy a link with at most the role `wanted`. Returns a status text, or null if cancelled. */
 export async function offerLink(file, user, address, wanted) {
     const [rules, links, {available: canMail}] = await Promise.all(

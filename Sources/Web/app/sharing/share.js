@@ -13,7 +13,7 @@ import {canRead} from "../core/roles.js";
 import {linkToFile} from "../core/route.js";
 import {iconOf} from "../files/file-types.js";
 import {sharingEvents} from "./dialog.js";
-import {offerLink} from "./guest.js";
+import {isGuestLink, offerLink} from "./guest.js";
 import {LinkCard, copy, describeRules, isActive, passwordField, summaryOf, titleOfLink} from "./links.js";
 import {usersSection} from "./users.js";
 
@@ -41,7 +41,8 @@ function titleOf(file) {
 function exposureOf({links, inherited, complete}) {
     const above = inherited.find(isActive);
     if (above) return ["link", `Shared by a link to “${titleOf(above.through)}”`];
-    if (!complete || links.filter(isActive).some(canRead)) return ["link", "You have no link of your own"];
+    if (links.filter(isActive).some(canRead)) return ["link", "Shared by a link below"];
+    if (!complete) return ["link", "You have no link of your own"];
     if (links.some(isActive)) return ["lock", "No link for viewing"];
     return ["lock", links.length + inherited.length > 0 ? "No active link" : "No link"];
 }
@@ -83,8 +84,8 @@ async function linksSection(file, user, dialog, initialAccess, initialRules) {
         const {links, inherited, complete} = access;
         links.sort((one, two) => one.created_at.localeCompare(two.created_at));
         await loadNames([...links, ...inherited].filter(link => link.detail).map(link => link.created_by));
-        // Somebody else's link ends when they leave, so the user gets their own.
-        const main = links.find(({role, created_by: creator}) => role !== "uploader" && creator === user.username);
+        // Somebody else's link ends when they leave, and a guest's when it is withdrawn, so the user gets their own.
+        const main = links.find(link => canRead(link) && link.created_by === user.username && !isGuestLink(link));
         const others = [...links.filter(link => link !== main), ...inherited];
         const [symbol, state] = exposureOf(access);
         dialog.editor = main && new LinkCard(file, main, rules, dialog, load);
