@@ -124,6 +124,20 @@ package struct DAVRequest: DriveRequest {
         return await self.directory.displayName(of: name)
     }
 
+    /// Returns whether the user may create links as a team's editor, if a property depends on that.
+    package func allowsMemberLink(
+        to item: LocatedItem, in drive: BucketName, for wanted: PropertySelection
+    ) async throws -> Bool {
+        guard wanted.needsPermissions else { return false }
+        do {
+            return try await self.mounts.allowsMemberLink(
+                to: item, in: drive, by: self.subject, deadline: self.deadline)
+        } catch is DriveRefusal {
+            // The drive has just been deleted. A 404 would apply to the user's whole tree.
+            return false
+        }
+    }
+
     // MARK: Headers and body
 
     /// The value of `Overwrite` (RFC 4918 §10.6), or `nil` if the header is absent.

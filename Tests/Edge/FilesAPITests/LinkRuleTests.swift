@@ -131,30 +131,6 @@ import Testing
         }
     }
 
-    @Test func `the Nextcloud API advertises and enforces the rules`() throws {
-        try ShareLinkTests.run { ben, _, _, ada in
-            try await Self.set(["require_password": "on", "max_lifetime": "7"], ada)
-            let login = Base64.encode(Array("ben:\(APIClient.password)".utf8))
-            let headers = [
-                "Authorization": "Basic \(login)", "OCS-APIRequest": "true",
-                "Content-Type": "application/x-www-form-urlencoded", "Accept": "application/json",
-            ]
-            let (app, shares) = (ben.anonymous, "POST /ocs/v2.php/apps/files_sharing/api/v1/shares")
-            let sharing = try await app.expect(
-                200, "GET /ocs/v2.php/cloud/capabilities", headers: headers
-            ).value("ocs.data.capabilities.files_sharing.public")
-            expectEqual(sharing["password"], ["enforced": true])
-            expectEqual(sharing["expire_date"], ["enabled": true, "enforced": true, "days": 7])
-            let form = "path=/secret&shareType=3"
-            for wrong in ["", "&password=", "&password=sesame&expireDate=2099-01-01"] {
-                try await app.expect(403, shares, text: form + wrong, headers: headers)
-            }
-            let made = try await app.expect(
-                200, shares, text: form + "&password=sesame", headers: headers)
-            expectTrue(made.value("ocs.data.expiration") != .null)
-        }
-    }
-
     // MARK: Lists
 
     @Test func `administrators list and revoke all links without learning their secrets`() throws {

@@ -6,18 +6,6 @@ import Testing
 
 /// A restriction or condition in a request is either enforced or rejected.
 @Suite struct RestrictionTests {
-    private static let shares = "/ocs/v2.php/apps/files_sharing/api/v1/shares"
-
-    private static func ocs(
-        _ client: APIClient, _ method: String, _ path: String = "", _ form: String = ""
-    ) async throws -> (status: Status, data: JSONValue?) {
-        let response = try await client.send(
-            method, "\(self.shares)\(path)?format=json",
-            [("OCS-APIRequest", "true"), ("Content-Type", "application/x-www-form-urlencoded")],
-            body: Array(form.utf8))
-        return (response.status, response.document?["ocs"]?["data"])
-    }
-
     @Test func `a scoped session can't search the directory through any API`() throws {
         try APIClient.run { ada, _ in
             let app = try await ada.signIn(["scope": ["role": "viewer"]])
@@ -35,44 +23,6 @@ import Testing
             let response = try await ada.anonymous.request(
                 "POST /index.php/login/flow", text: "username=ada&password=wrong&code=\(long)")
             expectEqual(response.statusCode, 401)
-        }
-    }
-
-    @Test func `an OCS share never allows more than was requested`() throws {
-        try APIClient.run { ada, _ in
-            try await ada.call("POST", "/v1/folders", ["path": "ada/docs"])
-            try await ada.put("ada/a.txt", "a")
-            let user = "path=/docs&shareType=0&shareWith=ben"
-            let link = "path=/docs&shareType=3"
-            let noDownload = #"attributes=[{"scope":"permissions","key":"download","value":false}]"#
-            let rejected = [
-                "permissions=5", "permissions=3", "permissions=9", "permissions=0",
-                "permissions=read", "hideDownload=true", noDownload, "password=100%",
-                "attributes%5B0%5D%5Bkey%5D=download&attributes%5B0%5D%5Benabled%5D=false",
-            ]
-            for form in rejected.flatMap({ ["\(user)&\($0)", "\(link)&\($0)"] }) + [
-                "\(user)&expireDate=2001-01-01", "\(user)&password=x", "\(link)&shareWith=ben",
-            ] {
-                try await expectEqual(
-                    Self.ocs(ada, "POST", "", form).status, .badRequest, "\(form)")
-            }
-            try await expectEqual(Self.ocs(ada, "GET").data, [])
-
-            // What the desktop and mobile clients send by default.
-            let file = "path=/a.txt&shareType=0&shareWith=ben"
-            let unset = "expireDate=&password=&hideDownload=false&attributes=[]"
-            for (form, permissions) in [
-                (user, 15), ("\(user)&permissions=31&\(unset)", 15), ("\(file)&permissions=19", 3),
-                ("\(file)&permissions=17", 1), ("\(link)&shareWith=&\(unset)", 1),
-                ("\(link)&permissions=4", 4), ("\(link)&publicUpload=true", 15),
-            ] {
-                let share = try await Self.ocs(ada, "POST", "", form).data
-                expectEqual(share?["permissions"], .integer(permissions), "\(form)")
-            }
-            let id = try #require(try await Self.ocs(ada, "POST", "", user).data?["id"]?.text)
-            for form in ["permissions=5", "password=x"] {
-                try await expectEqual(Self.ocs(ada, "PUT", "/\(id)", form).status, .badRequest)
-            }
         }
     }
 

@@ -88,7 +88,16 @@ import Testing
             try await place.give(to: carl, as: "editor")
             let menu = carl.desktop.with(headers: ["OCS-APIREQUEST": "true"])
             try await menu.expect(403, "DELETE \(place.mount)/a.txt")
-            try await menu.expect(204, "DELETE \(place.mount)")
+            let mac = menu.with(agent: "Mozilla/5.0 (Macintosh) mirall/3.16.7 (Nextcloud)")
+                .with(headers: ["X-Request-ID": "1", "Accept": "*/*"])
+            try await mac.expect(403, "DELETE \(place.mount)/a.txt")
+            // Virtual files can still delete, even if a proxy adds the request ID.
+            let token = try await carl.api.signIn().token
+            let finder = mac.with(password: token).with(headers: ["Content-Type": "application/xml"]
+            )
+            try await finder.create("\(place.mount)/b.txt")
+            try await finder.expect(204, "DELETE \(place.mount)/b.txt")
+            try await mac.expect(204, "DELETE \(place.mount)")
             try await carl.waitFor("\(place.mount)/", permissions: nil)
 
             try await place.give(to: carl, as: "editor")
@@ -129,7 +138,16 @@ import Testing
             _ = try await SharingPlace.create(for: dora)
             try await dora.api.expect(204, "PUT teams/crew/members/carl", ["role": "editor"])
             try await dora.api.expect(204, "PATCH teams/crew", ["member_links": true])
-            try await carl.api.eventually { try await carl.permissions()["crew (team)/"] != nil }
+            try await carl.waitFor("crew (team)/", permissions: "MGNVCKR")
+            let file = "crew (team)/a.txt"
+            try await carl.create(file)
+            expectEqual(try await carl.property("oc:permissions", of: file), "MGDNVWR")
+            expectEqual(try await carl.property("x1:share-permissions", of: file), "19")
+            let session = try await carl.api.signIn(["scope": ["role": "editor"]])
+            let scoped = carl.with(password: session.token)
+            expectEqual(try await scoped.property("x1:share-permissions", of: file), "3")
+            try await carl.ocs(
+                "POST \(Self.shares)", "path=/\(file)&shareType=0&shareWith=ada", status: 403)
             let form = "path=/crew (team)&shareType=3&name=mine"
             let other = try await dora.ocs("POST \(Self.shares)", form).string("id")
             let own = try await carl.ocs("POST \(Self.shares)", form).string("id")
@@ -137,6 +155,7 @@ import Testing
             try await carl.ocs("PUT \(Self.shares)/\(own)", "label=logs").has(["name": "logs"])
 
             try await dora.api.expect(204, "PATCH teams/crew", ["member_links": false])
+            try await carl.waitFor("crew (team)/", permissions: "MGNVCK")
             try await carl.ocs("GET \(Self.shares)/\(own)", status: 404)
             try await dora.ocs("GET \(Self.shares)?path=/crew (team)").list("")
                 .only { $0.string("id") == own }.has(["name": "", "label": "logs"])

@@ -51,6 +51,7 @@ package final class Mounts: Sendable {
     private let drives: DriveAccess
     private let known = TTLCache<UserName, MountList>(
         lifetime: .seconds(1), maxEntries: 10_000, sizeBytes: { 512 * $0.items.count })
+    private let memberLinks = TTLCache<BucketName, Bool>(lifetime: .seconds(1), maxEntries: 10_000)
 
     package init(_ drives: DriveAccess) { self.drives = drives }
 
@@ -70,6 +71,26 @@ package final class Mounts: Sendable {
         }
         guard let list else { throw AccessError.unavailable("can't read the user's shares") }
         return list
+    }
+
+    /// Returns whether the subject is an editor whom the owning team lets create links to an item.
+    /// The answer may be a second old, so it must authorize nothing.
+    package func allowsMemberLink(
+        to located: LocatedItem, in drive: BucketName, by subject: Subject, deadline: Instant
+    ) async throws -> Bool {
+        guard located.role == .editor, (subject.scope?.role ?? .manager) == .manager,
+            let member = subject.teams.first(where: { $0.team.owner == located.owner }),
+            member.role == .editor
+        else { return false }
+        let team = member.team
+        let isOn = try await self.memberLinks.value(
+            drive, in: self.drives.environment, deadline: deadline
+        ) {
+            try await self.drives.query(DriveQuery(drive, for: team), deadline: deadline)
+                .row.allowsMemberLinks
+        }
+        guard let isOn else { throw AccessError.unavailable("can't read the drive's settings") }
+        return isOn
     }
 
     private struct Found {

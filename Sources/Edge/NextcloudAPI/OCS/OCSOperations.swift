@@ -114,7 +114,7 @@ enum OCSOperations {
             guard words.starts(with: OCSShareOperations.prefix) else {
                 throw DAVProblem.unknownEndpoint
             }
-            return try await OCSShareOperations(request, api.dav.users.directory).call(
+            return try await OCSShareOperations(request).call(
                 Array(words.dropFirst(OCSShareOperations.prefix.count)))
         }
     }

@@ -34,7 +34,6 @@ import WebDAV
     private static let noSuchShare = DAVProblem(.notFound, "The share doesn't exist or has expired")
 
     @Label("_") private let request: DAVRequest
-    @Label("_") private let directory: UserDirectory
 
     func call(_ words: [String]) async throws -> JSONValue {
         let form = try await RequestParameters(self.request.exchange)
@@ -175,14 +174,19 @@ import WebDAV
 
     /// Refuses the desktop client's "Leave this share" unless it is for the share itself.
     ///
-    /// The client offers it for everything inside a share too, and sends a `DELETE`, which would
-    /// delete the owner's item. Only the OCS header tells it from a deletion, except on a Mac,
-    /// whose virtual files always send that.
+    /// The client offers it for every item that was last listed with the flag `S`, which 0.1.0 also
+    /// set inside a share. It sends a `DELETE`, which would delete the owner's item.
     static func checkLeaving(_ path: DAVPath, _ head: RequestHead) throws {
-        guard head.method == .delete, head.headers.contains("ocs-apirequest"), !path.isMount,
-            ClientQuirks(head).isDesktopSync, let agent = head.userAgent,
-            agent.containsBytes("(Linux)") || agent.containsBytes("(Windows)")
+        let (quirks, headers) = (ClientQuirks(head), head.headers)
+        // The sync engine deletes without this header.
+        guard head.method == .delete, headers.contains("ocs-apirequest"), !path.isMount,
+            quirks.isDesktopSync
         else { return }
+        // A Mac's virtual files send it too, but with a content type, and with no request ID.
+        let isFromMenu =
+            headers.contains("x-request-id") && headers.text("accept") == "*/*"
+            && !headers.contains("content-type")
+        guard isFromMenu || !quirks.isFileProvider else { return }
         throw DAVProblem(.forbidden, "To leave a share, choose its top folder")
     }
 
@@ -197,6 +201,9 @@ import WebDAV
         let role = try SharePermissions.role(in: form, on: located.item, isLink: kind == .link)
         if kind == .link {
             return try await self.createLink(to: located, in: drive, as: role ?? .viewer, form)
+        }
+        guard located.role == .manager else {
+            throw DAVProblem(.forbidden, "Only managers can share this with users and teams")
         }
         guard let recipient = form["shareWith"].flatMap({ UserName($0) }),
             try await ShareeLookup(self.request).find(recipient)?.kind == kind
@@ -320,7 +327,7 @@ import WebDAV
         guard self.request.subject.scope == nil else {
             throw DAVProblem(.forbidden, "A scoped session can't search for users")
         }
-        let found = try await self.directory.search(text, by: self.request.signedIn)
+        let found = try await self.request.directory.search(text, by: self.request.signedIn)
         func lists(_ entries: [UserDirectory.Entry]) -> [JSONValue.Member] {
             func list(_ kind: Sharee.Kind) -> JSONValue {
                 .array(

@@ -79,6 +79,8 @@ enum SearchMethods {
                 item, id: found.id, owner: found.located.owner, role: found.located.role,
                 mount: found.mount)
             view.ownerName = await request.ownerName(of: found.located, for: wanted)
+            view.allowsMemberLink = try await request.allowsMemberLink(
+                to: found.located, in: found.id.drive, for: wanted)
             view.displayName = found.names.last?.description
             view.isFavorite = found.isFavorite
             let path = base + DAVPath.escaped(found.names.map(\.description))

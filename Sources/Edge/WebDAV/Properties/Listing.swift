@@ -44,6 +44,7 @@ struct Listing {
     /// The locks of the listed files, if the client asks for them.
     private var appLocks: [ItemNumber: AppLock] = [:]
     private var ownerName: String?
+    private var allowsMemberLink = false
     private var after: [UInt8]?
     private(set) var isAtEnd = false
     /// The folder's change number at the first of several pages, and the items listed since.
@@ -78,7 +79,7 @@ struct Listing {
                     children: children, folder: located, isSyncRoot: self.isSyncRoot,
                     mounts: self.mounts.present) : ListedPage(children: children))
         await self.findAppLocks(of: located.item.isFolder ? children : [located.item], page.locks)
-        self.ownerName = await self.request.ownerName(of: located, for: self.wanted)
+        try await self.findDriveDetails(of: located)
         if isFirst { try await self.describeTop(page, &response) }
         for child in children {
             // The item was just created. Given two entries with one name, a client would drop one.
@@ -162,7 +163,7 @@ struct Listing {
                 href: self.path(of: item, named: mount.name), wanted: self.wanted,
                 hasChildren: false, request: self.request)
             listing.mount = mount
-            listing.ownerName = await self.request.ownerName(of: found.located, for: self.wanted)
+            try await listing.findDriveDetails(of: found.located)
             listing.isEntry = true
             listing.etags = self.etags
             listing.favorites = self.favorites
@@ -183,6 +184,12 @@ struct Listing {
             let lock = await AppLock.of(item, among: locks(item), for: self.request)
             self.appLocks[item.number] = lock
         }
+    }
+
+    private mutating func findDriveDetails(of located: LocatedItem) async throws {
+        self.ownerName = await self.request.ownerName(of: located, for: self.wanted)
+        self.allowsMemberLink = try await self.request.allowsMemberLink(
+            to: located, in: self.drive, for: self.wanted)
     }
 
     /// Finds out whom a page's items are shared with. For a desktop client this takes no query.
@@ -273,6 +280,7 @@ struct Listing {
         view.linkPrefix = self.linkPrefix
         view.availableBytes = self.availableBytes
         view.ownerName = self.ownerName
+        view.allowsMemberLink = self.allowsMemberLink
         view.displayName = isSelf ? self.displayName : nil
         if isSelf, !self.isEntry {
             // Clients poll the ETag of their root folder, so a refused change must not alter it.

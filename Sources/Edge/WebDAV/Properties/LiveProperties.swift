@@ -14,6 +14,8 @@ package struct ItemView {
     /// The owner's display name, if it was requested.
     package var ownerName: String?
     let role: DriveRole
+    /// Whether the user may create links to the item as an editor of its team.
+    package var allowsMemberLink = false
     /// The mount that contains the item, if any.
     let mount: MountedItem?
     var locks: [ActiveLock] = []
@@ -46,6 +48,12 @@ package struct ItemView {
         self.mount = mount
     }
 
+    /// The value of `share-permissions`. Without a manager's bits, the apps offer no links either.
+    var sharePermissions: UInt64 {
+        let role: DriveRole = self.allowsMemberLink ? .manager : self.role
+        return role.sharePermissions(on: self.item)
+    }
+
     var isTop: Bool { self.item.number == .root }
 
     /// The value of `oc:permissions`.
@@ -54,8 +62,9 @@ package struct ItemView {
     /// create folders and `R` share. `S` marks a share, and `M` a team drive, which some clients
     /// ask about before they download it.
     package var permissions: String {
-        let flags = Self.permissions(
+        var flags = Self.permissions(
             of: self.item.number, isFolder: self.item.isFolder, self.role, in: self.mount)
+        if self.allowsMemberLink, self.role == .editor { flags += "R" }
         let isMount = self.mount?.item.number == self.item.number
         return self.appLock?.permissions(flags, isMount: isMount) ?? flags
     }
@@ -158,7 +167,7 @@ struct LiveProperty: Sendable {
         .text(.ownCloud("id")) { $0.id.text },
         .text(.ownCloud("fileid")) { "\($0.id.number)" },
         .text(XMLName.privateLink) { view in view.linkPrefix.map { "\($0)\(view.id.number)" } },
-        .text(XMLName.sharePermissions) { "\($0.role.sharePermissions(on: $0.item))" },
+        .text(XMLName.sharePermissions) { "\($0.sharePermissions)" },
         LiveProperty(XMLName.shareTypes) { DAVProperty.Value.types(of: $0.sharees) },
         LiveProperty(XMLName.sharees) { DAVProperty.Value.list(of: $0.sharees) },
         // When this changes, a desktop client uploads what the server lacks instead of deleting it.

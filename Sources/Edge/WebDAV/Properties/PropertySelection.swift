@@ -98,6 +98,10 @@ package enum PropertySelection: Equatable {
     var needsLocks: Bool { self.includes(.dav("lockdiscovery")) }
     var needsQuota: Bool { self.includes(.dav("quota-available-bytes")) }
 
+    var needsPermissions: Bool {
+        self.includes(.ownCloud("permissions")) || self.includes(.sharePermissions)
+    }
+
     /// Whether the client asks which items are shared.
     var needsSharees: Bool { self.includes(.shareTypes) || self.includes(.sharees) }
 
