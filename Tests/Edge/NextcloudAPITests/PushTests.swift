@@ -45,15 +45,26 @@ import Testing
         }
     }
 
+    @Test func `a notification from before the connection is announced, and once more`() throws {
+        try DAVClient.run(.nextcloud) { dora, carl in
+            try await carl.create("Plans/")
+            try await carl.offer("Plans", to: "dora")
+            try await dora.api.eventually {
+                try await dora.api.get("me/notifications").list("notifications").count == 1
+            }
+            let socket = try await Self.connect(dora, password: APIClient.password)
+            try await Self.expect("authenticated", "notify_notification", on: socket)
+            try await dora.api.wait(.seconds(20))
+            try await Self.expect("notify_notification", on: socket)
+        }
+    }
+
     @Test func `a client is notified of changes in its drive and shares, and of no others`() throws
     {
         try DAVClient.run(.nextcloud) { dora, carl in
             try await carl.create("Plans/")
             try await carl.share("Plans", with: dora)
             try await dora.waitFor("Plans (carl)/", permissions: "SGDNVCK")
-            try await dora.api.eventually {
-                try await dora.api.get("me/notifications").list("notifications").count == 1
-            }
             let socket = try await Self.connect(dora, password: APIClient.password)
             try await Self.expect("authenticated", on: socket)
             try await dora.create("a")

@@ -20,6 +20,10 @@ struct PushConnection {
     private static let pingInterval: Duration = .seconds(30)
     /// The minimum time between notifications, each of which starts a sync run.
     private static let minInterval: Duration = .seconds(1)
+    fileprivate static let inboxMessage = "notify_notification"
+    /// When `inboxMessage` is sent once more. A client ignores it during a request for
+    /// notifications, and never polls while it is connected.
+    private static let repeatDelay: Duration = .seconds(15)
 
     static func capabilities(at url: String) -> JSONValue {
         ["type": ["files", "activities", "notifications"], "endpoints": ["websocket": .text(url)]]
@@ -47,7 +51,8 @@ struct PushConnection {
     private static func serve(
         _ socket: WebSocketConnection, _ tree: TreeWatch, on loop: any EventLoop
     ) async throws(StreamError) {
-        do { _ = try await tree.next(until: loop.now) } catch {
+        var messages: [String]
+        do { messages = try await tree.next(until: loop.now) } catch {
             // Clients match the first of these messages exactly.
             return try await socket.send(
                 DAVProblem(of: error).status == .unauthorized
@@ -55,13 +60,24 @@ struct PushConnection {
         }
         try await socket.send("authenticated")
         var lastSent = loop.now
+        var repeatTime: Instant?
+        // A client that reconnects doesn't ask for the notifications that it has missed.
+        if messages.contains(Self.inboxMessage) {
+            try await socket.send(Self.inboxMessage)
+            repeatTime = loop.now + Self.repeatDelay
+        }
         while try await socket.processIncoming() {
-            let messages: [String]
             do {
                 messages = try await tree.next(until: loop.now + Self.checkInterval)
             } catch {
                 // The session has expired or metadata is unavailable. The client will reconnect.
                 return
+            }
+            if messages.contains(Self.inboxMessage) {
+                repeatTime = loop.now + Self.repeatDelay
+            } else if let time = repeatTime, time <= loop.now {
+                messages.append(Self.inboxMessage)
+                repeatTime = nil
             }
             if !messages.isEmpty {
                 for message in messages { try await socket.send(message) }
@@ -104,12 +120,11 @@ struct PushConnection {
         guard let user else { throw DAVProblem.notSignedIn }
         let subject = user.subject(at: self.exchange.clientAddress)
         // A new team's drive isn't watched yet, so no change announces it.
-        if let due, due.isEmpty, subject.teams == self.teams { return [] }
         let hasOtherTeams = subject.teams != self.teams
+        if let due, due.isEmpty, !hasOtherTeams { return [] }
         self.teams = subject.teams
         let step = self.exchange.loop.now + Self.stepTimeout
         // Start watching before reading, so that no change is missed in between.
-        let watched = self.watched
         try await self.follow(subject, step)
         let known = self.etag
         let root = try await self.dav.drives.find(
@@ -117,16 +132,12 @@ struct PushConnection {
         let found = try await FoundMounts(of: subject, self.dav.mounts, self.dav.drives, step)
         self.etag = found.etag(of: root.item)
         var messages: [String] = self.etag == known ? [] : ["notify_file", "notify_activity"]
-        // The inbox counts as part of the user's own drive. A replaced watch may have missed it.
-        if subject.scope == nil,
-            watched != self.watched || due?.contains(subject.user.drive) == true
-        {
-            let inbox = try await self.dav.drives.query(
-                InboxQuery(of: subject.user), deadline: step)
-            let unread = inbox.entries.filter { !$0.isRead }.map(\.id)
-            if unread != self.unread || hasOtherTeams { messages.append("notify_notification") }
-            self.unread = unread
-        }
+        guard subject.scope == nil else { return messages }
+        // A change of the inbox counts as one of the user's drive, and so wakes the watch.
+        let unread = try await UserDrives(of: subject, self.dav.drives, deadline: step)
+            .notifications(unreadOnly: true).map(\.entry.id)
+        if unread != self.unread || hasOtherTeams { messages.append(PushConnection.inboxMessage) }
+        self.unread = unread
         return messages
     }
 
