@@ -29,7 +29,7 @@ import WebDAV
         case ("GET", "notifications", 2):
             if let mount = try await self.hint(words[1]) { return self.describe(hint: mount) }
             guard let entry = try await self.entry(words[1]) else { throw DAVProblem.notFound }
-            return try await self.describe([entry])[0]
+            return await self.describe([entry])[0]
         case ("DELETE", "notifications", 1):
             try await self.dismiss(self.unread())
             try await self.hints.dismiss(self.hints.pending())
@@ -92,23 +92,21 @@ import WebDAV
         if self.request.head.headers.text("if-none-match")?.containsBytes(etag) == true {
             throw DAVProblem(.notModified, "No new notifications")
         }
-        let documents = try await self.describe(entries)
+        let documents = await self.describe(entries)
         return .array(documents + mounts.map { self.describe(hint: $0) })
     }
 
     // MARK: Responses
 
-    private func describe(_ entries: [Inbox.Entry]) async throws -> [JSONValue] {
+    private func describe(_ entries: [Inbox.Entry]) async -> [JSONValue] {
         var names: [String: String] = [:]
         // The senders of files have no accounts.
         for entry in entries where entry.notification.kind != .filesReceived {
             for actor in entry.notification.actors where names[actor] == nil {
                 guard let user = UserName(actor), user != .system else { continue }
-                do {
-                    names[actor] = try await self.request.query(UserQuery(user)).fullName
-                } catch DriveRefusal.noSuchItem {
-                    names[actor] = actor
-                }
+                // Anybody can take any display name, so the username is shown too.
+                let name = await self.request.directory.displayName(of: user)
+                names[actor] = name == actor ? actor : "\(name) (\(actor))"
             }
         }
         return entries.map { entry in
@@ -154,7 +152,7 @@ import WebDAV
     private func describe(hint mount: MountedItem) -> JSONValue {
         let link = self.request.exchange.url(of: "/ui/#/files/\(mount.item.drive)")
         let now = self.request.drives.environment.wallClock
-        let steps = "Click your name, then Settings, tick the folder and click Apply."
+        let steps = "Click your name, Settings, then Synchronize all."
         return [
             "notification_id": .integer(self.hints.id(of: mount)), "app": "holdfast",
             "user": .text(self.request.user.text), "datetime": .text(ISOTime.textInSeconds(now)),

@@ -161,5 +161,5 @@ extension ItemShare.Access {
 }
 
 extension MountedItem {
-    var receivedShareID: UInt64 { shortID("\(self.item.drive):\(self.item.number)") }
+    var receivedShareID: UInt64 { OCSPendingShares.id(of: self.item) }
 }
