@@ -9,6 +9,9 @@ package protocol SyncDevice {
     /// - Returns: The ETags of those subfolders and mounts that differ for this client.
     func willList(_ page: ListedPage) async throws -> [DriveItem: String]
 
+    /// Records that the client has asked how one item may be shared, as its details dialog does.
+    func didOpenDetails(of item: Item) async
+
     /// Records that the client has the current state of items, after a transfer or a move.
     func didTransfer(_ items: [LocatedItem]) async
 

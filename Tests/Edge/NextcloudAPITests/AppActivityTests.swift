@@ -15,8 +15,6 @@ import Testing
                 try await dora.create(name)
                 try await dora.api.wait(.milliseconds(10))
             }
-            let unfiltered = try await dora.desktop.expect(200, Self.ofFile + "0&sort=asc")
-            expectEqual(unfiltered.string("ocs.data.1.subject"), "dora added c")
             for app in MobileApp.allCases {
                 let phone = dora.with(headers: app.headers)
                 var since = "0"
@@ -28,6 +26,41 @@ import Testing
                 }
                 try await phone.expect(304, "\(Self.all)&since=\(since)")
             }
+        }
+    }
+
+    /// Returns the rows in the activity tab of a desktop client's details dialog.
+    private static func tab(of client: DAVClient) async throws -> [String] {
+        try await client.desktop.expect(200, Self.ofFile + "0&sort=asc").rows("ocs.data", "subject")
+    }
+
+    @Test func `a desktop's dialog gets its item's activity, in either order at two edges`() throws
+    {
+        try SharingPlace.run { dora, _, place in
+            let sharingTab = place.files.desktop.at(0)
+            try await place.files.create("b")
+            _ = try await sharingTab.property("x1:share-permissions", of: "given/a.txt")
+            expectEqual(try await Self.tab(of: dora.at(1)), ["dora added a.txt"])
+
+            async let early = Self.tab(of: dora.at(2))
+            try await dora.api.wait(.seconds(1))
+            _ = try await sharingTab.property("x1:share-permissions", of: "b")
+            let rows = try await early
+            expectEqual(rows, ["dora added b"])
+        }
+    }
+
+    @Test func `a desktop's dialog ignores old dialogs, other devices and sync runs`() throws {
+        try DAVClient.run(.nextcloud) { dora, carl in
+            try await dora.create("a")
+            try await carl.create("b")
+            _ = try await dora.desktop.property("x1:share-permissions", of: "a")
+            try await dora.api.wait(.seconds(10))
+            _ = try await carl.desktop.property("x1:share-permissions", of: "b")
+            _ = try await dora.property("x1:share-permissions", of: "a")
+            _ = try await dora.desktop.property("oc:fileid", of: "a")
+            _ = try await dora.desktop.list("", "x1:share-permissions")
+            expectEqual(try await Self.tab(of: dora), ["Couldn't load the latest activity"])
         }
     }
 

@@ -9,8 +9,8 @@ from support.webdav import home, propfind, top_level
 def test_a_user_with_only_an_app_accepts_a_share_and_sees_its_activity(cluster):
     owner, user = cluster.add_user(), cluster.add_user()
 
-    def ocs(path):
-        return user.send("GET", f"/ocs/v2.php/apps/{path}", Accept="application/json")["ocs"]["data"]
+    def ocs(path, **headers):
+        return user.send("GET", f"/ocs/v2.php/apps/{path}", Accept="application/json", **headers)["ocs"]["data"]
 
     def offers():
         return [note for note in ocs("notifications/api/v2/notifications") if note["object_type"] == "share"]
@@ -29,3 +29,10 @@ def test_a_user_with_only_an_app_accepts_a_share_and_sees_its_activity(cluster):
     (number,) = propfind(user, f"{home(user)}{mount}/a", "oc:fileid").values()
     (added,) = ocs(f"activity/api/v2/activity/filter?object_type=files&object_id={number.text}")
     assert (added["type"], added["user"], added["object_name"]) == ("file_created", owner.name, f"/{mount}/a")
+
+    # The desktop client's dialog names the file only in the request of its sharing tab.
+    desktop = {"User-Agent": "Mozilla/5.0 (Linux) mirall/3.16.7 (Nextcloud)"}
+    body = '<propfind xmlns="DAV:"><prop><share-permissions xmlns="http://open-collaboration-services.org/ns"/></prop></propfind>'
+    user.send("PROPFIND", f"{home(user)}{mount}/a", body, status=207, Depth="0", **desktop)
+    (shown,) = ocs("activity/api/v2/activity/filter?sort=asc&object_type=files&object_id=0", **desktop)
+    assert shown["subject"] == added["subject"]

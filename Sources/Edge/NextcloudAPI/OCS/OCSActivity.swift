@@ -38,9 +38,7 @@ import WebDAV
             after: Int64(form["since"] ?? "") ?? 0,
             limit: Int(form["limit"] ?? "") ?? Self.defaultLimit,
             isAscending: form["sort"] == "asc" && !isDesktop, now: now)
-        // The desktop client sends 0 for a file ID of more than 31 bits, which nearly all have.
-        let lacksID = isDesktop && form["object_id"] == "0"
-        let filter = lacksID ? "all" : path.dropFirst(Self.prefix.count).joined(separator: "/")
+        let filter = path.dropFirst(Self.prefix.count).joined(separator: "/")
         switch filter {
         case "", "all", "files":
             for drive in try await self.request.userDrives.wholeDrives() {
@@ -49,8 +47,14 @@ import WebDAV
                 }
             }
         case "filter":
-            guard form["object_type"] == "files", let id = UInt64(form["object_id"] ?? "") else {
+            guard form["object_type"] == "files", var id = UInt64(form["object_id"] ?? "") else {
                 throw DAVProblem.malformed("object_type must be files, and object_id a file's ID")
+            }
+            if isDesktop, id == 0 {
+                guard let shown = try await DetailsDialog(self.request).claimFileID() else {
+                    return .array([Self.hint(at: now)])
+                }
+                id = shown
             }
             let item = try await self.request.item(ofSyncID: id)
             let entries = try await self.request.query(
@@ -59,8 +63,7 @@ import WebDAV
         default: throw DAVProblem.unknownEndpoint
         }
         let activities = page.activities
-        var documents = try await self.describe(activities, showsFormerNames: filter != "filter")
-        if lacksID { documents.insert(Self.hint(at: now), at: 0) }
+        let documents = try await self.describe(activities, showsFormerNames: filter != "filter")
         guard !documents.isEmpty else { throw DAVProblem(.notModified, "No more activity") }
         if let last = activities.last { self.addPagingHeaders(after: self.id(of: last)) }
         return .array(documents)
@@ -109,8 +112,8 @@ import WebDAV
     private static func hint(at time: Timestamp) -> JSONValue {
         [
             "activity_id": .integer(1), "datetime": .text(ISOTime.textInSeconds(time)),
-            "subject": "Showing all changes in the drives that you manage",
-            "message": "For this item's own activity, choose “Open in browser” in its menu.",
+            "subject": "Couldn't load the latest activity",
+            "message": "Close this window, and open it again.",
         ]
     }
 

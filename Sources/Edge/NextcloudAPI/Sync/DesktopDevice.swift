@@ -36,6 +36,11 @@ struct DesktopDevice: SyncDevice {
         return etags.merging(try await self.startRuns(in: page.mounts)) { $1 }
     }
 
+    func didOpenDetails(of item: Item) async {
+        await DetailsDialog(self.request).noteOpened(
+            for: self.request.syncID(of: item, in: self.drive))
+    }
+
     /// Starts a run in each mounted folder, and returns the ETags that differ for this device.
     private func startRuns(in mounts: [FoundMount]) async throws -> [DriveItem: String] {
         let drives = Dictionary(grouping: mounts.filter(\.located.item.isFolder)) {

@@ -32,6 +32,9 @@ struct FileProviderDevice: SyncDevice {
         return [:]
     }
 
+    /// The File Provider's dialog has no activity tab.
+    func didOpenDetails(of item: Item) async {}
+
     func didTransfer(_ items: [LocatedItem]) async {
         await self.placeholders.note(items.map { Self.note(on: $0.item, at: $0.item.revision) })
     }

@@ -212,6 +212,9 @@ struct Listing {
 
     /// Reports a page to a sync client's hooks.
     private mutating func note(_ page: ListedPage) async throws {
+        if !self.hasChildren, self.wanted.includes(.sharePermissions), let top = page.folder {
+            await self.request.device(in: self.drive)?.didOpenDetails(of: top.item)
+        }
         // The client's folder pickers list folders too, but without ETags.
         guard self.hasChildren, self.wanted.includes(.dav("getetag")) else { return }
         self.etags = try await self.request.device(in: self.drive)?.willList(page) ?? [:]
