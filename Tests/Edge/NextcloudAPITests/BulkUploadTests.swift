@@ -31,6 +31,16 @@ import Testing
         }
     }
 
+    @Test func `a file's activity shows its upload among others`() throws {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            _ = try await Self.post(["/a", "/b", "/c"].map { Self.part($0, [1]) }, by: dora)
+            let id = try await dora.property("oc:fileid", of: "b")
+            let activity = try await dora.ocs(
+                "GET apps/activity/api/v2/activity/filter?object_type=files&object_id=\(id)")
+            expectEqual(activity.list("").map { $0.string("subject") }, ["dora added b"])
+        }
+    }
+
     @Test func `a file for a locked folder fails alone`() throws {
         try DAVClient.run(.nextcloud) { dora, _ in
             try await dora.create("locked/")

@@ -57,9 +57,7 @@ import WebDAV
                 id = shown
             }
             let item = try await self.request.item(ofSyncID: id)
-            let entries = try await self.request.query(
-                ActivityQuery(of: item, for: self.request.subject))
-            page.add(entries, of: item.drive)
+            page.add(try await self.changes(of: item), of: item.drive)
         default: throw DAVProblem.unknownEndpoint
         }
         let activities = page.activities
@@ -67,6 +65,22 @@ import WebDAV
         guard !documents.isEmpty else { throw DAVProblem(.notModified, "No more activity") }
         if let last = activities.last { self.addPagingHeaders(after: self.id(of: last)) }
         return .array(documents)
+    }
+
+    /// The log names only the folder of a bulk upload, so a file's last upload may be missing from
+    /// it. The file itself tells every reader who made that one.
+    private func changes(of target: DriveItem) async throws -> [AuditEntry] {
+        let found = try await self.request.find(ItemPath(from: target.number), in: target.drive)
+        let entries = try await self.request.query(
+            ActivityQuery(of: target, for: self.request.subject))
+        guard let item = found?.located.item, item.file?.head.modified == item.updated,
+            entries.allSatisfy({ $0.time < item.updated })
+        else { return entries }
+        let upload = AuditEntry(
+            item.created == item.updated ? .created : .changed, by: item.author,
+            from: RequestOrigin(address: "", label: ""), at: item.updated, item: item.number,
+            name: item.name.description)
+        return [upload] + entries
     }
 
     private func read(_ drive: BucketName, into page: inout ActivityPage) async throws {
