@@ -36,7 +36,7 @@ package struct ClientQuirks {
         // Both have the same User-Agent. Only the File Provider sends the first header, and only
         // the sync engine the second, though a proxy may add it.
         self.isFileProvider =
-            isDesktop && (isExtension || agent.containsBytes("(Macintosh)"))
+            isDesktop && (isExtension || agent.containsBytes("(Macintosh"))
             && (head.headers.contains("ocs-apirequest") || !head.headers.contains("x-request-id"))
         self.isCaseInsensitive = ["Microsoft-WebDAV", "Microsoft Office", "WebDAVFS", "WebDAVLib"]
             .contains { agent.hasPrefix($0) }

@@ -18,8 +18,9 @@ package protocol SyncDevice {
     /// Records that the client has downloaded or uploaded all of a file's current version.
     func didTransferContent(of file: Item) async
 
-    /// Returns the version of a file that the client last transferred, or `nil` if it is unknown.
-    func lastVersion(of file: Item) async throws -> VersionID?
+    /// Returns the version of a file that the client last transferred, or `nil` if it is unknown
+    /// or the client may mean another file by this path.
+    func lastVersion(of file: LocatedItem) async throws -> VersionID?
 
     /// Prepares for a file to be stored at `target`, and returns the target's new state.
     func prepareForFile(at target: DAVTarget) async throws -> DAVTarget

@@ -21,8 +21,7 @@ import Testing
     /// Signs a new Mac in.
     private static func mac(of user: DAVClient) async throws -> DAVClient {
         let session = try await user.api.signIn()
-        return user.with(password: session.token)
-            .with(headers: ["User-Agent": Self.agent, "OCS-APIRequest": "true"])
+        return user.with(password: session.token).with(agent: Self.agent)
     }
 
     /// Runs a test with a Mac and another client. Their root is a folder with the file `a.txt`.
@@ -116,10 +115,50 @@ import Testing
             try await mac.expect(304, "GET a.txt", headers: ["If-None-Match": etag])
             try await mac.expect(201, "MOVE a.txt", to: "b.txt")
             try await mac.expect(201, "MOVE b.txt", to: "a.txt")
-            let token = try await mac.lock("a.txt")
-            try await mac.expect(201, "PUT a.txt", "ours", headers: ["If": "(\(token))"])
+            try await mac.expect(
+                200, "LOCK a.txt", headers: ["X-User-Lock": "1", "X-User-Lock-Type": "2"])
+            let token = try await mac.property("nc:lock-token", of: "a.txt")
+            try await mac.expect(
+                201, "PUT a.txt", "ours", headers: ["If": "(<opaquelocktoken:\(token)>)"])
             try await other.expectFile("a.txt", "theirs")
             expectEqual(try await Self.copies(other), ["ours"])
+        }
+    }
+
+    @Test func `a save doesn't replace another file that has moved to its path`() throws {
+        try Self.run { mac, other in
+            try await mac.create("b", "c", "f/", "f/x", "g/", "g/x")
+            try await Self.edit(on: mac)
+            for (old, new) in [("a.txt", "z"), ("b", "a.txt"), ("c", "d"), ("f", "e"), ("g", "f")] {
+                try await other.expect(201, "MOVE \(old)", to: new)
+            }
+            try await mac.expect(412, "MOVE a.txt", to: "y")
+            for path in ["a.txt", "d", "f/x"] {
+                try await mac.expect(201, "PUT \(path)", "1")
+                try await other.expectFile(path, "old")
+            }
+            _ = try await mac.list("")
+            try await mac.expect(206, "GET a.txt", headers: ["Range": "bytes=0-1"])
+            try await Self.saveInChunks(201, "2", on: mac)
+            expectEqual(try await Self.copies(other), ["1", "2"])
+
+            try await Self.edit(on: mac)
+            for path in ["a.txt", "z", "e/x"] { try await mac.expect(204, "PUT \(path)", "3") }
+        }
+    }
+
+    @Test func `a save hours after the download replaces the file`() throws {
+        try Self.run { mac, other in
+            // A password's session has expired by then.
+            let second = other.with(agent: Self.agent)
+            try await second.create("b")
+            try await Self.edit(on: mac)
+            for machine in mac.api.testbed.cluster.machines {
+                machine.jumpWallClock(by: .seconds(5 * 3_600))
+            }
+            try await mac.api.wait(.seconds(30))
+            try await mac.at(1).expect(204, "PUT a.txt", "later")
+            try await second.at(2).expect(204, "PUT b", "later")
         }
     }
 
@@ -146,8 +185,10 @@ import Testing
                 try await Self.edit(on: client)
                 try await client.expect(412, "PUT a.txt", "new")
             }
-            // The engine's download is in another folder of the Mac. A proxy adds this header.
-            try await mac.expect(201, "PUT a.txt", "ours", headers: ["X-Request-ID": "2"])
+            try await Self.saveInChunks(412, "new", on: engine)
+            // The engine's download is in another folder of the Mac. A proxy adds the ID.
+            try await mac.expect(
+                201, "PUT a.txt", "ours", headers: ["OCS-APIRequest": "true", "X-Request-ID": "2"])
             try await Self.edit(on: mac)
             try await mac.expect(412, "PUT a.txt", "new", headers: ["If-Match": "\"stale\""])
             try await other.lock("a.txt")
@@ -188,11 +229,15 @@ import Testing
             }
             let moved = mac.at(cluster.machines.firstIndex { $0 !== leader } ?? 0)
             try await moved.expect(201, "PUT a.txt", "ours")
+            try await Self.saveInChunks(201, "parts", on: moved)
             let before = try await moved.property("d:getetag", of: "")
             try await moved.expect(412, "DELETE a.txt")
             let after = try await moved.property("d:getetag", of: "")
             expectTrue(after != before)
-            expectEqual(try await Self.copies(moved), ["ours"])
+            expectEqual(try await Self.copies(moved), ["ours", "parts"])
+            try await moved.expectFile("a.txt", "old")
+            try await Self.edit(on: moved)
+            try await moved.expect(204, "PUT a.txt", "merged")
             try await moved.expect(204, "DELETE a.txt")
         }
     }

@@ -5,7 +5,7 @@ import http.client
 from support.webdav import home, top_level
 
 AGENT = "Mozilla/5.0 (Macintosh) mirall/3.16.7 (Nextcloud, macos-24.5.0)"
-MAC = {"User_Agent": AGENT, "OCS_APIRequest": "true"}
+MAC = {"User_Agent": AGENT}
 
 
 def start(user, method, path, headers):

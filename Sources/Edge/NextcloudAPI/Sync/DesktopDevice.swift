@@ -64,7 +64,7 @@ struct DesktopDevice: SyncDevice {
 
     /// The sync engine sends the ETag of each file that it replaces, so versions aren't noted.
     func didTransferContent(of file: Item) async {}
-    func lastVersion(of file: Item) async throws -> VersionID? { nil }
+    func lastVersion(of file: LocatedItem) async throws -> VersionID? { nil }
 
     func note(_ transfers: [SyncNote]) async {
         do {

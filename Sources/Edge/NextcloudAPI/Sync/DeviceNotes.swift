@@ -32,7 +32,12 @@ struct DeviceNotes: Sendable {
         self.metadata = request.drives.objects.metadata
         self.drive = drive
         // The client chooses its label, and must not be able to pass for another device.
-        self.device = SHA256.hash(Array(name.utf8)).prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
+        self.device = Self.hash(Array(name.utf8))
+    }
+
+    /// Returns a collision-resistant key for a name.
+    static func hash(_ name: [UInt8]) -> UInt64 {
+        SHA256.hash(name).prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
     }
 
     /// Adds notes, and then reads those on `items` and the run that covers `ancestors`.

@@ -13,7 +13,8 @@ import WebDAV
 /// it. So a listing shows what the user may delete, but not which content a save is based on.
 struct FileProviderDevice: SyncDevice {
     private let request: DAVRequest
-    /// Notes the revision of each item that the device has transferred, created or moved.
+    /// Notes the revision of each item that the device has transferred, created or moved, and
+    /// the `PathNotes` of those that are files.
     private let placeholders: DesktopDevice
     /// Notes, in place of a revision, a file's transferred version or a folder's listed change.
     private let contents: DesktopDevice
@@ -36,7 +37,14 @@ struct FileProviderDevice: SyncDevice {
     func didOpenDetails(of item: Item) async {}
 
     func didTransfer(_ items: [LocatedItem]) async {
-        await self.placeholders.note(items.map { Self.note(on: $0.item, at: $0.item.revision) })
+        var notes = items.map { Self.note(on: $0.item, at: $0.item.revision) }
+        // After a 206 or 304, the device may still have another file at this path.
+        if self.request.head.method != .get || self.request.exchange.status == .ok {
+            for file in items where !file.item.isFolder {
+                notes += PathNotes(file).notes(at: self.request.drives.clusterTime)
+            }
+        }
+        await self.placeholders.note(notes)
     }
 
     func didTransferContent(of file: Item) async {
@@ -44,13 +52,38 @@ struct FileProviderDevice: SyncDevice {
         await self.contents.note([Self.note(on: file, at: version)])
     }
 
-    func lastVersion(of file: Item) async throws -> VersionID? {
-        try await self.noted(on: file.number, in: self.contents)
+    func lastVersion(of file: LocatedItem) async throws -> VersionID? {
+        switch try await self.lastFile(at: file) {
+        case .same: break
+        case .other: return nil
+        // Until the device learns that a file has moved here, it saves a new file at this path.
+        case .unknown: guard try await self.hasListed(file.item) else { return nil }
+        }
+        return try await self.noted(on: file.item.number, in: self.contents)
     }
 
-    /// The File Provider records no ETags for unfinished work, and resolves name collisions itself.
+    /// Refuses to move a file that the device mistakes for another, and would then overwrite.
+    func prepareToMove(_ located: LocatedItem) async throws {
+        guard !located.item.isFolder, try await self.lastFile(at: located) == .other else { return }
+        guard try await self.hasListed(located.item) else { throw DAVProblem.unseen }
+    }
+
+    private func lastFile(at file: LocatedItem) async throws -> PathNotes.LastFile {
+        // A file that is shared by itself is found by its number, whatever its owner calls it.
+        guard file.item.number != file.top else { return .same }
+        let path = PathNotes(file)
+        let page = try await self.placeholders.notes.send(
+            reading: path.keys, deadline: self.request.deadline)
+        return path.lastFile(in: page.items)
+    }
+
+    private func hasListed(_ item: Item) async throws -> Bool {
+        let listed = try await self.noted(on: item.folder, in: self.contents)
+        return Self.isCovered(item.revision, by: listed)
+    }
+
+    /// The File Provider resolves name collisions itself.
     func prepareForFile(at target: DAVTarget) async throws -> DAVTarget { target }
-    func prepareToMove(_ located: LocatedItem) async throws {}
 
     /// Deletes what the device has listed or transferred, and keeps later changes by others.
     ///

@@ -19,7 +19,7 @@ enum UnconditionalSave {
         guard ClientQuirks(head).isFileProvider, Conditions(head.headers)?.isEmpty == true else {
             return false
         }
-        let lists = head.headers.text("if").flatMap { IfHeader($0) }?.lists ?? []
+        let lists = head.ifText.flatMap { IfHeader($0) }?.lists ?? []
         return lists.flatMap(\.conditions).allSatisfy {
             if case .token = $0.state { true } else { false }
         }
@@ -31,7 +31,7 @@ enum UnconditionalSave {
     ) async throws {
         try ClientQuirks(request.head).checkCaseConflict(at: target)
         upload.precondition = .absent
-        if let file = target.item,
+        if let file = target.located,
             let version = try await request.device(in: target.drive)?.lastVersion(of: file)
         {
             upload.precondition = .version(version)
