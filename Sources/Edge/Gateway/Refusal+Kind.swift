@@ -123,7 +123,7 @@ extension Refusal {
             case .bucketTaken:
                 "The requested bucket name is not available; select a different name and try again"
             case .bucketNotEmpty: "The bucket you tried to delete is not empty"
-            case .locked: "The file or its folder is locked by a WebDAV client; try again later"
+            case .locked: "The file or its folder is locked; try again later"
             case .missingLength: "You must provide the Content-Length HTTP header"
             case .preconditionFailed:
                 "At least one of the pre-conditions you specified did not hold"

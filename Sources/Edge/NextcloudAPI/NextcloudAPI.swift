@@ -110,7 +110,10 @@ package struct NextcloudAPI: EdgeAPI {
             if !DAVProblem(of: error).status.isTransient {
                 try await self.noteRefusal(of: request, at: path)
             }
-            throw error
+            guard DAVProblem(of: error) == DAVProblem(DriveRefusal.locked) else { throw error }
+            var locked = path
+            if locked == nil { locked = try? await CopyMoveMethods.destination(request) }
+            throw await request.lockedProblem(at: locked)
         }
     }
 

@@ -38,7 +38,9 @@ import Testing
             seen.has(["nc:lock": "1", "nc:lock-owner": "dora", "nc:lock-timeout": "86400"])
             expectEqual(seen["d:getetag"], before["d:getetag"])
             expectEqual(seen.string("oc:permissions").contains("W"), false)
-            try await carl.expect(423, "PUT \(file)", "carl's")
+            let refused = try await carl.expect(423, "PUT \(file)", "carl's")
+            let message = try XMLElement.read(refused.body).first("message")
+            expectEqual(message?.text, "Locked by dora. Try again later")
             for method in ["LOCK", "UNLOCK"] {
                 let reply = try await carl.expect(423, "\(method) \(file)", headers: Self.manual)
                 let holder = try XMLElement.read(reply.body).first("lock-owner-displayname")
@@ -89,6 +91,23 @@ import Testing
             try await dora.expect(423, "UNLOCK top/a", headers: Self.automatic)
             try await dora.expect(200, "UNLOCK top/a", headers: Self.manual)
             try await dora.expect(204, "PUT top/a", "new")
+        }
+    }
+
+    @Test func `chunks with a lock token replace only the version that was listed`() throws {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            try await dora.create("a", upload + "/", upload + "/0")
+            try await dora.desktop.expect(200, "LOCK a", headers: Self.automatic)
+            let stale = try await dora.desktop.item("a", "nc:lock nc:lock-token")
+            try await dora.expect(204, "PUT a", "from another device")
+            let fresh = try await dora.desktop.item("a", "nc:lock nc:lock-token")
+            for (status, listed) in [(412, stale), (204, fresh)] {
+                let token = listed.string("nc:lock-token")
+                try await dora.desktop.expect(
+                    status, "MOVE \(upload)/.file", to: "a",
+                    headers: ["If": "<\(dora.origin)/wrong> (<opaquelocktoken:\(token)>)"])
+            }
+            try await dora.expectFile("a", "old")
         }
     }
 }

@@ -52,6 +52,21 @@ import Testing
         }
     }
 
+    @Test func `only the holder of a user lock replaces the file`() throws {
+        try DAVClient.run(.nextcloud) { dora, carl in
+            try await dora.create("top/")
+            let etag = try await dora.expect(201, "PUT top/a", "old").requiredHeader("etag")
+            try await dora.share("top", with: carl)
+            try await carl.waitFor("top (dora)/", permissions: "SGDNVCK")
+            try await carl.expect(200, "LOCK top (dora)/a", headers: ["X-User-Lock": "1"])
+            for (user, path) in [(dora, "/top/a"), (carl, "/top (dora)/a")] {
+                let part = Self.part("\(path)\r\nIf-Match: \(etag)", Array(user.api.name.utf8))
+                _ = try await Self.post([part], by: user)
+            }
+            try await dora.expectFile("top/a", "carl")
+        }
+    }
+
     @Test func `a hundred files are stored, and their results match their properties`() throws {
         try DAVClient.run(.nextcloud) { dora, _ in
             try await dora.create("bulk/")

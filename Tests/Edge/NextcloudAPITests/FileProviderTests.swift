@@ -115,13 +115,14 @@ import Testing
             try await mac.expect(304, "GET a.txt", headers: ["If-None-Match": etag])
             try await mac.expect(201, "MOVE a.txt", to: "b.txt")
             try await mac.expect(201, "MOVE b.txt", to: "a.txt")
-            try await mac.expect(
-                200, "LOCK a.txt", headers: ["X-User-Lock": "1", "X-User-Lock-Type": "2"])
-            let token = try await mac.property("nc:lock-token", of: "a.txt")
-            try await mac.expect(
-                201, "PUT a.txt", "ours", headers: ["If": "(<opaquelocktoken:\(token)>)"])
+            try await mac.expect(200, "LOCK a.txt", headers: ["X-User-Lock": "1"])
+            let token = try await mac.item("a.txt", "nc:lock nc:lock-token").string("nc:lock-token")
+            let locked = ["If": "(<opaquelocktoken:\(token)>)"]
+            try await mac.expect(201, "PUT a.txt", "ours", headers: locked)
             try await other.expectFile("a.txt", "theirs")
             expectEqual(try await Self.copies(other), ["ours"])
+            try await Self.edit(on: mac)
+            try await mac.expect(204, "PUT a.txt", "merged", headers: locked)
         }
     }
 

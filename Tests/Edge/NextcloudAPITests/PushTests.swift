@@ -78,4 +78,16 @@ import Testing
             try await Self.expect("notify_file", "notify_activity", on: socket)
         }
     }
+
+    @Test func `a lock and its release are announced`() throws {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            try await dora.create("top/", "top/a")
+            let socket = try await Self.connect(dora, password: APIClient.password)
+            try await Self.expect("authenticated", on: socket)
+            for method in ["LOCK", "UNLOCK"] {
+                try await dora.expect(200, "\(method) top/a", headers: ["X-User-Lock": "1"])
+                try await Self.expect("notify_file", "notify_activity", on: socket)
+            }
+        }
+    }
 }

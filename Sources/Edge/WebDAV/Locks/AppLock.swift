@@ -9,7 +9,8 @@ import Primitives
 struct AppLock {
     private let lock: Lock
     private let holderName: String
-    private let isForDesktop: Bool
+    private let token: String
+    private let quirks: ClientQuirks
     /// Whether the lock keeps the user's apps from changing the file.
     let isBlocking: Bool
 
@@ -17,6 +18,10 @@ struct AppLock {
     static let flag = XMLName.nextcloud("lock")
     /// The value of `X-User-Lock-Type` and `lock-owner-type` for an automatic lock.
     static let automaticType = "2"
+    /// The sync engine records a lock only if the file's ETag or permissions differ from its
+    /// journal. It stores `C`, which means nothing on a file, and so notices the release. It parses
+    /// U+0100 as a flag that it can't store, and so notices every new holder and expiry.
+    private static let marks = "C\u{100}"
 
     /// The properties of a locked file.
     enum Property: String, CaseIterable {
@@ -40,9 +45,12 @@ struct AppLock {
         let blocking = own.first { !request.subject.isExempt(from: $0) }
         guard !item.isFolder, let lock = blocking ?? own.first else { return nil }
         let name = await request.directory.displayName(of: lock.holder)
+        let quirks = ClientQuirks(request.head)
+        // See `RequestHead.ifText`. Only after a listing does the client fetch that version.
+        let usesETag = quirks.isSyncEngine && request.head.method == Method("PROPFIND")
         return AppLock(
-            lock: lock, holderName: name, isForDesktop: ClientQuirks(request.head).isDesktopSync,
-            isBlocking: blocking != nil)
+            lock: lock, holderName: name, token: usesETag ? item.davETag : lock.token.description,
+            quirks: quirks, isBlocking: blocking != nil)
     }
 
     func value(of property: Property) -> String {
@@ -55,25 +63,22 @@ struct AppLock {
             // The holder's desktop needs the type to unlock a closed document. Another user's
             // would offer to unlock it, and omit the holder's name from its errors.
             let isOwnAutomatic = self.lock.options.kind == .automatic && !self.isBlocking
-            return isOwnAutomatic && self.isForDesktop ? Self.automaticType : "0"
+            return isOwnAutomatic && self.quirks.isDesktopSync ? Self.automaticType : "0"
         case .editor: return ""
         case .time: return "\(start)"
         case .timeout: return "\(self.lock.expires.milliseconds / 1_000 - start)"
-        case .token: return self.lock.token.description
+        case .token: return self.token
         }
     }
 
     /// Returns the file's `oc:permissions`, given those without the lock.
     ///
-    /// A desktop client records a lock only if the file's ETag or permissions have changed too. So
-    /// a locked file gets flags that mean something only on a folder, and that vary with the lock.
     /// Without `W` the client makes its copy read-only, and without `D` it restores a deleted copy
     /// instead of deleting the file once it is unlocked.
     func permissions(_ flags: String, isMount: Bool) -> String {
-        guard self.isForDesktop else { return flags }
+        guard self.quirks.isDesktopSync else { return flags }
         let denied: [Character] = isMount ? ["W"] : ["W", "D", "N", "V"]
         let kept: String = self.isBlocking ? flags.filter { !denied.contains($0) } : flags
-        let marks = ["C", "K", "CK"]
-        return kept + marks[Int(self.lock.expires.milliseconds.magnitude % UInt64(marks.count))]
+        return self.quirks.isSyncEngine ? kept + Self.marks : kept
     }
 }

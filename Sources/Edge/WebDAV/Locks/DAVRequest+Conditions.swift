@@ -62,6 +62,25 @@ extension DAVRequest {
         throw DAVProblem.failed
     }
 
+    /// Returns the error for a change that a lock has refused, with its holder's name if the user
+    /// can see that.
+    package func lockedProblem(at path: DAVPath?) async -> DAVProblem {
+        let problem = DAVProblem(DriveRefusal.locked)
+        guard case .item(let drive, let item) = path?.place,
+            let found = try? await self.drive(drive).locks(of: item)
+        else { return problem }
+        let visible = found.covering.filter { found.located.ancestors.contains($0.item) }
+        guard let lock = (visible + found.below).first(where: { $0.holder != self.user }) else {
+            return problem
+        }
+        var refusal = problem.refusal
+        let name = await self.directory.displayName(of: lock.holder)
+        refusal.message = "Locked by \(name). Try again later"
+        var named = DAVProblem(refusal)
+        named.condition = problem.condition
+        return named
+    }
+
     /// Returns the tokens of the locks that cover a target. A missing item has its folder's.
     private func lockTokens(on target: DAVTarget) async throws -> [String] {
         var located = target.located ?? target.folder

@@ -88,11 +88,18 @@ package struct IfHeader: Equatable {
 }
 
 extension RequestHead {
-    /// The value of `If`, unless it has a desktop sync client's lock token. That client names
-    /// any lock that it has listed, even an expired one, with a URL that is often not the file's.
+    /// The value of `If`, without a desktop client's lock token. That client names any lock that
+    /// it has listed, even an expired one, with a URL that is often not the file's.
+    ///
+    /// In the `MOVE` that ends a chunked upload, the sync engine sends the token instead of the
+    /// file's ETag. So `AppLock` lists the ETag as the token, and it is checked as one.
     var ifText: String? {
         guard let text = self.headers.text("if") else { return nil }
-        let isIgnored = ClientQuirks(self).isDesktopSync && text.containsBytes("(<opaquelocktoken:")
-        return isIgnored ? nil : text
+        let quirks = ClientQuirks(self)
+        guard quirks.isDesktopSync, text.containsBytes("(<opaquelocktoken:") else { return text }
+        guard quirks.isSyncEngine, self.method == Method("MOVE"),
+            let token = text.splitBytes(separator: ":").last
+        else { return nil }
+        return "([\"\(token.dropLast(2))\"])"
     }
 }
