@@ -210,6 +210,10 @@ enum DriveSamples {
     }
 
     static let lockToken = LockToken(random: Array(0..<16))
+    static var userLock: AnyCommand {
+        let request = LockItem.Request.new(self.lockToken, Lock.Options(kind: .automatic))
+        return AnyCommand(LockItem(request, on: path("f"), in: drive, by: ada, seconds: 60))
+    }
 
     private static var locks: [AnyCommand] {
         var holder = Subject(ada)

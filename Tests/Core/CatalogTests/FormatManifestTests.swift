@@ -13,7 +13,7 @@ import Wire
         ClusterVersion.secondRelease.rawValue: [
             "command 147 ", "command 228 ", "command 237 ", "command 238 ", "command 239 ",
             "command 243 ", "command 244 ", "query 243 ", "query 244 ", "row 180", "row 181",
-            "row 182", "command 157 ",
+            "row 182", "command 157 ", "user-lock 200 ",
         ],
     ]
 
@@ -24,6 +24,7 @@ import Wire
     @Test func `a catalog format changes only with a new cluster version`() throws {
         let results = try CatalogFormatTests.results + DriveSamples.results()
         var formats = try CatalogFormatTests.operations().map { Self.format("command", $0.encoded) }
+        formats.append(Self.format("user-lock", DriveSamples.userLock.encoded))
         formats += results.map { Self.format("result", Array($0.bytes)) }
         formats += CatalogFormatTests.queries.map { Self.format("query", $0.encoded) }
         formats += try CatalogFormatTests.answers().map { Self.format("answer", $0.encoded) }
