@@ -59,6 +59,22 @@ import Testing
         }
     }
 
+    @Test func `a caller can shorten the lifetime of a direct URL, but not extend it`() throws {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            try await dora.create("a.mp4")
+            let id = try await dora.property("oc:fileid", of: "a.mp4")
+            let form = "fileId=\(id)&expirationTime="
+            try await dora.ocs(Self.direct, form + "0", status: 400)
+            let long = try await dora.ocs(Self.direct, form + "86400").string("url")
+            let longSeconds = try Self.secondsLeft(of: long, dora)
+            expectTrue(abs(longSeconds - 14_400) < 20)
+            let short = try await dora.ocs(Self.direct, form + "3").string("url")
+            try await dora.anonymous.expectFile(short, "old")
+            try await dora.api.wait(.seconds(5))
+            try await dora.anonymous.expect(403, "GET \(short)")
+        }
+    }
+
     @Test func `a direct URL keeps its version, and needs a file that the user can read`() throws {
         try DAVClient.run(.nextcloud) { dora, carl in
             try await dora.create("a.mp4", "b/")

@@ -14,6 +14,7 @@ enum OCSDirectDownloads {
     private static let restrictedLifetime: Duration = LinkRules.maxTransferTime - .seconds(30)
 
     /// Signs a URL for the current version of the file `fileId`. It ends with the session.
+    /// `expirationTime` can only shorten its lifetime.
     static func call(_ request: DAVRequest, _ urls: DriveURLs) async throws -> JSONValue {
         let form = try await RequestParameters(request.exchange)
         guard let number = form["fileId"].flatMap({ UInt64($0) }) else {
@@ -26,8 +27,14 @@ enum OCSDirectDownloads {
         guard let file = found.item.file else { throw DAVProblem.malformed("This is a folder") }
         let rules = try await request.drive(item.drive).linkRules()
         let isRestricted = rules.violation(byURLFor: Self.lifetime) != nil
-        let end =
-            request.drives.clusterTime + (isRestricted ? Self.restrictedLifetime : Self.lifetime)
+        var lifetime = isRestricted ? Self.restrictedLifetime : Self.lifetime
+        if let text = form["expirationTime"] {
+            guard let seconds = Int(text), seconds > 0 else {
+                throw DAVProblem.malformed("expirationTime must be a positive number of seconds")
+            }
+            lifetime = min(lifetime, Duration.seconds(seconds))
+        }
+        let end = request.drives.clusterTime + lifetime
         let path = DriveURLs.path(of: item.number, file.head.version, in: item.drive)
         let signed = try await urls.sign(
             [DriveURLs.Target(path)], DriveURLs.Options(.read, expirySeconds: end.seconds),
