@@ -198,7 +198,8 @@ let table = """
     Sources/Edge/Gateway: CachePolicy Catalog ClusterClient Compression Cryptography DriveAccess
         Formats HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives Signing Telemetry Wire
     Sources/Edge/NextcloudAPI: Catalog ClusterClient Compression Cryptography DriveAccess Formats
-        Gateway HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives Signing Telemetry WebDAV
+        Gateway HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives Signing Telemetry WebApp
+        WebDAV
     Sources/Edge/ObjectAccess: CachePolicy Catalog ChunkProtocol ClusterClient Compression
         Cryptography IORuntime PeerTransport Placement Primitives Telemetry Wire
     Sources/Edge/S3API: Catalog Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport

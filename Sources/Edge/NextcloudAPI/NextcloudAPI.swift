@@ -84,6 +84,8 @@ package struct NextcloudAPI: EdgeAPI {
             var headers = exchange.makeHeaders()
             headers.addChecked("Location", "/ui/#/files/:\(id)")
             await exchange.respond(.seeOther, headers)
+        } else if isRead, FileTypeIcons.isRequested(by: head) {
+            await FileTypeIcons.serve(exchange)
         } else if PushConnection.isRequested(by: head) {
             try await PushConnection.serve(exchange, self.dav)
         } else {

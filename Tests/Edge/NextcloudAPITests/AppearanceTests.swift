@@ -8,7 +8,7 @@ import Testing
 @Suite struct AppearanceTests {
     @Test func `the apps get the branding, with a color that is dark enough for white text`() throws
     {
-        try DAVClient.run(.nextcloud) { dora, _ in
+        try DAVClient.run(.nextcloud, withSlotsFor: ["ada"]) { dora, _ in
             let ada = try await APIClient(dora.api.testbed, "ada")
             try await ada.expect(
                 204, "PUT branding", ["name": "Fern", "color": "#ffffff", "logo": "iVBORw0KGgo="])
@@ -36,6 +36,53 @@ import Testing
                 try await carl.expect(304, "GET \(path)", headers: ["If-None-Match": etag])
                 try await carl.anonymous.expect(401, "GET \(path)")
             }
+        }
+    }
+
+    @Test func `shares and team drives have their owner's display name, also in searches`() throws {
+        try DAVClient.run(.nextcloud, withSlotsFor: ["ada", "crew"]) { dora, carl in
+            let ada = try await APIClient(dora.api.testbed, "ada")
+            try await ada.expect(201, "POST teams", ["name": "crew"])
+            try await ada.expect(204, "PATCH teams/crew", ["display_name": "R&D"])
+            try await ada.expect(204, "PUT teams/crew/members/dora", ["role": "editor"])
+            try await carl.api.expect(200, "PATCH me", ["display_name": "Carl Berg"])
+            try await carl.create("Trip/")
+            try await carl.share("Trip", with: dora)
+            try await dora.api.eventually { try await dora.list("").count == 3 }
+            let root = try await dora.list("", MobileApp.properties)
+            expectEqual(root[0].string("oc:owner-display-name"), "dora")
+            for (owner, name) in [("carl", "Carl Berg"), ("crew", "R&D")] {
+                let mount = try root.only { $0["oc:owner-id"] == owner }
+                try await dora.create("\(mount.path)\(owner).txt")
+                let listed = try await dora.list(mount.path, MobileApp.properties)
+                let found = try await MobileApp.iOS.search(
+                    dora, MobileApp.compare("like", "d:displayname", "%\(owner).txt%"))
+                let items: [DAVItem] = [mount] + listed + found
+                let names: [String] = items.map { $0.string("oc:owner-display-name") }
+                expectEqual(names, [name, name, name, name])
+            }
+        }
+    }
+
+    @Test func `the desktop's main window gets an icon for each type, and no apps or terms`() throws
+    {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            let types = [
+                "folder", "text", "image", "audio", "video", "application-pdf", "x-office-document",
+                "x-office-presentation", "file", "unknown",
+            ]
+            var icons: [String] = []
+            for name in types {
+                let icon = try await dora.desktop.expect(
+                    200, "GET /index.php/apps/theming/img/core/filetypes/\(name).svg")
+                let root = try XMLElement.read(icon.body)
+                expectTrue(icon.text.hasPrefix("<svg") && !root.children.isEmpty, name)
+                icons.append(icon.text)
+            }
+            expectEqual(Set(icons.dropLast()).count, types.count - 1)
+            expectEqual(Set(icons.suffix(2)).count, 1)
+            try await dora.desktop.ocs("GET core/navigation/apps").has([])
+            try await dora.desktop.ocs("GET apps/terms_of_service/terms").has(["hasSigned": true])
         }
     }
 
