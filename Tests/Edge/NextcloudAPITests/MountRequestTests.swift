@@ -66,7 +66,7 @@ import Testing
             expectEqual(try await dora.at(1).permissions(), permissions)
             try await dora.list("Plans%20%28carl%29/", "oc:permissions")
                 .only { $0.href == dora.root + "Plans%20%28carl%29/a/" }
-                .has(["oc:permissions": .text(Self.editable)])
+                .has(["oc:permissions": "GDNVCK"])
 
             try await dora.expect(204, "PUT report (carl).pdf", "by dora")
             try await carl.expectFile("x/report.pdf", "by dora")

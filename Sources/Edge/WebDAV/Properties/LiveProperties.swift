@@ -72,10 +72,13 @@ package struct ItemView {
     package static func permissions(
         of item: ItemNumber, isFolder: Bool, _ role: DriveRole, in mount: MountedItem?
     ) -> String {
+        // Apps offer "Leave this share" for any item with `S`, and then send `DELETE`. Inside a
+        // share, that would delete the owner's file.
+        let shared = mount?.item.number == item ? "S" : ""
         var flags =
             switch mount?.origin {
             case nil: ""
-            case .share, .teamShare: "S"
+            case .share, .teamShare: shared
             case .teamDrive: "M"
             }
         if role == .manager { flags += "R" }
