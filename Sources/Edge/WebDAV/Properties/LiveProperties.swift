@@ -72,13 +72,13 @@ package struct ItemView {
     package static func permissions(
         of item: ItemNumber, isFolder: Bool, _ role: DriveRole, in mount: MountedItem?
     ) -> String {
-        // Apps offer "Leave this share" for any item with `S`, and then send `DELETE`. Inside a
-        // share, that would delete the owner's file.
-        let shared = mount?.item.number == item ? "S" : ""
+        // Only the top of a mount is marked. Apps offer "Leave this share" for any item with `S`,
+        // which sends `DELETE`, and desktop client 3.16 leaves out each subfolder with `M`.
+        let origin = mount?.item.number == item ? mount?.origin : nil
         var flags =
-            switch mount?.origin {
+            switch origin {
             case nil: ""
-            case .share, .teamShare: shared
+            case .share, .teamShare: "S"
             case .teamDrive: "M"
             }
         if role == .manager { flags += "R" }
