@@ -185,6 +185,7 @@ import Testing
             try await DAVClient.createTeam(of: dora)
             try await dora.waitFor("crew (team)/", permissions: "MGNVCK")
             try await dora.create("crew (team)/a")
+            expectEqual(try await dora.property("oc:permissions", of: "crew (team)/a"), "GDNVW")
             try await dora.expect(403, "DELETE crew (team)")
             expectEqual(try await dora.api.get("content/crew/a").text, "old")
         }

@@ -25,11 +25,12 @@ class DesktopSession(contextlib.ExitStack):
         self.callback(process.terminate)
         return process
 
-    def start_daemon(self):
-        display = self.spawn("Xvfb", "-displayfd", "1", "-extension", "GLX").stdout.readline().strip()
+    def start_daemon(self, has_opengl=False):
+        server = self.spawn("Xvfb", "-displayfd", "1", "+extension" if has_opengl else "-extension", "GLX")
+        self.display = ":" + server.stdout.readline().strip()
         with open(f"{self.directory}/dunstrc", "w") as settings:
             settings.write("[global]\nstack_duplicates = false\nmarkup = full\n")
-        self.daemon = self.spawn("dunst", "-config", settings.name, DISPLAY=f":{display}")
+        self.daemon = self.spawn("dunst", "-config", settings.name, DISPLAY=self.display)
         self.callback(self.daemon.kill)
         wait_for("the daemon responds", lambda: self.call("Ping").returncode == 0)
 
