@@ -135,8 +135,8 @@ def test_a_teams_folder_that_is_trashed_while_a_colleague_adds_a_file_comes_back
 
 
 def test_the_main_window_lists_the_activity_of_other_devices(client, ada):
-    ada.send("PUT", f"content/{ada.name}/news.txt", CONTENT, status=201)
-    client.find("Ada Lovelace added .*news.txt")
+    ada.send("PUT", f"content/{ada.name}/minutes.txt", CONTENT, status=201)
+    client.find("Ada Lovelace added .*minutes.txt")
 
 
 def test_the_menu_has_only_the_items_that_are_tested(client, file):
