@@ -2,6 +2,7 @@ import Catalog
 import DriveAccess
 import Formats
 import Gateway
+import HTTPSyntax
 import Primitives
 import WebDAV
 

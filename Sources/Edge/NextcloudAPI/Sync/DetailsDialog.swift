@@ -1,5 +1,6 @@
 import Catalog
 import ClusterClient
+import DriveAccess
 import Gateway
 import IORuntime
 import Primitives
