@@ -165,8 +165,11 @@ import WebDAV
 
     private func message(of event: UserNotification) -> String {
         guard !Self.dismissible.contains(event.kind) else { return "" }
-        let advice = "This stays until you review it in the web app."
-        guard let change = event.massChange else { return advice }
+        guard let change = event.massChange else {
+            return "This stays until you review it in the web app."
+        }
+        // The desktop client cuts off the subject before it mentions Rewind.
+        let advice = "Review or rewind this in the web app."
         let device = change.device.isEmpty ? "" : " by “\(change.device)”"
         return "\(change.changed) rewritten and \(change.deleted) deleted\(device). \(advice)"
     }

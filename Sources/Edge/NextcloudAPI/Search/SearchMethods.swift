@@ -123,7 +123,7 @@ enum SearchMethods {
             "subline": .text("/" + names.dropLast().joined(separator: "/")),
             "thumbnailUrl": .text(thumbnail),
             "resourceUrl": .text(exchange.url(of: "/index.php/f/\(found.id.number)")),
-            "icon": "", "rounded": false,
+            "icon": .text(found.located.item.isFolder ? "icon-folder" : ""), "rounded": false,
             "attributes": [
                 "fileId": .text("\(found.id.number)"),
                 "path": .text("/" + names.joined(separator: "/")),
