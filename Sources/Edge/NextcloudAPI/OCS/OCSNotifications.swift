@@ -159,7 +159,7 @@ import WebDAV
             "object_type": "teamDrive", "object_id": .text(mount.item.drive.text),
             "subject": .text("To sync “\(mount.name)”, select it in Settings"),
             "message": .text("\(steps) What you delete in it is deleted for the whole team."),
-            "link": .text(link), "actions": [Self.action("Open", "WEB", link)],
+            "link": .text(link), "actions": [Self.action("Open in browser", "WEB", link)],
         ]
     }
 
