@@ -18,6 +18,7 @@ from support.webdav import run
 COMMAND = shlex.split(os.environ.get("HOLDFAST_NEXTCLOUD", "nextcloud"))
 # The client polls every 30 seconds for what isn't pushed.
 TIMEOUT_SECONDS = 45
+WHEEL_UP, WHEEL_DOWN = 4, 5
 
 
 class GraphicalClient(DesktopSession):
@@ -96,7 +97,7 @@ class GraphicalClient(DesktopSession):
         """Clicks the last button in a label's row, since icons have no names."""
         def buttons():
             labels = self.widgets(pattern, "label")
-            return [button for button in self.widgets(role="button") if labels and abs(button["y"] - labels[0]["y"]) < 10]
+            return [button for button in self.widgets(role="button") if labels and abs(button["y"] - labels[0]["y"]) < 25]
 
         self.click_on(max(self.wait_until(f"{pattern} has a button", buttons), key=lambda button: button["x"]))
 
@@ -113,6 +114,19 @@ class GraphicalClient(DesktopSession):
         finally:
             self.xdotool("key", "alt+F4")
             self.find("Current account")
+
+    @contextlib.contextmanager
+    def scrolled_to(self, pattern):
+        """Scrolls the main window's list down to a row, and back up after the block."""
+        def turn_wheel(button, steps):
+            self.xdotool("getactivewindow", "mousemove", "--window", "%1", 30, 400)
+            self.xdotool("click", "--repeat", steps, "--delay", 30, button, "sleep", 0.5)
+
+        try:
+            self.wait_until(f"the list has {pattern}", lambda: self.widgets(pattern) or turn_wheel(WHEEL_DOWN, 4))
+            yield
+        finally:
+            turn_wheel(WHEEL_UP, 60)
 
     def opened_url(self):
         """Waits until the client opens the browser."""

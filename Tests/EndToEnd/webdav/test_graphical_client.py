@@ -60,6 +60,9 @@ def ada(server, carl):
     for owner, folder in (user, user.name), (carl, f"{carl.name}/Common"), (carl, "crew"):
         owner.put_files(folder, {"deep/first.txt": b"first"})
     share(carl, "Common", user, "manager")
+    # The client's window has room for only three notifications.
+    unread = user.send("GET", "me/notifications")["notifications"]
+    user.send("POST", "me/notifications/read", {"ids": [entry["id"] for entry in unread]}, status=204)
     return user
 
 
@@ -81,10 +84,12 @@ def team_drive(client):
     assert not (client.folder / TEAM).exists()
     client.click("Current account")
     client.click("^Settings", "menu item")
-    with client.window("Synchronize all"):
+    with client.window("^Synchronize all"):
         client.screenshot("settings")
         client.click("Synchronize all")
         client.wait_for_file(f"{TEAM}/deep/first.txt")
+    client.click_beside("select it in Settings")
+    client.wait_until("the notification is gone", lambda: client.widgets() and not client.widgets("select it in Settings"))
 
 
 @pytest.fixture(params=["own", "share", "team"])
@@ -112,8 +117,9 @@ def test_the_wizards_defaults_sync_the_users_drive_and_shares(client, carl):
 
 
 def test_a_share_can_be_accepted_and_left(client, ada, carl):
-    item = carl.send("PUT", f"content/{carl.name}/Trip/plan.txt", CONTENT, status=201)
-    carl.send("POST", f"files/{item['parent_id']}/grants", {"username": ada.name, "role": "editor"}, status=201)
+    carl.put_files(carl.name, {"Trip/plan.txt": CONTENT.encode()})
+    item = carl.send("GET", f"files?path={carl.name}/Trip")
+    carl.send("POST", f"files/{item['id']}/grants", {"username": ada.name, "role": "editor"}, status=201)
     client.find("Carl Gauss.* shared “Trip”")
     client.screenshot("notification")
     client.click("^Accept")
@@ -136,7 +142,20 @@ def test_a_teams_folder_that_is_trashed_while_a_colleague_adds_a_file_comes_back
 
 def test_the_main_window_lists_the_activity_of_other_devices(client, ada):
     ada.send("PUT", f"content/{ada.name}/minutes.txt", CONTENT, status=201)
-    client.find("Ada Lovelace added .*minutes.txt")
+    client.wait_for_file("minutes.txt")
+    with client.scrolled_to("Ada Lovelace added .*minutes.txt"):
+        client.screenshot("activity")
+
+
+def test_the_main_window_searches_the_server(client, carl):
+    carl.send("PUT", f"content/{carl.name}/Common/budget.txt", CONTENT, status=201)
+    client.click("", "text")
+    client.xdotool("type", "budget")
+    try:
+        client.find("^budget.txt$")
+        client.screenshot("search")
+    finally:
+        client.xdotool("key", "ctrl+a", "BackSpace")
 
 
 def test_the_menu_has_only_the_items_that_are_tested(client, file):
