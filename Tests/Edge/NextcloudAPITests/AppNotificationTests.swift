@@ -74,6 +74,7 @@ private let inbox = "apps/notifications/api/v2/notifications"
             let link = JSONValue.text(dora.origin + "/ui/#/notifications")
             let warning = try await dora.notification("massChange")
                 .has(["actions": [["type": "WEB", "link": link]]])
+            expectTrue(warning.string("message").hasPrefix("At least "))
             expectTrue(warning.string("message").hasSuffix("rewind this in the web app."))
             let id = warning.value("notification_id").integer(as: Int32.self) ?? 0
             try await dora.ocs("DELETE \(inbox)/\(id)", status: 403)

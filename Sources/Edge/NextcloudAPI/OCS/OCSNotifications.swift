@@ -171,7 +171,8 @@ import WebDAV
         // The desktop client cuts off the subject before it mentions Rewind.
         let advice = "Review or rewind this in the web app."
         let device = change.device.isEmpty ? "" : " by “\(change.device)”"
-        return "\(change.changed) rewritten and \(change.deleted) deleted\(device). \(advice)"
+        // It also keeps the first text that it gets, while the changes may go on.
+        return "At least \(change.changed + change.deleted) changes\(device). \(advice)"
     }
 
     private static func action(
