@@ -1,6 +1,9 @@
 """Nextcloud's graphical client, set up with its wizard's defaults.
 
 `HOLDFAST_NEXTCLOUD` sets the client's command. Screenshots are left in pytest's temporary directory, in `desktop0`.
+
+For version 3.16, pass `-k "not copy_public"`, and no `--basetemp` under 24 characters. When it requests a file's tags, it
+cuts the length of the synced folder's path off the file's relative path, and gets 404 if anything remains.
 """
 
 import re
