@@ -63,7 +63,7 @@ def ada(server, carl):
     for owner, folder in (user, user.name), (carl, f"{carl.name}/Common"), (carl, "crew"):
         owner.put_files(folder, {"deep/first.txt": b"first"})
     share(carl, "Common", user, "manager")
-    # The client's window has room for only three notifications.
+    # The client's window fits only three notifications.
     unread = user.send("GET", "me/notifications")["notifications"]
     user.send("POST", "me/notifications/read", {"ids": [entry["id"] for entry in unread]}, status=204)
     return user
