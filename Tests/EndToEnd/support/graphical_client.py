@@ -42,8 +42,25 @@ class GraphicalClient(DesktopSession):
         self.spawn("/usr/libexec/at-spi-bus-launcher", "--launch-immediately")
         self.spawn("openbox", "--startup", "echo").stdout.readline()
         self.version = tuple(map(int, re.search(r"version (\d+)\.(\d+)", run(*COMMAND, "--version", env=self.env)).groups()))
-        self.process = self.spawn(*COMMAND, "--logfile", self.home / "log", "--logflush")
+        self.launch("log")
+
+    def launch(self, log):
+        self.process = self.spawn(*COMMAND, "--logfile", self.home / log, "--logflush")
         self.callback(self.process.kill)
+
+    def restart(self, user, page):
+        """Without a keychain, the user has to sign in again."""
+        self.process.kill()
+        self.process.wait()
+        self.launch("log-after-restart")
+        self.authorize(user, page)
+
+    def authorize(self, user, page):
+        page.goto(self.opened_url())
+        page.get_by_label("Username").fill(user.name)
+        page.get_by_label("Password").fill(user.password)
+        page.get_by_role("button", name="Sign in").click()
+        page.get_by_text("Return to the app").wait_for()
 
     def sign_in(self, address, user, page):
         """Completes the wizard with its defaults. `page` is a tab of the browser."""
@@ -51,11 +68,7 @@ class GraphicalClient(DesktopSession):
         self.find("Server address")
         self.xdotool("type", address)
         self.click("^Next")
-        page.goto(self.opened_url())
-        page.get_by_label("Username").fill(user.name)
-        page.get_by_label("Password").fill(user.password)
-        page.get_by_role("button", name="Sign in").click()
-        page.get_by_text("Return to the app").wait_for()
+        self.authorize(user, page)
         # The client polls at once when its window regains the focus.
         self.xdotool("getactivewindow", "windowunmap", "sleep", 1, "windowmap")
         self.find("^Connect$")

@@ -167,15 +167,6 @@ def test_the_menu_has_only_the_items_that_are_tested(client, file):
         "ACTIVITY", "OPEN_PRIVATE_LINK", "LOCK_FILE", "SHARE", "COPY_PRIVATE_LINK"}
 
 
-def test_activity_shows_who_added_the_file(client, file):
-    client.choose("ACTIVITY", file.path)
-    with client.window("^Sharing$"):
-        # Version 3.7 has a bug that leaves this tab empty without asking the server.
-        if client.version > (3, 7):
-            client.find(f"(Ada Lovelace|Carl Gauss) added .*{file.name}")
-        client.screenshot(f"activity {file.name}")
-
-
 def test_open_in_browser_and_the_internal_link_show_the_file(client, file, ada, browser):
     client.choose("OPEN_PRIVATE_LINK", file.path)
     url = client.opened_url()
@@ -242,3 +233,19 @@ def test_deleting_many_files_shows_rewinds_warning(client, ada):
         (client.folder / path).unlink()
     client.find("Rewind can undo")
     client.screenshot("warning")
+
+
+@pytest.fixture(scope="module")
+def restarted(client, team_drive, ada, browser):
+    """In the run that added the account, version 3.7 never requests a file's activity."""
+    if client.version == (3, 7):
+        with browser.new_context() as context:
+            client.restart(ada, context.new_page())
+        client.wait_for_file("deep/first.txt")
+
+
+def test_activity_shows_who_added_the_file(client, restarted, file):
+    client.choose("ACTIVITY", file.path)
+    with client.window("^Sharing$"):
+        client.find(f"(Ada Lovelace|Carl Gauss) added .*{file.name}")
+        client.screenshot(f"activity {file.name}")
