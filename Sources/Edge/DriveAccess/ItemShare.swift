@@ -64,8 +64,8 @@ extension DriveHandle {
                 if case .active = listed.state { share.isInactive = false }
                 shares.append(share)
             }
-        } catch DriveRefusal.forbidden {
-            // The subject may have no links here.
+        } catch DriveRefusal.noSuchItem {
+            // The subject may have no links here. A refused query doesn't say why.
         }
         return shares
     }

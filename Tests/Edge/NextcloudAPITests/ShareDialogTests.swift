@@ -80,6 +80,7 @@ import Testing
                 try await values(place.files.desktop, "given/"),
                 [["31", nil, nil], ["19", "3", "3"]])
             expectEqual(try await values(carl, place.mount), [["1", nil, nil], ["1", nil, nil]])
+            expectEqual(try await carl.ocs("GET \(Self.shares)?path=/\(place.mount)/a.txt"), [])
         }
     }
 
