@@ -36,6 +36,12 @@ import Testing
                 try await carl.expect(304, "GET \(path)", headers: ["If-None-Match": etag])
                 try await carl.anonymous.expect(401, "GET \(path)")
             }
+            let session = try await carl.api.signIn(["scope": ["role": "viewer"]])
+            let scoped = carl.with(password: session.token)
+            try await scoped.ocs("GET cloud/users/dora", status: 403)
+            try await scoped.ocs("GET hovercard/v1/dora", status: 403)
+            let avatar = try await scoped.expect(200, "GET /index.php/avatar/dora/64")
+            expectTrue(avatar.requiredHeader("etag").hasPrefix("\"d-"))
         }
     }
 

@@ -22,7 +22,10 @@ enum AvatarOperations {
             throw DAVProblem.malformed("The URL of an avatar must end with a name and a size")
         }
         var title = words[0]
-        if let name = UserName(title) { title = await request.directory.displayName(of: name) }
+        // A scoped session can't look up users, so it gets the initials of the username.
+        if request.subject.scope == nil, let name = UserName(title) {
+            title = await request.directory.displayName(of: name)
+        }
         let avatar = Avatar(name: words[0], displayName: title, sizePixels: size)
         var headers = request.exchange.makeHeaders()
         headers.addChecked("Cache-Control", "private, max-age=3600")

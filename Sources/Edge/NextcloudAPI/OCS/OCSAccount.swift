@@ -33,6 +33,9 @@ enum OCSAccount {
         var (name, title, email) = (user.name, user.displayName, user.email)
         if words.count == 3, words[2] != name.text {
             // This reveals what the search for a share's recipient does, and no more.
+            guard request.subject.scope == nil else {
+                throw DAVProblem(.forbidden, "A scoped session can't look up users")
+            }
             let login = PercentCoding.decodeText(Array(words[2].utf8)[...]) ?? ""
             let found = try await request.directory.search(
                 login, by: request.signedIn, isExact: true)
