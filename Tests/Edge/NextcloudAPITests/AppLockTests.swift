@@ -36,6 +36,7 @@ import Testing
             try await carl.api.eventually { try await carl.property("d:getetag", of: "") != root }
             let seen = try await carl.desktop.item(file, Self.properties)
             seen.has(["nc:lock": "1", "nc:lock-owner": "dora", "nc:lock-timeout": "86400"])
+            expectEqual(try await carl.property("nc:lock-owner", of: file), "dora")
             expectEqual(seen["d:getetag"], before["d:getetag"])
             expectEqual(seen.string("oc:permissions").contains("W"), false)
             let refused = try await carl.expect(423, "PUT \(file)", "carl's")

@@ -179,7 +179,7 @@ struct Listing {
     }
 
     private mutating func findAppLocks(of items: [Item], _ locks: (Item) -> [Lock]) async {
-        guard self.wanted.includes(AppLock.flag) else { return }
+        guard self.wanted.needsAppLocks else { return }
         for item in items where !locks(item).isEmpty {
             let lock = await AppLock.of(item, among: locks(item), for: self.request)
             self.appLocks[item.number] = lock
@@ -239,8 +239,7 @@ struct Listing {
     }
 
     private func page() async throws -> Page {
-        guard self.hasChildren || self.wanted.needsLocks || self.wanted.includes(AppLock.flag)
-        else {
+        guard self.hasChildren || self.wanted.needsLocks || self.wanted.needsAppLocks else {
             guard let found = try await self.request.find(self.folder, in: self.drive),
                 self.quirks.matches(found.located, by: self.folder)
             else { throw DAVProblem.notFound }

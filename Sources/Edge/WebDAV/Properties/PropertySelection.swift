@@ -96,6 +96,7 @@ package enum PropertySelection: Equatable {
     }
 
     var needsLocks: Bool { self.includes(.dav("lockdiscovery")) }
+    var needsAppLocks: Bool { AppLock.Property.allCases.contains { self.includes($0.name) } }
     var needsQuota: Bool { self.includes(.dav("quota-available-bytes")) }
 
     var needsPermissions: Bool {
