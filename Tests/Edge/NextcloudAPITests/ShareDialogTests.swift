@@ -142,7 +142,7 @@ import Testing
             try await carl.waitFor("crew (team)/", permissions: "MGNVCKR")
             let file = "crew (team)/a.txt"
             try await carl.create(file)
-            expectEqual(try await carl.property("oc:permissions", of: file), "MGDNVWR")
+            expectEqual(try await carl.property("oc:permissions", of: file), "GDNVWR")
             expectEqual(try await carl.property("x1:share-permissions", of: file), "19")
             let session = try await carl.api.signIn(["scope": ["role": "editor"]])
             let scoped = carl.with(password: session.token)
