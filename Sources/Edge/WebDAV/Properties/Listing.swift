@@ -292,6 +292,8 @@ struct Listing {
         }
         view.modified = self.quirks.time(item.modified)
         let wanted = view.appLock == nil ? self.wantedIfUnlocked : self.wanted
-        wanted.describe(view, at: href, in: &response)
+        // The sync engine skips the properties with status 404, which are a fifth of a listing.
+        let isMinimal = self.quirks.isSyncEngine && (self.hasChildren || self.isEntry)
+        wanted.describe(view, at: href, isMinimal: isMinimal, in: &response)
     }
 }

@@ -12,6 +12,8 @@ package enum PropertySelection: Equatable {
     /// The maximum size of the XML that the requested names add to each item. The mobile apps need
     /// about 3 KB.
     private static let maxNamesBytes = 16 << 10
+    private static let lockDetails: [XMLName] =
+        AppLock.Property.allCases.filter { $0 != .lock }.map { $0.name }
 
     /// Returns the distinct names of the properties in an element.
     ///
@@ -82,8 +84,8 @@ package enum PropertySelection: Equatable {
     /// The selection for an item that isn't locked. Reporting each detail of a lock as missing
     /// would lengthen every listing.
     var withoutLockDetails: PropertySelection {
-        guard self.includes(AppLock.flag) else { return self }
-        return AppLock.Property.allCases.filter { $0 != .lock }.reduce(self) { $0.without($1.name) }
+        guard case .named(let names) = self, names.contains(AppLock.flag) else { return self }
+        return .named(names.filter { !Self.lockDetails.contains($0) })
     }
 
     /// Returns whether the value of a live property is requested.
@@ -113,22 +115,27 @@ package enum PropertySelection: Equatable {
     }
 
     /// Adds an item to the response, with its properties in the requested order.
-    package func describe(_ view: ItemView, at href: String, in response: inout MultiStatus) {
-        response.add(href, self.groups(of: view))
+    ///
+    /// - Parameter isMinimal: Whether to omit those that it lacks, as in RFC 8144 §2.1.
+    package func describe(
+        _ view: ItemView, at href: String, isMinimal: Bool = false, in response: inout MultiStatus
+    ) {
+        response.add(href, self.groups(of: view, isMinimal: isMinimal))
     }
 
-    private func groups(of view: ItemView) -> MultiStatus.Groups {
+    private func groups(of view: ItemView, isMinimal: Bool) -> MultiStatus.Groups {
         let dead = DeadProperties(of: view.item)
         let deadByName = Dictionary(dead.all.map { ($0.fullName, $0) }) { first, _ in first }
         var found: [DAVProperty] = []
         var missing: [DAVProperty] = []
         func add(_ names: [XMLName]) {
+            found.reserveCapacity(found.count + names.count)
             for name in names {
                 if let property = LiveProperty.named(name)?.of(view) {
                     found.append(property)
                 } else if let property = deadByName[name] {
                     found.append(DAVProperty(dead: property))
-                } else {
+                } else if !isMinimal {
                     missing.append(DAVProperty(name))
                 }
             }
