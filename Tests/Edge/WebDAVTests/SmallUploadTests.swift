@@ -28,7 +28,8 @@ import Testing
                 try await Self.put(204, file, dora, headers: ["If-Match": etag])
                 try await Self.put(201, "\(folder)/b", dora, headers: ["If-None-Match": "*"])
                 let token = try await dora.lock(file)
-                try await Self.put(423, file, dora)
+                // The apps are told who holds the lock.
+                try await Self.put(423, file, dora, lookups: dialect == .nextcloud ? 1 : 0)
                 try await Self.put(204, file, dora, headers: ["If": "(\(token))"])
             }
         }
@@ -38,7 +39,7 @@ import Testing
     @discardableResult
     private static func put(
         _ status: Int, _ file: String, _ client: DAVClient, headers: [String: String] = [:],
-        sourceLocation: SourceLocation = #_sourceLocation
+        lookups: UInt64 = 0, sourceLocation: SourceLocation = #_sourceLocation
     ) async throws -> String {
         // Let the edge's caches of credentials and mounts expire, and fill them again, so that none
         // is refreshed during the request.
@@ -49,7 +50,7 @@ import Testing
         let response = try await client.expect(
             status, "PUT \(file)", "new", headers: headers, sourceLocation: sourceLocation)
         expectEqual(
-            [counters.commands.value - commands, counters.queries.value - queries], [1, 0],
+            [counters.commands.value - commands, counters.queries.value - queries], [1, lookups],
             sourceLocation: sourceLocation)
         return response.headers.text("etag") ?? ""
     }
