@@ -93,6 +93,8 @@ import Wire
     @Limit(Self.maxNames, 1024) public var deleting: [String] = []
     /// The backups that lost their hold while they wrote their file, which may still appear.
     @Limit(Self.maxNames, BackupHead.maxNameBytes) public var abandoned: [String] = []
+    /// Hashes of the last paths by which backups have reached it, as given and without links.
+    @Limit(Self.maxNames) public var aliases: [UInt64] = []
 }
 
 /// Replaces the `BackupStatus`, unless a later revision is recorded.
