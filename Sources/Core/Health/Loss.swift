@@ -40,7 +40,7 @@ public struct ChunkCensus: Equatable, Sendable {
     public var lastCopies = 0
     /// The chunks that would depend on a holder outside `ClusterStatus.reliableStores`.
     public var unconfirmed = 0
-    /// Whether no slot moved during the scan, which could have hidden rows.
+    /// Whether no slot was moved or restored during the scan, which could have hidden rows.
     public var isComplete = true
 
     public init() {}

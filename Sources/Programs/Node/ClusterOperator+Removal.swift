@@ -15,7 +15,8 @@ extension ClusterOperator {
     ///   - isLost: Whether the node will never come back. It may then still vote and hold chunks.
     ///   - acceptedLoss: The exact number of chunks that the operator agrees to lose.
     /// - Throws: `OperatorError.refused` if the node is still needed, if a node that is said to be
-    ///   lost responds, or if it may hold the last copy of any other number of chunks.
+    ///   lost responds, or if it may hold the last copy of any other number of chunks. `.busy`
+    ///   if a restore or a slot move keeps its chunks from being counted.
     package func remove(
         _ node: NodeID, isLost: Bool, acceptedLoss: Int = 0
     ) async throws(OperatorError) {
@@ -40,6 +41,11 @@ extension ClusterOperator {
         // Most doubts end within seconds, such as that about a store that has just started.
         let end = self.deadline
         var found = try await self.loss(without: member.record, isLost: isLost)
+        guard found.census.isComplete || !self.cluster.isRestoring else {
+            throw .busy(
+                "the chunks on node \(node) can't be counted during a restore; finish `holdfast "
+                    + "backup restore` first, which doesn't need the removal")
+        }
         while found.chunks.isUnknown || found.quorumRisk != nil,
             await self.awaitNextPoll(before: end)
         {
@@ -114,6 +120,8 @@ extension ClusterOperator {
     {
         let (table, gone) = (self.cluster.groupTable, self.removedNodes.union([node]))
         let confirmed = Set(reliable.map { NodeID($0) }).subtracting(gone)
+        // Restored rows have no owner until the restore ends, so the queries below omit them.
+        let wasRestoring = self.cluster.isRestoring
         var census = ChunkCensus()
         for group in self.cluster.dataGroups {
             var after: ChunkKey?
@@ -138,6 +146,7 @@ extension ClusterOperator {
         }
         try await self.refreshTables()
         census.isComplete = self.cluster.groupTable?.hasSameOwners(since: table) == true
+        if wasRestoring || self.cluster.isRestoring { census.isComplete = false }
         return census
     }
 

@@ -185,6 +185,30 @@ import Testing
         }
     }
 
+    @Test(.long) func `a lost store is removed only after the restore has finished`() throws {
+        let store = try Self.backUpFiles(count: 80)
+        try Self.cluster(nodes: 5, seed: 2) { testbed in
+            let first = try await store.restore(into: testbed, failsAfterFirstBatch: true)
+            expectEqual(first, .failure(.storage("unplugged")))
+            let cluster = testbed.cluster
+            let node = cluster.nodeID(of: testbed[4])
+            cluster.lose(testbed[4])
+            try await testbed.simulator.loop.sleep(for: .seconds(5))
+            var refusal = ""
+            do { try await cluster.remove(node, isLost: true, by: cluster.makeOperator()) } catch {
+                refusal = "\(error)"
+            }
+            expectTrue(refusal.contains("during a restore"))
+
+            _ = try await store.restore(into: testbed).get()
+            try await cluster.remove(node, isLost: true, by: cluster.makeOperator())
+            let ben = try await APIClient(testbed, "ben", token: "").signIn()
+            for number in 0..<80 {
+                expectEqual(try await ben.get("content/ben/\(number)").body, Self.body(number))
+            }
+        }
+    }
+
     @Test func `the configuration's secrets are restored under the new master key`() throws {
         let store = BackupStore()
         try Self.cluster(nodes: 1, seed: 1) { testbed in
