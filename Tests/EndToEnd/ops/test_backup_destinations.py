@@ -43,6 +43,17 @@ def test_a_node_does_not_start_with_a_destination_inside_it(tmp_path):
     assert result.returncode != 0 and "inside a node's directory" in result.stderr, result
 
 
+@pytest.mark.parametrize("first, second", [("disk", "link"), ("link", "disk"), ("disk", "disk/../disk")])
+def test_an_emptied_destination_is_refused_by_another_path(server, tmp_path, first, second):
+    (tmp_path / "disk").mkdir()
+    (tmp_path / "link").symlink_to("disk")
+    server.admin("backup", "create", "--to", tmp_path / first / "backup")
+    shutil.rmtree(tmp_path / "disk/backup")
+    again = ("backup", "create", "--to", tmp_path / second / "backup")
+    assert "none of the earlier backups" in server.admin(*again, fails=True)
+    server.admin(*again, "--adopt")
+
+
 def test_verify_notices_a_repository_that_was_rolled_back(server, tmp_path):
     place = tmp_path / "backup"
     server.admin("backup", "create", "--to", place)

@@ -150,6 +150,12 @@ final class BackupHistory {
 
     // MARK: Changing
 
+    /// Adds to `BackupDestination.aliases`, in place of those that were used least recently.
+    func remember(_ aliases: Set<UInt64>) {
+        let all = self.destination.aliases.filter { !aliases.contains($0) } + aliases.sorted()
+        self.destination.aliases = Array(all.suffix(BackupDestination.maxNames))
+    }
+
     func deleteBackup(_ name: String) async throws(BackupError) {
         self.names.removeAll { $0 == name }
         self.countBackups()

@@ -33,8 +33,11 @@ package struct BackupRun: Sendable {
         cluster: ClusterClient, id: ClusterID, storage: any RepositoryStorage,
         masterKeys: MasterKeyRing, environment: any Environment
     ) {
-        (self.cluster, self.id, self.storage) = (cluster, id, WatchedStorage(storage, for: cluster))
-        (self.masterKeys, self.environment) = (masterKeys, environment)
+        self.cluster = cluster
+        self.id = id
+        self.storage = WatchedStorage(storage, for: cluster)
+        self.masterKeys = masterKeys
+        self.environment = environment
     }
 
     /// A new backup, and how much it has added to the repository.
@@ -161,8 +164,11 @@ package struct BackupRun: Sendable {
         var views = isNew ? try await self.openViews(under: hold) : []
         let repository = try await Repository.openOrCreate(
             storage, of: self.id, masterKeys: self.masterKeys, environment: self.environment)
-        if isNew { try self.requireUnused(status, isScheduled: interval != nil) }
+        let paths = [storage.place, try await storage.resolvedPlace()]
+        let aliases = Set(paths.map { StableHash.of($0.utf8) })
+        if isNew { try self.requireUnused(aliases, in: status, isScheduled: interval != nil) }
         let history = BackupHistory(of: repository, in: status, self, under: hold)
+        history.remember(aliases)
         if !self.adoptsForeign { try history.requireLock() }
         let (scrub, previous) = try await self.prepare(repository, history, store, isNew: isNew)
 
@@ -204,13 +210,17 @@ package struct BackupRun: Sendable {
     }
 
     /// Refuses to start a history in an empty destination whose disk may just not be mounted.
-    private func requireUnused(_ status: BackupStatus?, isScheduled: Bool) throws(BackupError) {
+    private func requireUnused(
+        _ aliases: Set<UInt64>, in status: BackupStatus?, isScheduled: Bool
+    ) throws(BackupError) {
         guard let status, !self.adoptsForeign else { return }
         let isUnattended = isScheduled && self.storage.base is DirectoryStorage
         for head in status.heads where head.newest != nil {
             // Another node may mount the same share elsewhere. Release 0.1.0 recorded no places.
             let mayBeScheduled = head.destination.map { $0.isScheduled || $0.time == nil } ?? true
-            if head.destination?.place == self.place || (isUnattended && mayBeScheduled) {
+            let isAlias = !aliases.isDisjoint(with: head.destination?.aliases ?? [])
+            if isAlias || head.destination?.place == self.place || (isUnattended && mayBeScheduled)
+            {
                 throw .historyMissing(location: self.storage.location)
             }
         }

@@ -24,15 +24,24 @@ package struct DirectoryStorage: RepositoryStorage {
         return "/" + names.filter { $0 != "." }.joined(separator: "/")
     }
 
+    package func resolvedPlace() async throws(BackupError) -> String {
+        try await self.use("") { (_, _) throws(FileError) -> String in self.resolveLinks() }
+    }
+
+    /// Blocks. The end of the path may not exist yet, so links are resolved name by name.
+    private func resolveLinks() -> String {
+        var path = ""
+        for name in self.place.splitBytes(separator: "/").map({ String($0) }) {
+            let next = name == ".." ? Self.parent(of: "/" + path) : "\(path)/\(name)"
+            path = ProgramEnvironment.realPath(next) ?? next
+        }
+        return path
+    }
+
     /// It goes by the files that mark such directories, so it also knows those of other nodes.
     package func requireOutsideNodes() async throws(BackupError) {
         let found = try await self.use("") { (files, _) throws(FileError) -> String? in
-            // The end of the path may not exist yet, so links are resolved name by name.
-            var path = ""
-            for name in self.place.splitBytes(separator: "/").map({ String($0) }) {
-                let next = name == ".." ? Self.parent(of: "/" + path) : "\(path)/\(name)"
-                path = ProgramEnvironment.realPath(next) ?? next
-            }
+            var path = self.resolveLinks()
             while path.utf8.count > 1 {
                 if Self.belongsToNode(path, files) { return path }
                 path = Self.parent(of: path)

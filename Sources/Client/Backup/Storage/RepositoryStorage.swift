@@ -12,6 +12,9 @@ package protocol RepositoryStorage: Sendable {
     /// Advances while a long call makes progress.
     var steps: StepCounter { get }
 
+    /// Returns `place` without symbolic links and `..`, which can depend on what is mounted.
+    func resolvedPlace() async throws(BackupError) -> String
+
     /// Throws `BackupError.insideNode` if the files would be lost together with a node's.
     func requireOutsideNodes() async throws(BackupError)
 
@@ -61,6 +64,7 @@ package protocol RepositoryStorage: Sendable {
 
 extension RepositoryStorage {
     package var place: String { self.location }
+    package func resolvedPlace() async throws(BackupError) -> String { self.place }
     package func requireOutsideNodes() async throws(BackupError) {}
     package func freeBytes() async throws(BackupError) -> UInt64? { nil }
     package func forWriting() async throws(BackupError) -> any RepositoryStorage { self }

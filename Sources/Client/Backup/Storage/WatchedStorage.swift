@@ -54,6 +54,10 @@ final class WatchedStorage: RepositoryStorage {
         try await self.watch { try await $0.freeBytes() }
     }
 
+    func resolvedPlace() async throws(BackupError) -> String {
+        try await self.watch { try await $0.resolvedPlace() }
+    }
+
     func requireOutsideNodes() async throws(BackupError) {
         try await self.watch { try await $0.requireOutsideNodes() }
     }
