@@ -103,6 +103,7 @@ extension NodeStartup {
                 cluster: cluster, id: self.configuration.cluster,
                 masterKeys: { meta.masterKeys.ring }, environment: self.environment,
                 indexPlace: IndexPlace(self.stores, cache: self.data.directory + "/backup-index"),
+                failureMarker: self.data.directory + "/backup-failed",
                 logger: self.logger.component("backup")
             ) { state in status.backupState.withLock { $0 = state } }
         }

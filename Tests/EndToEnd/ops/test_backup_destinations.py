@@ -147,3 +147,25 @@ def test_a_silent_bucket_fails_its_backup_and_releases_the_hold(server, tmp_path
         result = subprocess.run(command, env=variables, capture_output=True, text=True, timeout=120)
     assert result.returncode == 1 and "s3://silent has stopped responding" in result.stderr, result
     server.admin("backup", "create", "--to", tmp_path / "other")
+
+
+@pytest.mark.long
+def test_a_failed_backup_is_reported_across_restarts_until_one_succeeds(tmp_path):
+    def is_reported():
+        return "could not create one" in holdfast(cluster, "status").stdout
+
+    def restart(interval):
+        cluster.kill(1)
+        cluster.node_options = ("--backup-to", place, "--backup-interval", interval)
+        cluster.start(1)
+
+    (place := tmp_path / "backup").write_text("not a directory")
+    with Cluster(tmp_path / "cluster", nodes=1, node_options=("--backup-to", place, "--backup-interval", "5s")) as cluster:
+        wait_for("two failures", lambda: log(cluster).count("scheduled backup failed") >= 2, seconds=60)
+        restart("1h")
+        assert is_reported()
+        place.unlink()
+        restart("5s")
+        wait_for("two backups", lambda: log(cluster).count("backup created") >= 2, seconds=60)
+        restart("1h")
+        assert not is_reported()

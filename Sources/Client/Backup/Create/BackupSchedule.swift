@@ -45,17 +45,32 @@ package struct BackupSchedule: Sendable {
     /// Only this cluster's backups in this destination count. So nodes that share one take turns,
     /// and neither a clone's backup nor one to another place postpones this one.
     ///
-    /// - Parameter didChange: Receives each new state.
+    /// - Parameters:
+    ///   - failureMarker: A file that exists while `State.hasFailed`, so that a restart doesn't
+    ///     clear the health check.
+    ///   - didChange: Receives each new state.
     package func run(
         cluster: ClusterClient, id: ClusterID, masterKeys: @Sendable () -> MasterKeyRing,
-        environment: any Environment, indexPlace: IndexPlace? = nil, logger: Logger,
-        didChange: @escaping @Sendable (State) -> Void = { _ in }
+        environment: any Environment, indexPlace: IndexPlace? = nil, failureMarker: String? = nil,
+        logger: Logger, didChange: @escaping @Sendable (State) -> Void = { _ in }
     ) async {
         guard let location = self.location else { return }
         let period = min(self.interval / 4, Self.checkPeriod)
         var (pause, nextSweep) = (period, environment.now)
         var state = State()
+        if let failureMarker {
+            let exists = try? await environment.withFiles { try $0.exists(failureMarker) }
+            state.hasFailed = exists == true
+            didChange(state)
+        }
+        var isMarked = state.hasFailed
         while true {
+            if let failureMarker, isMarked != state.hasFailed {
+                do {
+                    try await Self.mark(state.hasFailed, at: failureMarker, environment)
+                    isMarked = state.hasFailed
+                } catch { logger.warning("cannot save the backup's state", ["reason": "\(error)"]) }
+            }
             do { try await cluster.loop.sleep(for: pause) } catch { return }
             pause = period
             defer { didChange(state) }
@@ -66,12 +81,12 @@ package struct BackupSchedule: Sendable {
                 run.report = { [hasFailed = state.hasFailed] line in
                     logger.debug("backup in progress", ["progress": line])
                     var running = State()
-                    (running.progress, running.hasFailed) = (line, hasFailed)
+                    running.progress = line
+                    running.hasFailed = hasFailed
                     didChange(running)
                 }
-                (run.indexPlace, run.verifiedShare) = (
-                    indexPlace, self.interval / self.verifyPeriod
-                )
+                run.indexPlace = indexPlace
+                run.verifiedShare = self.interval / self.verifyPeriod
                 if try await self.isDue(run, cluster.backupStatus) {
                     try await run.holding { hold, store async throws(BackupError) in
                         try await self.perform(run, under: hold, store, &nextSweep, logger)
@@ -89,6 +104,15 @@ package struct BackupSchedule: Sendable {
                     state.stall = "\(error)"
                 }
             }
+        }
+    }
+
+    private static func mark(
+        _ hasFailed: Bool, at path: String, _ environment: any Environment
+    ) async throws {
+        try await environment.withFiles { (files) throws -> Void in
+            if hasFailed { return try files.replace(path, with: []) }
+            if try files.exists(path) { try files.remove(path) }
         }
     }
 
