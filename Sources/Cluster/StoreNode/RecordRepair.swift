@@ -23,7 +23,8 @@ struct RecordRepair {
     private var environment: any Environment { self.maintenance.environment }
 
     init(_ copy: PendingCopy, for maintenance: StoreMaintenance, avoiding silent: Set<NodeID>) {
-        (self.copy, self.maintenance) = (copy, maintenance)
+        self.copy = copy
+        self.maintenance = maintenance
         self.fetch = ChunkFetch(
             maintenance.cluster, timeout: maintenance.settings.callTimeout, avoiding: silent)
         self.evidence = copy.coded?.verifiedCoding.map { CodingEvidence(digests: $0.digests) }
@@ -52,9 +53,12 @@ struct RecordRepair {
         // both give back the space that they take.
         let mayUseHeadroom = isUrgent || isEncoding || storedAt != nil
         let (store, bytes) = (self.store, UInt64(self.copy.sealedLength))
-        guard await store.reserve(bytes: bytes, mayUseHeadroom: mayUseHeadroom) else {
-            return false
+        let isGranted = await store.reserve(bytes: bytes, mayUseHeadroom: mayUseHeadroom)
+        // A copy that fits into the headroom doesn't show that the others will find space.
+        if !self.copy.isConversion, !(isGranted && mayUseHeadroom) {
+            self.maintenance.noteReservation(isGranted: isGranted)
         }
+        guard isGranted else { return false }
         defer { store.release(bytes: bytes) }
         let record = isEncoding ? await self.encode() : await self.obtain(fetched, local)
         guard let record else {

@@ -29,6 +29,8 @@ import Wire
     @Limit(Self.maxCount, Self.maxTextBytes) public var stalls: [String] = []
     /// Why this edge can't load its GeoIP database.
     @Limit(Self.maxTextBytes) public var geoIPProblem: String?
+    /// Whether the store has pending copies, and no space for any of them.
+    public var isRepairOutOfSpace = false
 
     @Wire public struct Scrub: WireMessage, Codable, Equatable {
         public var percent: UInt8 = 0

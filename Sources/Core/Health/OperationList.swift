@@ -92,9 +92,18 @@ struct OperationList {
     private func copying(_ name: String, _ wait: Wait?) -> Entry {
         let (left, isCounted) = (self.repairs.copiesPending, self.status.hasCountedCopies)
         let count = ClusterStatus.counted(left, "copy", "copies")
+        let progress = "\(isCounted ? "" : "at least ")\(count) left"
+        // The work can't finish without a store that is stuck, so the others' copies don't count.
+        let stuck = self.status.stores.first {
+            $0.isResponding && $0.report?.activity?.isRepairOutOfSpace == true
+        }
+        if let stuck, left > 0 {
+            return Entry(
+                name: name, progress: progress, performer: "node \(stuck.id)",
+                wait: .blocked("node \(stuck.id) has no space left for repairs and drains"))
+        }
         return Entry(
-            name: name, progress: "\(isCounted ? "" : "at least ")\(count) left",
-            performer: "each store", wait: wait, left: left,
+            name: name, progress: progress, performer: "each store", wait: wait, left: left,
             isAdvancing: self.repairs.bytesPerSecond != nil,
             secondsLeft: isCounted ? self.repairs.secondsLeft : nil)
     }

@@ -89,6 +89,21 @@ struct OperationTests {
             stalls == ["repair and rebalancing: node 4 has no space left for repairs and drains"])
     }
 
+    @Test(arguments: [true, false])
+    func `while others make copies, a full store stalls repair if it has work`(hasWork: Bool) {
+        var cluster = self.cluster
+        cluster.setDisks(of: 4, [1_000], used: 990)
+        cluster.reports[4]?.activity?.isRepairOutOfSpace = hasWork
+        cluster.reports[2]?.groups[1].repairs?.bytesPerSecond = 1_000
+        var stalls: [String] = []
+        for step: UInt64 in 0..<11 {
+            self.show(.repair, at: step, in: &cluster)
+            stalls = self.stalls(of: &cluster, after: 10)
+        }
+        let stall = "repair and rebalancing: node 4 has no space left for repairs and drains"
+        #expect(stalls == (hasWork ? [stall] : []))
+    }
+
     @Test func `a drain stalls while its target is down, unless that is paused`() {
         var cluster = self.cluster
         cluster.known.nodes[4] = .init(
