@@ -138,7 +138,7 @@ def test_updates_and_evictions_wait_for_a_pod_that_cannot_catch_up(kubernetes, f
 
     def failed_probes():
         events = kubernetes.get("events", f"--field-selector=involvedObject.name=holdfast-4,involvedObject.uid!={old_pod}")
-        return sum(event["count"] for event in events if "Startup probe failed" in event["message"])
+        return sum(event["count"] for event in events if "Readiness probe failed" in event["message"])
 
     try_eviction()
     others, old_pod = five.addresses()[:4], five.pods()[4]["metadata"]["uid"]

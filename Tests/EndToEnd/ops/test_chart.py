@@ -66,9 +66,16 @@ def test_pods_wait_for_each_other_without_being_restarted_or_getting_clients():
     assert "publishNotReadyAddresses" not in manifests["service"]["spec"]
     container = pod(manifests)["spec"]["containers"][0]
     probes = [container[f"{name}Probe"] for name in ("startup", "readiness", "liveness")]
-    assert [probe["httpGet"]["path"] for probe in probes] == ["/startupz", "/readyz", "/healthz"]
-    assert probes[1]["httpGet"]["port"] == "http", "a node drains its connections only if it is probed there"
-    assert probes[0]["periodSeconds"] * probes[0]["failureThreshold"] > 365 * 86_400
+    assert [probe["httpGet"]["path"] for probe in probes[::2]] == ["/healthz", "/healthz"]
+    *options, caught_up, ready = probes[1]["exec"]["command"]
+    assert "--fail-early" in options and caught_up.endswith(":9101/startupz")
+    assert ready.endswith(":9001/readyz"), "a node drains its connections only if it is probed there"
+
+
+def test_a_pod_that_hangs_is_restarted_within_an_hour():
+    values = yaml.safe_load((CHART / "values.yaml").read_text())
+    for probe in values["startupProbe"], values["livenessProbe"]:
+        assert probe["periodSeconds"] * probe["failureThreshold"] <= 3_600
 
 
 def test_growing_extends_the_peers_and_restarts_no_pod():

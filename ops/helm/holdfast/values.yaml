@@ -116,17 +116,20 @@ securityContext:
   capabilities:
     drop: [ALL]
 
-# Holds a rolling update until the pod has caught up. That depends on other nodes, and a restart
-# wouldn't help, so this probe never gives up.
+# A node has 30 minutes to open its data. Neither this probe nor the liveness probe depends on other
+# nodes, so a pod is restarted if it hangs, but not while it waits for them.
 startupProbe:
-  httpGet: {path: /startupz, port: admin}
+  httpGet: {path: /healthz, port: admin}
   periodSeconds: 2
   timeoutSeconds: 5
-  failureThreshold: 1000000000
-# Probes on a client port tell the node that it is behind a load balancer. Only then does it ask
-# clients to close their connections before it stops.
+  failureThreshold: 900
+# /startupz holds a rolling update until the pod has caught up. /readyz on a client port tells the
+# node that it is behind a load balancer. Only then does it ask clients to close their connections
+# before it stops.
 readinessProbe:
-  httpGet: {path: /readyz, port: http}
+  exec:
+    command: [curl, --silent, --show-error, --fail-with-body, --fail-early, --noproxy, "*",
+              --max-time, "5", "http://localhost:9101/startupz", "http://localhost:9001/readyz"]
   periodSeconds: 2
   timeoutSeconds: 5
   failureThreshold: 2
