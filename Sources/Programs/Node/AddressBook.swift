@@ -2,6 +2,7 @@ import Catalog
 import ClusterClient
 import IORuntime
 import PeerTransport
+import Placement
 import Primitives
 import Telemetry
 
@@ -43,6 +44,17 @@ struct AddressBook: Sendable {
                 "peers": addresses.keys.sorted().map(\.description).joined(separator: ","),
                 "removed": removed.map(\.description).joined(separator: ","),
             ])
+    }
+
+    /// Warns if `--zone` isn't this node's zone. Only the operator changes zones: if each node did
+    /// at its restart, copies would move for every intermediate layout.
+    func warnUnlessInZone(_ zone: String, by records: [NodeRecord]) {
+        let node = self.configuration.node
+        guard let own = records.first(where: { $0.id == node }), own.descriptor.zone != zone
+        else { return }
+        self.logger.warning(
+            "--zone (HOLDFAST_ZONE) differs from this node's zone, and applies only to a new node",
+            ["zone": own.descriptor.zone, "fix": "holdfast node set-zone \(node)=\(zone)"])
     }
 
     /// Corrects this node's own record, retrying until it has the node's address.

@@ -142,8 +142,10 @@ struct NodeStartup: Sendable {
             cluster?.versions?.current ?? .first >= .secondRelease
         }
         let book = self.makeAddressBook(peers: peers)
+        let zone = self.options.addresses.zone
         cluster.onNodesChange { [weak cluster] records in
             book.update(by: records)
+            if let zone { book.warnUnlessInZone(zone, by: records) }
             // At every change, because a command of the node's previous process may arrive late.
             if let cluster { book.loop.spawn { await book.announce(to: cluster) } }
         }

@@ -72,3 +72,9 @@ def test_a_master_key_rotation_on_all_nodes_at_once_finishes(tmp_path):
             cluster.admin("key", "drop-master", "--key", key, *identities)
         assert len(run("key", "list-master", *identities).stdout.split()) == 1
         cluster.add_user()
+
+
+def test_a_node_names_the_command_that_applies_its_changed_zone(tmp_path):
+    with Cluster(tmp_path / "cluster", nodes=1, node_options=("--zone", "rack-b")) as cluster:
+        log = cluster.directory / "node-1/log"
+        wait_for("the warning", lambda: "holdfast node set-zone 1=rack-b" in log.read_text())
