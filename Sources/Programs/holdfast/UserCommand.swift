@@ -93,15 +93,21 @@ enum UserCommand {
         user.changes = try Self.profile(call.options)
         let password = try await Self.password(call)
         let isGiven = call.options.isGiven("password-file")
-        try await call.cluster().withAccounts { accounts in
+        let isNew = try await call.cluster().withAccounts { accounts -> Bool in
+            if call.options.flag("if-needed"), try await accounts.finishCreating(user) {
+                return false
+            }
             if try await accounts.config().allowsPasswords || user.isAdministrator {
                 user.password = password
             } else if isGiven {
                 throw CommandError.failed("passwords are turned off; omit --password-file")
             }
             try await accounts.create(user)
+            return true
         }
-        if user.password == nil {
+        if !isNew {
+            ErrorLine.note("set the missing profile of \(user.name); the password is unchanged")
+        } else if user.password == nil {
             ErrorLine.note("passwords are turned off, so \(user.name) has none")
         } else if !isGiven {
             Results.write(password, json: ["name": user.name.text, "password": password])

@@ -216,3 +216,13 @@ def test_one_of_simultaneous_runs_does_the_work_and_other_refusals_stay_errors(t
                         "user remove ada --transfer-to mistyped --if-needed"):
             assert run(command) == "not-found", command
         assert run("key create ada --if-needed") == "usage"
+
+
+def test_a_repeated_user_add_finishes_an_interrupted_one(tmp_path):
+    with Cluster(tmp_path / "cluster", nodes=1) as cluster:
+        # A run that is interrupted after its first step leaves the same state.
+        password = cluster.admin("user", "add", "ada")
+        assert cluster.admin("user", "add", "ada", "--email", "ada@example.org", "--if-needed") == ""
+        again = cluster.admin("user", "add", "ada", "--email", "other@example.org", "--if-needed", "--json")
+        assert json.loads(again) == {"ok": True, "changed": False}
+        cluster.sign_in("ada@example.org", password)

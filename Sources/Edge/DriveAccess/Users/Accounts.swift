@@ -314,6 +314,22 @@ package struct Accounts: Sendable {
         guard administrators != [name] else { throw AccountError.lastAdministrator(name) }
     }
 
+    /// Sets the profile of a user whose `create` was interrupted before that step.
+    ///
+    /// - Returns: `false`, without a change, unless the user has no profile and never signed in.
+    /// - Throws: `.badEmail` or `.emailTaken`.
+    package func finishCreating(_ new: NewUser) async throws -> Bool {
+        guard let user = try await self.find(UserQuery(new.name)), !user.isDisabled,
+            user.lastSignIn == nil, user.displayName.isEmpty, user.email.isEmpty,
+            user.isAdministrator == new.isAdministrator
+        else { return false }
+        var finished = user
+        new.changes.apply(to: &finished)
+        guard finished != user else { return false }
+        try await self.change(new.name, new.changes)
+        return true
+    }
+
     /// Returns whether a user exists and wasn't removed.
     package func exists(_ name: UserName) async throws -> Bool {
         let user = try await self.find(UserQuery(name))
