@@ -39,6 +39,7 @@ struct AdminAPI: HTTPResponder {
     /// The names that requests may have in `Host`. With any other, a web page could have pointed
     /// its own domain at this port (DNS rebinding).
     let names: EdgeHosts
+    let cluster: ClusterID
     let logger: Logger
 
     func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async {
@@ -52,6 +53,10 @@ struct AdminAPI: HTTPResponder {
                 let advice = "Unknown host name. Use an IP address, or add it to --admin-hosts\n"
                 return try await exchange.respond(
                     OutgoingResponse(.forbidden), body: Array(advice.utf8))
+            }
+            // While a node is stopped, one of another cluster may have taken its port.
+            if let id = request.head.headers.text("x-holdfast-cluster"), id != "\(self.cluster)" {
+                return try await exchange.respond(OutgoingResponse(.preconditionFailed))
             }
             if method == .delete, path == "/cache" {
                 return try await exchange.respond(OutgoingResponse(self.purge(for: request)))

@@ -241,7 +241,8 @@ struct NodeStartup: Sendable {
         let names = self.options.addresses.adminHosts + own.compactMap { $0?.host.lowercased() }
         let responder = AdminAPI(
             source: source, purge: purge, host: self.configuration.admin.host,
-            names: EdgeHosts(domains: []) { names.contains($0) }, logger: self.logger)
+            names: EdgeHosts(domains: []) { names.contains($0) },
+            cluster: self.configuration.cluster, logger: self.logger)
         return try await port.serve(
             responder, on: self.configuration.admin, self.options, in: self.environment)
     }

@@ -225,6 +225,18 @@ package struct OperatorIdentity: Sendable {
         return known.removed
     }
 
+    /// Returns the cluster of the nodes in a directory. Blocks.
+    ///
+    /// - Throws: `OperatorError` if there are none, or a file can't be read.
+    package static func cluster(
+        in directory: String, _ files: any FileSystem
+    ) throws(OperatorError) -> ClusterID {
+        guard let identity = try Self.identityDirectories(in: directory, files).first else {
+            throw .notACluster(directory: directory)
+        }
+        return try Self.configuration(in: identity, files).cluster
+    }
+
     /// Returns the admin ports of the nodes in a directory, except removed ones. Blocks.
     ///
     /// - Throws: `OperatorError` if there are none, or a file can't be read.

@@ -58,8 +58,8 @@ enum CacheCommand {
     ]
 
     private static func status(_ call: Invocation) async throws {
-        let client = StatusClient(call.environment, loop: call.environment.loops[0])
-        let results = await client.views(at: try await self.addresses(call))
+        let (client, nodes) = try await call.options.admin(in: call.environment)
+        let results = await client.views(at: nodes)
         let table = CacheTable(results.compactMap { try? $0.get() })
         guard !table.isEmpty else {
             throw CommandError.failed("no edge or cache node is responding", code: .unavailable)
@@ -74,8 +74,7 @@ enum CacheCommand {
         guard let address = IPAddress(text)?.canonicalText else {
             throw SettingsError.malformed("ADDRESS", value: text, expected: "an IP address")
         }
-        let client = StatusClient(call.environment, loop: call.environment.loops[0])
-        let nodes = try await self.addresses(call)
+        let (client, nodes) = try await call.options.admin(in: call.environment)
         if Results.isJSON {
             var hasAnswer = false
             for (node, result) in zip(nodes, await client.destinations(of: address, at: nodes)) {
@@ -108,9 +107,9 @@ enum CacheCommand {
     }
 
     private static func purge(_ call: Invocation) async throws {
-        let client = StatusClient(call.environment, loop: call.environment.loops[0])
+        let (client, nodes) = try await call.options.admin(in: call.environment)
         var status = ExitStatus.success
-        for address in try await self.addresses(call) {
+        for address in nodes {
             do throws(NodeStatusError) {
                 try await client.purgeCache(at: address)
                 Results.write(
@@ -126,10 +125,6 @@ enum CacheCommand {
             }
         }
         try ExitStatus.check(status)
-    }
-
-    private static func addresses(_ call: Invocation) async throws -> [SocketAddress] {
-        try await call.options.adminAddresses(in: call.environment)
     }
 
     private static func set(_ call: Invocation) async throws {

@@ -237,8 +237,7 @@ struct DiskCommand: Sendable {
 
     private func reports() async throws -> [NodeReport.ChunkDisk] {
         let (environment, node) = (self.call.environment, try await self.owner()?.node.rawValue)
-        let addresses = try await self.call.options.adminAddresses(in: environment)
-        let client = StatusClient(environment, loop: environment.loops[0])
+        let (client, addresses) = try await self.call.options.admin(in: environment)
         for case .success(let report) in await client.reports(at: addresses)
         where report.node == node {
             if let store = report.store { return store.disks }

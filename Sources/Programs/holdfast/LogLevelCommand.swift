@@ -31,9 +31,9 @@ enum LogLevelCommand {
                 throw CommandError.usage(
                     "unknown level '\(level)'; expected debug, info, warning or error")
             }
-            let client = StatusClient(environment, loop: environment.loops[0])
+            let (client, addresses) = try await options.admin(in: environment)
             var status = ExitStatus.success
-            for address in try await options.adminAddresses(in: environment) {
+            for address in addresses {
                 do throws(NodeStatusError) {
                     let current = try await client.logLevel(at: address, set: level)
                     Results.write(

@@ -123,9 +123,8 @@ enum MasterKeyCommand {
     private static func checkIsRetired(
         _ key: MasterKeyID, _ options: ParsedOptions, _ environment: RealEnvironment
     ) async throws {
-        let addresses = try await options.adminAddresses(in: environment)
-        let asked = await StatusClient(environment, loop: environment.loops[0]).reports(
-            at: addresses)
+        let (client, addresses) = try await options.admin(in: environment)
+        let asked = await client.reports(at: addresses)
         let reports = asked.compactMap { try? $0.get().masterKeys }
         guard !reports.isEmpty else {
             throw CommandError.failed(

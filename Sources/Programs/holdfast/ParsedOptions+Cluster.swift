@@ -1,5 +1,7 @@
+import FileClient
 import IORuntime
 import Node
+import Primitives
 import Settings
 
 extension ParsedOptions {
@@ -36,18 +38,25 @@ extension ParsedOptions {
     }
 
     /// Returns the admin ports in `--admin`, or else those of the nodes in `clusterDirectory()`.
-    func adminAddresses(in environment: RealEnvironment) async throws -> [SocketAddress] {
-        try await environment.withFiles { files in
+    /// In the second case, only that directory's cluster answers the client.
+    func admin(
+        in environment: RealEnvironment
+    ) async throws -> (client: StatusClient, addresses: [SocketAddress]) {
+        let (addresses, cluster) = try await environment.withFiles {
+            (files) throws -> ([SocketAddress], ClusterID?) in
             if !(self.declares("dir") && self.isGiven("dir")) || self.isGiven("admin") {
                 do {
-                    return try ClientSettings.adminAddresses(
+                    let given = try ClientSettings.adminAddresses(
                         self, variables: ProgramEnvironment.variables, files: files)
+                    return (given, nil)
                 } catch SettingsError.missing {
                     // The cluster directory has them.
                 }
             }
             let directory = try self.clusterDirectory()
-            return try OperatorIdentity.adminAddresses(in: directory, files)
+            let own = try OperatorIdentity.adminAddresses(in: directory, files)
+            return (own, try OperatorIdentity.cluster(in: directory, files))
         }
+        return (StatusClient(environment, loop: environment.loops[0], cluster: cluster), addresses)
     }
 }

@@ -73,10 +73,9 @@ enum StatusCommand {
                 command: "status", operands: [], options: options, environment: environment)
             return try await Self.fetch(from: try await call.cluster())
         }
-        let addresses = try await options.adminAddresses(in: environment)
+        let (client, addresses) = try await options.admin(in: environment)
         do throws(NodeStatusError) {
-            return try await StatusClient(environment, loop: environment.loops[0]).status(
-                at: addresses)
+            return try await client.status(at: addresses)
         } catch {
             let places = addresses.map(\.description).joined(separator: ", ")
             var hint = error == .cacheNode ? "" : "; start the node, or run this on another one"

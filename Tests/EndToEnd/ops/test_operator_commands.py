@@ -78,3 +78,13 @@ def test_a_node_names_the_command_that_applies_its_changed_zone(tmp_path):
     with Cluster(tmp_path / "cluster", nodes=1, node_options=("--zone", "rack-b")) as cluster:
         log = cluster.directory / "node-1/log"
         wait_for("the warning", lambda: "holdfast node set-zone 1=rack-b" in log.read_text())
+
+
+def test_commands_refuse_another_cluster_on_the_same_port(tmp_path):
+    with Cluster(tmp_path / "running", nodes=1) as running:
+        stopped = Cluster(tmp_path / "stopped", nodes=1)
+        stopped.admin("init", "--nodes", "1", "--base-port", str(int(running.edges[0].rpartition(":")[2]) - 1))
+        assert stopped.setting(1, "admin") == running.setting(1, "admin")
+        for command in "status", "log-level debug", "cache purge":
+            assert "another cluster" in stopped.admin(*command.split(), fails=True)
+        assert running.admin("log-level").endswith("info")

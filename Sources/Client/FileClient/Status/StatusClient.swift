@@ -15,6 +15,7 @@ package enum NodeStatusError: Error, Equatable, Sendable, CustomStringConvertibl
     case malformed
     /// The node is a cache node, which knows nothing about the cluster.
     case cacheNode
+    case otherCluster
 
     package var description: String {
         switch self {
@@ -24,6 +25,7 @@ package enum NodeStatusError: Error, Equatable, Sendable, CustomStringConvertibl
         case .refused(let status): "HTTP \(status)"
         case .malformed: "invalid status response"
         case .cacheNode: "it is a cache node; see holdfast cache status"
+        case .otherCluster: "a node of another cluster listens there"
         }
     }
 }
@@ -33,13 +35,16 @@ package struct StatusClient: Sendable {
     private let environment: any Environment
     private let loop: any EventLoop
     private let http: HTTPClient
+    private let cluster: ClusterID?
 
     /// The timeout per node.
     package static let timeout: Duration = .seconds(3)
     package static let maxResponseBytes = 4 << 20
     private static let viewsPerRound = 10
 
-    package init(_ environment: any Environment, loop: any EventLoop) {
+    /// - Parameter cluster: Makes the nodes of any other cluster refuse each request.
+    package init(_ environment: any Environment, loop: any EventLoop, cluster: ClusterID? = nil) {
+        self.cluster = cluster
         self.environment = environment
         self.loop = loop
         self.http = HTTPClient(environment, loop: loop)
@@ -128,9 +133,10 @@ package struct StatusClient: Sendable {
     private func send(
         _ method: Method, _ path: String, to address: SocketAddress
     ) async throws(NodeStatusError) -> [UInt8] {
-        let request: OutgoingRequest
+        var request: OutgoingRequest
         do throws(HeaderError) {
             request = try OutgoingRequest(method, target: path, host: address.description)
+            if let cluster { try request.headers.add("X-Holdfast-Cluster", "\(cluster)") }
         } catch { throw .unreachable }
         // The node's timeout begins once its address is known.
         do throws(StreamError) {
@@ -152,6 +158,7 @@ package struct StatusClient: Sendable {
         } catch {
             throw .noAnswer
         }
+        if status == .preconditionFailed { throw .otherCluster }
         guard status.isSuccess else { throw .refused(status: status.rawValue) }
         return body
     }
