@@ -38,7 +38,9 @@ enum MasterKeyCommand {
                 + "progress", run: Self.rotate
         ).unless(.alreadyExists, identifiedBy: "replaces") { call in
             let ids = try await Self.keyIDs(call)
-            return ids.dropLast().contains(call.options.value("replaces")?.lowercased() ?? "")
+            let old = call.options.value("replaces")?.lowercased() ?? ""
+            if ids.dropLast().contains(old) { return true }
+            return try await Self.retiredKeys(call).contains(old)
         },
         Verb(
             "drop-master", "--key ID [--admin HOST:PORT,…] IDENTITY…",
@@ -54,6 +56,19 @@ enum MasterKeyCommand {
     private static func keyIDs(_ call: Invocation) async throws -> [String] {
         let keys = try await Self.withKeys(call, writes: false) { files, _ in files.keys }
         return keys.map { $0.id.description }
+    }
+
+    /// Asks the identities' nodes, since the files can't tell a dropped key from a mistyped one.
+    private static func retiredKeys(_ call: Invocation) async throws -> [String] {
+        let addresses = try await call.environment.withFiles { (files) throws -> [SocketAddress] in
+            try call.operands.flatMap { try OperatorIdentity.adminAddresses(in: $0, files) }
+        }
+        let client = StatusClient(call.environment, loop: call.environment.loops[0])
+        var retired: [String] = []
+        for case .success(let report) in await client.reports(at: addresses) {
+            retired += report.masterKeys?.retired ?? []
+        }
+        return retired
     }
 
     private static func rotate(_ call: Invocation) async throws {

@@ -88,3 +88,15 @@ def test_commands_refuse_another_cluster_on_the_same_port(tmp_path):
         for command in "status", "log-level debug", "cache purge":
             assert "another cluster" in stopped.admin(*command.split(), fails=True)
         assert running.admin("log-level").endswith("info")
+
+
+def test_a_rotation_can_be_repeated_after_the_old_key_is_dropped(tmp_path):
+    with Cluster(tmp_path / "cluster", nodes=1) as cluster:
+        identity = cluster.directory / "node-1/identity"
+        old = run("key", "list-master", identity).stdout.strip()
+        rotate = ("key", "rotate-master", identity, "--if-needed", "--replaces")
+        assert run(*rotate, old).returncode == 0
+        wait_for("its retirement", lambda: "master key retired" in (identity.parent / "log").read_text(), seconds=90)
+        cluster.admin("key", "drop-master", "--key", old, identity)
+        assert [run(*rotate, key).returncode for key in (old, "0" * 32)] == [0, 1]
+        assert len(run("key", "list-master", identity).stdout.split()) == 1
