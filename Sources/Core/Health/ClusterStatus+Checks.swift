@@ -169,6 +169,12 @@ extension ClusterStatus {
         let reported = self.reports.flatMap { report in report.links.map { (report.node, $0) } }
         var pairs: Set<[UInt32]> = []
         return (own + reported).compactMap { node, link in
+            // Both ends report a lossy link, unless one knows that it sent its heartbeats late.
+            if link.state == .lossy, let peer = self.nodes.first(where: { $0.id == link.node }),
+                peer.isCurrent, peer.report?.links.first(where: { $0.node == node })?.state == .up
+            {
+                return nil
+            }
             let pair = [node, link.node].sorted()
             guard link.state != .up, running.contains(link.node), pairs.insert(pair).inserted
             else { return nil }

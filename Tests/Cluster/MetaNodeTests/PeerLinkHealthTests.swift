@@ -110,5 +110,6 @@ import Testing
         expectEqual(mesh.lossyPeers(of: 0), [])
         mesh.run(seconds: 60) { from, _ in from == 0 ? 0.2 : 0 }
         expectEqual(mesh.changes, [])
+        expectEqual(mesh.lossyPeers(of: 0), [])
     }
 }

@@ -223,6 +223,15 @@ struct HealthCheckTests {
         #expect(status.groups.map(\.leader) == [2, 2])
     }
 
+    @Test func `a link is lossy only if its other end agrees`() {
+        var cluster = Cluster()
+        cluster.reports[3]?.links = [.init(node: 4, state: .lossy)]
+        cluster.reports[4]?.links = [.init(node: 3, state: .up)]
+        #expect(cluster.check().problems == [])
+        cluster.reports[4]?.links = [.init(node: 3, state: .lossy)]
+        #expect(cluster.check().problems.map(\.check) == [.linkBroken])
+    }
+
     @Test func `an election is no loss of quorum, unless it lasts`() {
         var cluster = Cluster()
         cluster.silence(2)

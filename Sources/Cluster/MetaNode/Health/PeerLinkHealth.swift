@@ -83,7 +83,7 @@ package struct PeerLinkHealth: Equatable, Sendable {
         self.isWellConnected = 2 * (cleanCount + 1) > peerCount + 1
         if self.isWellConnected {
             self.mustYield = false
-        } else if 2 * self.lossyPeers.count > peerCount, self.lag.quality != .lossy,
+        } else if 2 * self.lossyPeers.count > peerCount,
             current.contains(where: \.report.isWellConnected)
         {
             self.mustYield = true
@@ -102,9 +102,11 @@ package struct PeerLinkHealth: Equatable, Sendable {
         self.links[peer]?.report.isWellConnected ?? false
     }
 
-    /// The peers whose links lose packets in either direction, sorted.
+    /// The peers whose links lose packets in either direction, sorted. A node that is starved of
+    /// CPU time names none, because its own late heartbeats look like loss to its peers.
     package var lossyPeers: [NodeID] {
-        self.links.filter { $0.value.quality == .lossy }.keys.sorted()
+        guard self.lag.quality != .lossy else { return [] }
+        return self.links.filter { $0.value.quality == .lossy }.keys.sorted()
     }
 }
 
