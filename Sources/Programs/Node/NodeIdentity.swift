@@ -19,6 +19,7 @@ import Wire
 ///
 /// The node adds these files itself:
 ///
+/// - `acme.cache`: an edge's copy of the ACME certificate and its key; see `PublicCertificate`.
 /// - `begun`: records that the node has data; see `DataDirectory`.
 /// - `damaged`: see `DiskFailureRecord`.
 /// - `nodes`: see `KnownNodes`.

@@ -31,7 +31,8 @@ package final class PublicCertificate: ACMESite {
     private let current = Mutex(Current())
 
     init(_ startup: NodeStartup, cluster: ClusterClient?) {
-        (self.startup, self.cluster) = (startup, cluster)
+        self.startup = startup
+        self.cluster = cluster
         let (server, target) = (startup.security.serverCertificate, startup.options.acme)
         if let cluster {
             server?.holdHandshakes(until: startup.environment.now + Self.maxHold)
@@ -63,6 +64,11 @@ package final class PublicCertificate: ACMESite {
     }
 
     private func show(_ state: ACMEState, keyPEM: String?) async throws {
+        try await self.install(state, keyPEM: keyPEM)
+        self.startup.security.serverCertificate?.holdHandshakes(until: nil)
+    }
+
+    private func install(_ state: ACMEState, keyPEM: String?) async throws {
         let pair = keyPEM.flatMap { key in
             state.certificate.map { CertifiedKey(certificatePEM: $0.chainPEM, keyPEM: key) }
         }
@@ -70,8 +76,10 @@ package final class PublicCertificate: ACMESite {
             let server = self.startup.security.serverCertificate
             try await self.startup.environment.blocking(.disk) { try server?.replace(named: pair) }
         }
-        self.current.withLock { ($0.state, $0.pair) = (state, pair) }
-        self.startup.security.serverCertificate?.holdHandshakes(until: nil)
+        self.current.withLock {
+            $0.state = state
+            $0.pair = pair
+        }
     }
 
     private func note(_ error: (any Error)?) {
@@ -83,6 +91,7 @@ package final class PublicCertificate: ACMESite {
 
     /// Fetches the cluster's certificate whenever the cached tables show a change.
     private func follow(_ cluster: ClusterClient) async {
+        await self.installCached()
         var known: UInt64 = 0
         while true {
             let pause = cluster.isStarted ? .seconds(1) : Self.startingPause
@@ -101,7 +110,35 @@ package final class PublicCertificate: ACMESite {
             do {
                 try await self.show(answer.state, keyPEM: answer.keyPEM)
                 self.note(nil)
+                await self.cache(answer)
             } catch { self.note(error) }
+        }
+    }
+
+    private var cachePath: String { self.startup.options.identityDirectory + "/acme.cache" }
+
+    /// Installs the previous process's certificate, in case group 0 has no quorum. It may have been
+    /// replaced since, so handshakes still wait for the current one.
+    private func installCached() async {
+        do {
+            let bytes = try await self.startup.environment.withFiles { (files) throws -> [UInt8]? in
+                try files.exists(self.cachePath) ? files.contents(of: self.cachePath) : nil
+            }
+            guard let bytes else { return }
+            let answer = try ACMECertificateAnswer(decoding: bytes)
+            try await self.install(answer.state, keyPEM: answer.keyPEM)
+        } catch {
+            self.startup.logger.warning("cannot load acme.cache", ["reason": "\(error)"])
+        }
+    }
+
+    private func cache(_ answer: ACMECertificateAnswer) async {
+        do {
+            try await self.startup.environment.withFiles {
+                try $0.replace(self.cachePath, with: answer.encoded)
+            }
+        } catch {
+            self.startup.logger.warning("cannot save acme.cache", ["reason": "\(error)"])
         }
     }
 }

@@ -156,3 +156,22 @@ def test_a_cache_node_orders_its_own(tmp_path, monkeypatch):
         cluster.start(2)
         assert serial(cluster, 2, CACHE_HOST, pebble.root) == first
         assert pebble.issued == 1
+
+
+@pytest.mark.long
+def test_an_edge_that_starts_without_a_quorum_serves_the_certificate(cluster, tmp_path):
+    def first_serial():
+        with contextlib.suppress(OSError):
+            return [serial(cluster, 1, HOST, pebble.root)]
+
+    with Pebble(tmp_path / "pebble", port_of(cluster, 1, "edge")) as pebble:
+        cluster.allow(pebble.server, ca=pebble.ca)
+        cluster.configure("acme", host=HOST, directory=pebble.url)
+        before = wait_for("node 1 has it", lambda: serial(cluster, 1, HOST, pebble.root), seconds=90)
+        cluster.processes[1].terminate()
+        cluster.processes[1].wait(timeout=30)
+        cluster.kill(2)
+        cluster.kill(3)
+        cluster.start(1, wait=False)
+        assert wait_for("node 1 listens", first_serial, seconds=60) == [before]
+        assert (cluster.directory / "node-1/identity/acme.cache").stat().st_mode & 0o077 == 0
