@@ -68,10 +68,9 @@ public struct IdentityClaims: Sendable {
             switch source[claim] ?? path.reduce(Optional(source), { $0?[String($1)] }) {
             case .array(let groups):
                 return groups.compactMap { if case .number(let id) = $0 { id } else { $0.text } }
-            case .text(let list):
-                // The whole text may be one name with commas, such as an LDAP DN.
-                let names = list.splitBytes(separator: ",").map { String($0.drop { $0 == " " }) }
-                return names.count > 1 ? [list] + names : names
+            // A string is one group. If it were split, whoever can name a group `x,admins` would
+            // get the rights of `admins`.
+            case .text(let name): return name.isEmpty ? [] : [name]
             case .object(let members): return members.map(\.name)
             case .number(let id): return [id]
             case .null, .bool, nil: continue

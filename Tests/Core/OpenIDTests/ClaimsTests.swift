@@ -7,7 +7,7 @@ import Testing
     @Test(
         arguments: [
             ("groups", #""groups": ["a", "cn=b,ou=c", 7]"#, ["a", "cn=b,ou=c", "7"]),
-            ("groups", #""groups": "a, b""#, ["a, b", "a", "b"]),
+            ("groups", #""groups": "a, b""#, ["a, b"]),
             ("groups", #""groups": []"#, []), ("groups", #""groups": """#, []),
             ("groups", #""_claim_names": {"groups": "src1"}"#, nil),
             ("realm.roles", #""realm": {"roles": ["a"]}"#, ["a"]),

@@ -97,6 +97,15 @@ import Testing
         }
     }
 
+    @Test func `a group's name can't smuggle in another group`() throws {
+        try Self.run { ada, provider in
+            try await provider.signIn(Self.zoe.with(["groups": "x,leads"]))
+            expectEqual(try await Self.rights(ada), [])
+            try await provider.signIn(Self.zoe.with(["groups": "cn=it,o=x"]))
+            expectEqual(try await Self.rights(ada), ["administrator"])
+        }
+    }
+
     @Test func `a manager is notified once of a member whom a rule adds`() throws {
         try Self.run { ada, provider in
             try await ada.expect(204, "PUT teams/crew/members/ada", ["role": "manager"])
