@@ -26,7 +26,7 @@ public enum OpenIDError: Error, Equatable, Sendable, CustomStringConvertible {
         case .wrongTime: "The token has expired or isn't valid yet. Check both servers' clocks"
         case .staleSignIn:
             "The provider didn't confirm a new sign-in. It must support max_age, and send "
-                + "auth_time unless an administrator allows sensitive actions without it"
+                + "auth_time unless an administrator sets trust_max_age"
         }
     }
 }

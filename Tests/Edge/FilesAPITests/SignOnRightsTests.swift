@@ -170,6 +170,14 @@ import Testing
         }
     }
 
+    @Test(arguments: [JSONValue.null, 0, "now"])
+    func `a sign-in of unknown age doesn't postpone a suspension`(time: JSONValue) throws {
+        try Self.run { _, provider in
+            try await provider.signIn(Self.zoe)
+            try await provider.attempt(Self.zoe.with(["auth_time": time])).refuses("auth_time")
+        }
+    }
+
     @Test func `the grace period stands still while no provider is set`() throws {
         try Self.run { ada, provider in
             try await provider.signIn(Self.zoe.with(["groups": ["leads"]]))

@@ -26,7 +26,9 @@ struct ProviderSignIn {
         _ claims: IdentityClaims, of flow: SignOnFlow, from address: String,
         _ provider: IdentityProvider
     ) {
-        (self.claims, self.flow, self.provider) = (claims, flow, provider)
+        self.claims = claims
+        self.flow = flow
+        self.provider = provider
         self.origin = RequestOrigin(address: address, label: flow.label)
         self.id = provider.id("sub", claims.subject)
         self.groups = claims.groups(in: provider.settings.values["groups_claim"])
@@ -51,9 +53,8 @@ struct ProviderSignIn {
         case .browser, .invitation: break
         case .session(let existing):
             (token, secret, options.purpose) = (TokenHash(of: existing), "", .reauthentication)
-            if authenticated == nil, self.provider.settings.values.flag("trust_max_age") {
-                authenticated = self.provider.meta.clock.time
-            }
+            // The time is missing only with `trust_max_age`.
+            authenticated = authenticated ?? self.provider.meta.clock.time
         case .app: options.scope = .allFiles
         case .pendingApp(let login):
             (token, secret, lifetime) = (login, "", LoginApproval.lifetimeSeconds)
@@ -66,10 +67,6 @@ struct ProviderSignIn {
             profile: try await self.profile(of: user))
         guard try await self.submit(create) == .signedIn else { throw SignOnError.disabled }
         await Self.unlist(user, on: self.provider.meta, deadline: self.deadline)
-        if options.purpose == .reauthentication, self.flow.route == nil, authenticated == nil {
-            // The user is waiting to take a sensitive action, and must learn why they can't.
-            throw OpenIDError.staleSignIn
-        }
         return .signedIn(name, token: secret)
     }
 
