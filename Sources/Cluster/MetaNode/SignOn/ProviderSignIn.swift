@@ -10,6 +10,8 @@ import Telemetry
 /// The rows are in several groups. Each step is idempotent, and they are ordered so that a crash
 /// between two of them grants nothing.
 struct ProviderSignIn {
+    private static let maxClaimAttempts = 3
+
     private let claims: IdentityClaims
     private let flow: SignOnFlow
     private let origin: RequestOrigin
@@ -82,6 +84,14 @@ struct ProviderSignIn {
 
     /// Finds, links or creates the identity's account, and spends the nonce.
     private func account() async throws -> UserName {
+        for _ in 1..<Self.maxClaimAttempts {
+            // A simultaneous sign-in may have changed the claim. The next attempt follows it.
+            do { return try await self.claimAccount() } catch SignOnError.noFreeName { continue }
+        }
+        return try await self.claimAccount()
+    }
+
+    private func claimAccount() async throws -> UserName {
         let claimant = try await self.find(IdentityClaimQuery(self.id))
         var owner: User?
         if let claimant { owner = try await self.find(UserQuery(claimant)) }
@@ -128,8 +138,10 @@ struct ProviderSignIn {
         }
     }
 
-    /// Creates an account under the first free name. Two sign-ins at once try the same names, and
-    /// so create one account.
+    /// Creates an account under the first free name.
+    ///
+    /// The claimed name comes first: a simultaneous sign-in may be about to create that user, so
+    /// any other name would give the identity a second account.
     private func createAccount(replacing claimant: UserName?) async throws -> UserName {
         let settings = self.provider.settings
         guard settings.createsAccount(for: self.groups ?? []) else { throw SignOnError.noAccount }
@@ -137,14 +149,15 @@ struct ProviderSignIn {
         let owners = Set(try await self.cluster.accessKeys(deadline: self.deadline).map(\.owner))
         let suffixes = ["", "-2", "-3", "-4", "-" + Hex.encode(self.id.sha256.prefix(4))]
         let names = suffixes.map { self.claims.username + $0 } + ["user-\(self.record.nonce)"]
+        let candidates: [UserName?] = [claimant] + names.map { UserName($0) }
         var previous = claimant
-        for name in names.compactMap(UserName.init)
-        where !UserName.reserved.contains(name.text) && !owners.contains(name.owner) {
-            let existing = try await self.find(UserQuery(name))
-            guard existing == nil || existing?.identity?.id == self.id else { continue }
+        for case let name? in candidates where !UserName.reserved.contains(name.text) {
             // Users may choose their name at the provider, and must not get an owner's buckets.
             let owned = try await self.cluster.buckets(of: name.owner, deadline: self.deadline)
-            guard owned.allSatisfy(\.isDrive) else { continue }
+            let isFree = owned.allSatisfy(\.isDrive) && !owners.contains(name.owner)
+            // Read last, because those keys and buckets may belong to the identity's new account.
+            let existing = try await self.find(UserQuery(name))
+            guard existing.map({ $0.identity?.id == self.id }) ?? isFree else { continue }
             try await self.claim(for: name, replacing: previous)
             previous = name
             let key = try await self.cluster.generateBucketKey(

@@ -1,0 +1,47 @@
+import Catalog
+import ClusterClient
+import Formats
+import Node
+import Primitives
+import SimulatedAPI
+import Simulation
+import TestSupport
+import Testing
+
+/// Which name a new account gets.
+@Suite struct SignOnAccountTests {
+    private static func submit(_ command: some Command, _ testbed: Testbed) async throws {
+        let slot = try #require(command.slot)
+        let group = try #require(try testbed.node(0).cluster.group(owning: slot))
+        _ = try await testbed.submit(AnyCommand(command), in: group)
+    }
+
+    @Test func `a first sign-in creates the account that a slower one has claimed`() throws {
+        try APIClient.run(nodeCount: 1, withSlotsFor: ["zoe", "zed"]) { ada, _ in
+            let provider = try await ForgingProvider(ada)
+            let claim = ClaimIdentity(
+                TokenHash(of: "sub\n\(ForgingProvider.issuer)\nz"),
+                for: try #require(UserName("zoe")), replacing: nil,
+                signIn: .init(nonce: TokenHash(of: "slow"), attempt: 1, session: nil))
+            try await Self.submit(claim, ada.testbed)
+            let user = try await provider.signIn(["sub": "z", "preferred_username": "zed"])
+            expectEqual(user.name, "zoe")
+        }
+    }
+
+    @Test func `simultaneous first sign-ins all get the same account`() throws {
+        let names = ["zoe", "zed", "zia", "zak"]
+        try APIClient.run(nodeCount: 1, withSlotsFor: names) { ada, _ in
+            let provider = try await ForgingProvider(ada)
+            let accounts = try await withThrowingTaskGroup(of: String.self) { group in
+                for name in names {
+                    let claims: JSONValue = ["sub": "z", "preferred_username": .text(name)]
+                    group.addTask { try await provider.signIn(claims).name }
+                }
+                return try await group.reduce(into: Set<String>()) { $0.insert($1) }
+            }
+            expectEqual(accounts.count, 1)
+            expectEqual(try await ada.get("users").list("users").count, 3)
+        }
+    }
+}
