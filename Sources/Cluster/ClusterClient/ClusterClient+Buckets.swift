@@ -16,6 +16,20 @@ extension ClusterClient {
         return buckets.sorted { $0.name < $1.name }
     }
 
+    /// Returns whether a new user or team of this name would get access to existing buckets: as
+    /// their owner, or by a policy that has outlived an owner of that name.
+    package func hasBucketRights(_ name: OwnerID, deadline: Instant) async throws(ClusterError)
+        -> Bool
+    {
+        let owned = try await self.buckets(of: name, deadline: deadline)
+        guard owned.allSatisfy(\.isDrive) else { return true }
+        guard try await self.hasReached(.secondRelease, by: deadline) else { return false }
+        let granting = try await self.gather(deadline: deadline) {
+            BucketsQuery(owner: nil, after: $0, grantee: name)
+        }
+        return !granting.isEmpty
+    }
+
     /// Returns the drive whose quota covers an owner's buckets, or `nil` if there is none.
     package func ownDrive(
         of owner: UserName, deadline: Instant

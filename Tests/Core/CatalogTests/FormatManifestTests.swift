@@ -11,6 +11,7 @@ import Wire
     private static let added: [UInt16: [String]] = [
         ClusterVersion.bucketTags.rawValue: ["command 116 ", "query 115 ", "row 72"],
         ClusterVersion.secondRelease.rawValue: [
+            "grantee 4 ",
             "command 147 ", "command 228 ", "command 237 ", "command 238 ", "command 239 ",
             "command 243 ", "command 244 ", "query 243 ", "query 244 ", "row 180", "row 181",
             "row 182", "command 157 ", "user-lock 200 ",
@@ -28,6 +29,8 @@ import Wire
         formats += results.map { Self.format("result", Array($0.bytes)) }
         formats += CatalogFormatTests.queries.map { Self.format("query", $0.encoded) }
         formats += try CatalogFormatTests.answers().map { Self.format("answer", $0.encoded) }
+        formats.append(
+            Self.format("grantee", AnyQuery(BucketsQuery(owner: nil, grantee: alice)).encoded))
         formats += RowSchema.firstBytes.map { "row \($0)" }
         let added = Self.added.mapValues { starts in
             formats.filter { format in starts.contains { format.hasPrefix($0) } }

@@ -29,6 +29,27 @@ import Testing
         }
     }
 
+    @Test func `nobody takes the name of a former owner while a policy grants it access`() throws {
+        try APIClient.run(nodeCount: 1, withSlotsFor: ["zoe", "zoe-2", "dumps"]) { ada, _ in
+            let bucket = try #require(BucketName("dumps"))
+            let policy = """
+                {"Statement": {"Effect": "Allow", "Principal": {"AWS": "arn:aws:iam:::user/zoe"},
+                "Action": "s3:GetObject", "Resource": "arn:aws:s3:::dumps/*"}}
+                """
+            try await ada.expect(204, "POST buckets", ["name": "dumps"])
+            try await Self.submit(
+                ConfigureBucket(bucket, .policy(policy, isPublic: false)), ada.testbed)
+            let provider = try await ForgingProvider(ada)
+            let user = try await provider.signIn(["sub": "z", "preferred_username": "zoe"])
+            expectEqual(user.name, "zoe-2")
+            try await ada.expect(409, "POST users", ["username": "zoe"]).hasCode("name-taken")
+            try await ada.expect(409, "POST teams", ["name": "zoe"]).hasCode("name-taken")
+            try await Self.submit(
+                ConfigureBucket(bucket, .policy(nil, isPublic: false)), ada.testbed)
+            try await ada.expect(201, "POST users", ["username": "zoe"])
+        }
+    }
+
     @Test func `simultaneous first sign-ins all get the same account`() throws {
         let names = ["zoe", "zed", "zia", "zak"]
         try APIClient.run(nodeCount: 1, withSlotsFor: names) { ada, _ in

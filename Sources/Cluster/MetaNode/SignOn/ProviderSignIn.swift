@@ -153,8 +153,9 @@ struct ProviderSignIn {
         var previous = claimant
         for case let name? in candidates where !UserName.reserved.contains(name.text) {
             // Users may choose their name at the provider, and must not get an owner's buckets.
-            let owned = try await self.cluster.buckets(of: name.owner, deadline: self.deadline)
-            let isFree = owned.allSatisfy(\.isDrive) && !owners.contains(name.owner)
+            let hasRights = try await self.cluster.hasBucketRights(
+                name.owner, deadline: self.deadline)
+            let isFree = !hasRights && !owners.contains(name.owner)
             // Read last, because those keys and buckets may belong to the identity's new account.
             let existing = try await self.find(UserQuery(name))
             guard existing.map({ $0.identity?.id == self.id }) ?? isFree else { continue }

@@ -11,9 +11,21 @@ import Wire
     /// The page begins after this bucket.
     public private(set) var after: BucketName?
     @Limit(CatalogLimits.bucketPage) public private(set) var limit: Int = CatalogLimits.bucketPage
+    /// Selects the buckets that have this name among their `BucketPolicy.grantees`. It needs
+    /// `ClusterVersion.secondRelease`.
+    public private(set) var grantee: OwnerID?
 
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<BucketPage> {
-        .found(BucketPage(try view.buckets(self), of: try view.ownedSlots()))
+        var page = try view.buckets(self)
+        if let grantee {
+            page.items = page.items.filter { bucket in
+                let policy = bucket.settings.policy.flatMap {
+                    try? BucketPolicy($0, of: bucket.name)
+                }
+                return policy?.grantees.contains(grantee) == true
+            }
+        }
+        return .found(BucketPage(page, of: try view.ownedSlots()))
     }
 
     public static func withoutSecrets(_ answer: BucketPage) -> BucketPage {

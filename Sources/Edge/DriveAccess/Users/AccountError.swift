@@ -37,8 +37,8 @@ package enum AccountError: Error, Equatable, Sendable, CustomStringConvertible {
         case .forbidden: "Only administrators can do this. If you are one, sign in again"
         case .noSuchUser(let name): "There is no user \(name)"
         case .nameTaken(let name):
-            "The name \(name) is already used by a user, a bucket, or the owner of a bucket or "
-                + "an access key. Choose another name"
+            "The name \(name) is already used by a user, a bucket, a bucket policy, or the owner "
+                + "of a bucket or an access key. Choose another name"
         case .nameReserved(let name): "The name \(name) is reserved. Choose another name"
         case .emailTaken(let address): "Another user already has the email address \(address)"
         case .badEmail: "Enter an email address such as ada@example.org"

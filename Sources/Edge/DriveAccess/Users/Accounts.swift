@@ -154,10 +154,11 @@ package struct Accounts: Sendable {
         try await self.requireNoBuckets(of: name)
     }
 
-    /// Throws `.nameTaken` if a new user of this name would get another owner's buckets.
+    /// Throws `.nameTaken` if a new user of this name would get another owner's access to buckets.
     func requireNoBuckets(of name: UserName) async throws {
-        let owned = try await self.cluster.buckets(of: name.owner, deadline: self.deadline)
-        guard owned.allSatisfy(\.isDrive) else { throw AccountError.nameTaken(name) }
+        if try await self.cluster.hasBucketRights(name.owner, deadline: self.deadline) {
+            throw AccountError.nameTaken(name)
+        }
     }
 
     /// Changes a user's profile, permissions or status.
