@@ -11,7 +11,7 @@ import Wire
     private static let added: [UInt16: [String]] = [
         ClusterVersion.bucketTags.rawValue: ["command 116 ", "query 115 ", "row 72"],
         ClusterVersion.secondRelease.rawValue: [
-            "grantee 4 ",
+            "grantee 4 ", "encrypted-url ",
             "command 147 ", "command 228 ", "command 237 ", "command 238 ", "command 239 ",
             "command 243 ", "command 244 ", "query 243 ", "query 244 ", "row 180", "row 181",
             "row 182", "command 157 ", "user-lock 200 ",
@@ -31,6 +31,7 @@ import Wire
         formats += try CatalogFormatTests.answers().map { Self.format("answer", $0.encoded) }
         formats.append(
             Self.format("grantee", AnyQuery(BucketsQuery(owner: nil, grantee: alice)).encoded))
+        formats += WebhookTests.encryptedSamples.map { Self.format("encrypted-url", $0.encoded) }
         formats += RowSchema.firstBytes.map { "row \($0)" }
         let added = Self.added.mapValues { starts in
             formats.filter { format in starts.contains { format.hasPrefix($0) } }

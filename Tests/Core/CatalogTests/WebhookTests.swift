@@ -20,6 +20,14 @@ import Wire
     ]
     static let queries: [any Query] = [WebhookQuery(Self.id), WebhooksQuery(of: ada)]
 
+    static var encryptedSamples: [AnyCommand] {
+        var create = Self.create(7, on: .root)
+        create.encryptedURL = [2]
+        let advance = AdvanceWebhook(
+            Self.id, for: ada, epoch: 0, isSuspended: false, encryptedURL: [2])
+        return [AnyCommand(create), AnyCommand(advance)]
+    }
+
     static func create(_ number: UInt64, on folder: ItemNumber, by user: UserName = ada)
         -> CreateWebhook
     {

@@ -65,7 +65,8 @@ struct WebhookDispatch: LeaderDuty {
         let advance = AdvanceWebhook(
             id, for: Subject(creator, teams: user?.teams ?? []),
             epoch: user.flatMap { $0.isRemoved ? nil : $0.keyEpoch },
-            isSuspended: user?.isActive != true || !settings.values.flag("enabled"))
+            isSuspended: user?.isActive != true || !settings.values.flag("enabled"),
+            encryptedURL: try await self.lead.encryptPlainURL(of: id))
         switch try await self.lead.submit(advance) {
         case .nothingToSend: return false
         case .cursorAdvanced: return true
@@ -86,7 +87,9 @@ struct WebhookDispatch: LeaderDuty {
     private func send(
         _ message: WebhookMessage, of webhook: Webhook, _ outbound: OutboundClient
     ) async throws -> UInt16 {
-        guard let url = HTTPURL(webhook.url) else { throw OutboundError.unknownHost(webhook.host) }
+        guard let url = try await self.lead.url(of: webhook) else {
+            throw OutboundError.unknownHost(webhook.host)
+        }
         let secret = try self.lead.meta.secrets.masterKeys.unwrap(
             webhook.wrappedSecret, context: MetaSecrets.Context.of(.webhook(webhook.id)))
         return try await WebhookReceiver(url: url, key: secret, outbound: outbound)

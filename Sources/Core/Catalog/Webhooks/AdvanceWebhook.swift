@@ -17,6 +17,8 @@ import Wire
     public let epoch: UInt32?
     /// Whether messages must wait, because of the creator's account or the cluster's settings.
     public let isSuspended: Bool
+    /// The `Webhook.encryptedURL` for a webhook that was created without one.
+    @Limit(Webhook.maxEncryptedURLBytes) public var encryptedURL: [UInt8]?
 
     @Wire public enum Outcome: CommandOutcome {
         @Tag(162) case messageReady(WebhookMessage, Webhook)
@@ -53,6 +55,7 @@ import Wire
             return .nothingToSend
         }
         if let test = webhook.test, !self.isSuspended { return .messageReady(test, webhook) }
+        if let encryptedURL { webhook.replaceURL(with: encryptedURL) }
         (webhook.test, webhook.isDue) = (nil, false)
         if webhook.pauseSeconds == 0 { webhook.checked = entry.now }
         let top = AuthorizedItem(item: folder, path: found, subject: self.subject, access: access)

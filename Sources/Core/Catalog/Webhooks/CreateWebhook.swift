@@ -14,6 +14,8 @@ import Wire
     public let epoch: UInt32
     @Limit(Webhook.maxURLBytes) public let url: String
     @Limit(CatalogLimits.wrappedBytes) public let wrappedSecret: [UInt8]
+    /// See `Webhook.encryptedURL`.
+    @Limit(Webhook.maxEncryptedURLBytes) public var encryptedURL: [UInt8]?
 
     public enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case webhookCreated = 157
@@ -53,10 +55,11 @@ import Wire
         if let refusal: Outcome = try entry.secrets.refusal(of: self.wrappedSecret) {
             return refusal
         }
-        let webhook = Webhook(
+        var webhook = Webhook(
             id: self.id, folder: self.folder, creator: self.subject.user, epoch: self.epoch,
             url: self.url, wrappedSecret: self.wrappedSecret, created: entry.now,
             position: WorkPosition(since: entry.version), checked: entry.now)
+        webhook.encryptedURL = self.encryptedURL
         try entry.add(self.id.key, webhook)
         tree.drive.hasWebhooks = true
         return .webhookCreated

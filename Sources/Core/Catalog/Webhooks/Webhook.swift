@@ -17,6 +17,8 @@ import Wire
 /// A cursor in a folder's changes, and the URL to which they are sent. See ops/design/webhooks.md.
 @Wire public struct Webhook: WireMessage, Equatable {
     public static let maxURLBytes = 1_024
+    /// Includes the authentication tag.
+    public static let maxEncryptedURLBytes = Webhook.maxURLBytes + 16
     public static let maxPerUser = 20
     /// Users who don't manage the drive may fill only half of this.
     public static let maxPerDrive = 60
@@ -30,7 +32,8 @@ import Wire
     public let creator: UserName
     /// The creator's `User.keyEpoch`. Any other revokes the webhook.
     public let epoch: UInt32
-    @Limit(Self.maxURLBytes) public let url: String
+    /// The URL, or only its scheme, host and port if there is an `encryptedURL`.
+    @Limit(Self.maxURLBytes) public internal(set) var url: String
     @Limit(CatalogLimits.wrappedBytes) public internal(set) var wrappedSecret: [UInt8]
     public let created: Timestamp
     /// The end of the changes that have been put into messages.
@@ -52,6 +55,8 @@ import Wire
     var test: WebhookMessage?
     /// The latest attempts, newest first.
     @Limit(Self.maxDeliveries) public internal(set) var deliveries: [WebhookDelivery] = []
+    /// The whole URL, encrypted by `WebhookCipher`. It needs `ClusterVersion.secondRelease`.
+    @Limit(Self.maxEncryptedURLBytes) public internal(set) var encryptedURL: [UInt8]?
 
     public enum DisableReason: UInt8, WireMessage {
         /// The receiver answered 410.
@@ -66,6 +71,15 @@ import Wire
 
     public static func host(of url: String) -> String {
         (HTTPURL(url)?.authority ?? "").prefix(bytes: CatalogLimits.itemNameBytes.upperBound)
+    }
+
+    /// Returns the part of a URL that is stored in plain text.
+    public static func origin(of url: String) -> String { HTTPURL(url)?.origin ?? "" }
+
+    /// Replaces the URL's path and query, which may hold a secret, with the encrypted URL.
+    mutating func replaceURL(with encrypted: [UInt8]) {
+        self.encryptedURL = encrypted
+        self.url = Self.origin(of: self.url)
     }
 
     /// Whether changes are to be sent now.

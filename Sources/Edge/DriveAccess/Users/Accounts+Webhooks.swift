@@ -39,12 +39,19 @@ extension Accounts {
         let number = self.environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
         let id = WebhookID(number, in: folder.drive)
         let secret = self.environment.randomBytes(Self.webhookSecretBytes)
+        var encrypted: [UInt8]?
+        if try await self.cluster.hasReached(.secondRelease, by: self.deadline) {
+            guard let cipher = try await self.cipher(for: id) else { throw DriveRefusal.noSuchItem }
+            encrypted = cipher.encrypt(url)
+        }
         for _ in 0..<Self.wrappingAttempts {
             let wrapped = try await self.cluster.generate(
                 .existing(.webhook(id), secret: secret), deadline: self.deadline
             ).wrapped
             let create = CreateWebhook(
-                id, on: folder.number, by: subject, epoch: epoch, url: url, wrappedSecret: wrapped)
+                id, on: folder.number, by: subject, epoch: epoch,
+                url: encrypted == nil ? url : Webhook.origin(of: url), wrappedSecret: wrapped,
+                encryptedURL: encrypted)
             switch try await self.submit(create) {
             case .webhookCreated:
                 try await self.audit(.webhookCreated, of: id, to: url, by: subject.user)
@@ -56,6 +63,18 @@ extension Accounts {
             }
         }
         throw AccountError.masterKeyRotating
+    }
+
+    /// Returns the whole URL, which only the webhook's creator may see, or `nil` if its drive is
+    /// gone.
+    package func url(of webhook: Webhook) async throws -> String? {
+        guard let encrypted = webhook.encryptedURL else { return webhook.url }
+        return try await self.cipher(for: webhook.id)?.decrypt(encrypted)
+    }
+
+    private func cipher(for id: WebhookID) async throws -> WebhookCipher? {
+        let drive = try await self.cluster.bucketWithKey(id.drive, deadline: self.deadline)
+        return try drive.map { try WebhookCipher(for: id, driveKey: $0.key) }
     }
 
     /// Returns a webhook that isn't revoked.

@@ -29,11 +29,15 @@ enum WebhookOperations {
         // An administrator learns neither the names of folders, nor secrets in the URLs.
         let folders = try await request.userDrives.locatedItems(
             of: user == nil ? [] : webhooks.map(\.webhook.item))
+        var urls: [WebhookID: String] = [:]
+        for (webhook, _) in webhooks where user != nil {
+            urls[webhook.id] = try await request.accounts.url(of: webhook)
+        }
         let documents = webhooks.map { webhook, creator in
             let (status, detail) = self.status(of: webhook, by: creator, isOn: isOn)
             let folder = folders[webhook.item]
             return WebhookDocument(
-                id: "\(webhook.id)", host: webhook.host, url: user == nil ? nil : webhook.url,
+                id: "\(webhook.id)", host: webhook.host, url: urls[webhook.id],
                 folderID: webhook.item.fileID,
                 path: folder.map { FileDocument.path(ofFolder: $0, in: webhook.id.drive) },
                 createdBy: creator.name.text, createdAt: ISOTime.text(webhook.created),
