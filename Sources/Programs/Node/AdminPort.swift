@@ -15,6 +15,11 @@ package final class AdminPort: Sendable {
         let reason = Mutex<String>("starting")
 
         func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async {
+            // A node may have an address that the cluster doesn't know, such as behind NAT. A URL
+            // with it passes the sender's check, and the request gets through the firewall.
+            guard request.head.headers.text("user-agent") != OutboundClient.userAgent else {
+                return exchange.abort()
+            }
             if let api = self.api.withLock({ $0 }) {
                 return await api.respond(to: request, exchange)
             }

@@ -16,6 +16,17 @@ def sign_in(cluster, home):
     return ada
 
 
+def test_an_admin_port_answers_no_webhook_even_if_its_address_passes_the_check(tmp_path):
+    with Cluster(tmp_path / "cluster", nodes=1) as cluster:
+        ada = sign_in(cluster, tmp_path)
+        address = cluster.setting(1, "admin")
+        cluster.allow(address)
+        [hook] = ada.json("webhook", "add", "ada", f"http://{address}/status")
+        ada.stderr(FAILED, "webhook", "test", hook["id"])
+        [delivery] = ada.json("webhook", "deliveries", hook["id"])
+        assert delivery["status"] is None and "private address" not in delivery["detail"]
+
+
 def test_changes_are_signed_and_arrive_within_two_seconds(tmp_path):
     with Cluster(tmp_path / "cluster", nodes=1) as cluster, Receiver() as receiver:
         ada = sign_in(cluster, tmp_path)

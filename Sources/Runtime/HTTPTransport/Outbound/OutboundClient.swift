@@ -15,6 +15,9 @@ import Synchronization
         public let body: [UInt8]
     }
 
+    /// Marks every request, so that admin ports can refuse it.
+    public static var userAgent: String { "Holdfast" }
+
     @Label("_") public let network: OutboundNetwork
     public let policy: OutboundPolicy
     @Label("in") public let environment: any Environment
@@ -62,7 +65,7 @@ import Synchronization
         do {
             request = try OutgoingRequest(
                 method, target: url.target, host: url.authority, headers: headers)
-            try request.headers.add("User-Agent", "Holdfast")
+            try request.headers.add("User-Agent", Self.userAgent)
         } catch { throw .unreachable(server) }
         let addresses = try await self.addresses(of: server, deadline: deadline)
         var security: (any ChannelSecurity)?
