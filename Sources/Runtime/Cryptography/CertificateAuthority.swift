@@ -94,6 +94,9 @@ public struct CertificateAuthority: Sendable {
     /// The period in which this authority's own certificate is valid.
     public var period: ClosedRange<Timestamp> { X509Fields.validity(of: self.certificate.pointer) }
 
+    /// The position of this intermediate among those of its cluster.
+    public var rank: IntermediateRank { IntermediateRank(of: self.certificate.pointer) }
+
     /// Whether this is a root, as opposed to an intermediate.
     public var isRoot: Bool {
         let pointer = self.certificate.pointer

@@ -18,10 +18,9 @@ public struct CertificateChain: Sendable {
     /// The certified key, as a SubjectPublicKeyInfo in DER (RFC 5280 §4.1.2.7).
     public var publicKey: [UInt8] { X509Fields.publicKey(of: self.first) }
 
-    /// The validity of the issuing intermediate, or `nil` if the chain has none. A cluster's
-    /// intermediates are ordered by its start.
-    public var intermediatePeriod: ClosedRange<Timestamp>? {
-        self.certificates.dropFirst().first.map { X509Fields.validity(of: $0.pointer) }
+    /// The rank of the issuing intermediate, or `nil` if the chain has none.
+    public var intermediateRank: IntermediateRank? {
+        self.certificates.dropFirst().first.map { IntermediateRank(of: $0.pointer) }
     }
 
     /// Returns whether the chain's last certificate is signed with the key of `root`.

@@ -6,19 +6,19 @@ struct NodeTrust: Sendable {
     let cluster: ClusterID
     /// The SHA-256 of the root's public key, if the root is to be taken from the peer's chain.
     var rootFingerprint: [UInt8]?
-    /// The validity of this process's intermediate, which replaces all that start earlier.
-    var intermediate: ClosedRange<Timestamp>?
-    /// The start of the intermediate that this process had before.
-    var formerIntermediate: Timestamp?
+    /// This process's intermediate, which replaces all of a lower rank.
+    var intermediate: IntermediateRank?
+    /// The intermediate that this process had before.
+    var formerIntermediate: IntermediateRank?
     let now: @Sendable () -> Timestamp
     let isRevoked: @Sendable (NodeID) -> Bool
 
-    func isReplaced(intermediate start: Timestamp) -> Bool {
-        guard let own = self.intermediate, start < own.lowerBound else { return false }
+    func isReplaced(intermediate rank: IntermediateRank) -> Bool {
+        guard let own = self.intermediate, rank < own else { return false }
         // Otherwise each rotation would trust a stolen one again that was replaced long ago.
-        guard let former = self.formerIntermediate, start >= former else { return true }
+        guard let former = self.formerIntermediate, rank >= former else { return true }
         // The age is negative if a clock that was ahead created it.
-        let age = self.now() + CertificateAuthority.validity - own.upperBound
+        let age = self.now() + CertificateAuthority.validity - own.validity.upperBound
         return max(age, .zero - age) > CertificateAuthority.overlap
     }
 }
@@ -152,7 +152,7 @@ final class PeerVerifier: @unchecked Sendable {
         guard named.node != NodeURI.operatorNode else {
             throw Rejection(reason: "only the root may certify an operator")
         }
-        guard !trust.isReplaced(intermediate: X509Fields.validity(of: chain[1]).lowerBound) else {
+        guard !trust.isReplaced(intermediate: IntermediateRank(of: chain[1])) else {
             throw Rejection(code: X509_V_ERR_CERT_REVOKED, reason: "its intermediate was replaced")
         }
         return (named.node, named.roles)

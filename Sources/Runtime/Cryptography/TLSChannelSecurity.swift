@@ -48,8 +48,8 @@ public struct TLSChannelSecurity: ChannelSecurity {
         let trust = Trust.authorities(authority)
         let nodes = NodeTrust(
             cluster: cluster,
-            intermediate: try CertificateChain(pem: identity.certificatePEM).intermediatePeriod,
-            formerIntermediate: former?.intermediatePeriod?.lowerBound, now: now,
+            intermediate: try CertificateChain(pem: identity.certificatePEM).intermediateRank,
+            formerIntermediate: former?.intermediateRank, now: now,
             isRevoked: isRevoked)
         // A joining node has only the root's fingerprint, so the server presents the root too.
         let rooted = identity.with(certificatePEM: identity.certificatePEM + "\n" + authority)

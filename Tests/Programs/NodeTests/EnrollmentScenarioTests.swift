@@ -6,6 +6,7 @@ import IORuntime
 import Node
 import Primitives
 import SimulatedRuntime
+import TestSupport
 import Testing
 
 struct EnrollmentScenarioTests {
@@ -104,6 +105,26 @@ struct EnrollmentScenarioTests {
             starts.append(try #require(try cluster.identity(3).intermediate).period.lowerBound)
         }
         #expect(starts[0] < starts[1])
+    }
+
+    @Test(.long) func `intermediates from simultaneous rotations converge`() throws {
+        let cluster = try TLSCluster(nodeCount: 3)
+        cluster.pass(.seconds(20))
+        cluster.stop([1, 2, 3])
+        for number in 1...3 {
+            let own = try cluster.identity(number)
+            try NodeIdentity(
+                configuration: own.configuration, authority: own.authority, node: own.node,
+                server: own.server,
+                intermediate: cluster.created.authority.createIntermediate(now: cluster.now),
+                masterKeys: own.masterKeys, bootstrap: own.bootstrap
+            ).write(into: "/identity", cluster.machine(number).environment.files)
+        }
+        try cluster.start([1, 2, 3])
+        let haveConverged = try cluster.wait(.seconds(45)) {
+            try Set((1...3).map { try cluster.identity($0).intermediate?.text }).count == 1
+        }
+        #expect(haveConverged)
     }
 
     @Test func `a new intermediate and master key reach a node that was down`() throws {

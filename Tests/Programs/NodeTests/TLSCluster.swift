@@ -16,7 +16,7 @@ final class TLSCluster {
     }
 
     private let simulator = Simulator(seed: 1)
-    private let created: NewCluster
+    let created: NewCluster
     private let client: SimulatedNode
     private var machines: [Int: SimulatedNode] = [:]
     private(set) var nodes: [Int: Node] = [:]

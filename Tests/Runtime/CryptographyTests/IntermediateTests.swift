@@ -51,6 +51,15 @@ import Testing
         #expect(try self.rejection(of: admin, by: server, after: .seconds(75)) == "")
     }
 
+    @Test func `of two intermediates from the same second, one replaces the other`() throws {
+        let twins = [self.intermediate, try self.ours.authority.createIntermediate(now: self.now)]
+        let nodes = try twins.map { try $0.issue(node: NodeID(1), roles: .all, now: self.now) }
+        let rejections = try [(0, 1), (1, 0)].map {
+            try self.rejection(of: nodes[$0], by: nodes[$1], after: .seconds(75))
+        }
+        #expect(rejections.count { $0.contains("replaced") } == 1)
+    }
+
     @Test func `the overlap doesn't bring back an intermediate that was replaced earlier`() throws {
         let stolen = try self.ours.authority.createIntermediate(now: self.now + .seconds(-86_400))
         let forged = try stolen.issue(node: NodeID(2), roles: .all, now: self.now)

@@ -159,7 +159,7 @@ final class NodeCredentials: ChannelSecurity {
         guard offered.pem != self.intermediate?.pem else { return nil }
         _ = try self.checked(offered.pem.certificatePEM)
         guard self.configuration.roles.contains(.meta), !offered.isRoot,
-            self.intermediate.map({ $0.period.lowerBound < offered.period.lowerBound }) ?? true
+            self.intermediate.map({ $0.rank < offered.rank }) ?? true
         else { throw EnrollmentError.refused("this node has a later intermediate, or needs none") }
         return offered
     }

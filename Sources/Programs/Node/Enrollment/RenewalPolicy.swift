@@ -24,7 +24,7 @@ struct RenewalPolicy {
         var renewed = Credentials()
         let chain = try CertificateChain(pem: application.certificate)
         // A node that has a later intermediate than this one would refuse the result.
-        if let period = chain.intermediatePeriod, period.lowerBound > self.start { return renewed }
+        if let rank = chain.intermediateRank, rank > self.intermediate.rank { return renewed }
         if !self.isCurrent(chain) {
             renewed.certificate = try self.intermediate.certify(
                 publicKey, node: application.node, roles: roles, now: self.now)
@@ -48,9 +48,7 @@ struct RenewalPolicy {
         PublicURL(url).map { $0.name.filter { $0 != "[" && $0 != "]" } }
     }
 
-    var start: Timestamp { self.intermediate.period.lowerBound }
-
     private func isCurrent(_ chain: CertificateChain) -> Bool {
-        chain.intermediatePeriod == self.intermediate.period && Self.isFresh(chain, at: self.now)
+        chain.intermediateRank == self.intermediate.rank && Self.isFresh(chain, at: self.now)
     }
 }
