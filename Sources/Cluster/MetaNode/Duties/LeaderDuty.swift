@@ -67,7 +67,7 @@ struct LeaderContext: Sendable {
         ShareDelivery.self, JobRecovery.self, SlotMover.self, BucketAccounting.self,
         DeletionBacklog.self, WorkDispatch.self, HoldingsScan.self, WebhookDispatch.self,
         MailDelivery.self, HealthMail.self, EventDelivery.self, GroupSizing.self,
-        EventQuota.self,
+        EventQuota.self, ClaimReview.self,
     ]
 
     init(_ meta: MetaNode, _ group: GroupID, _ term: Term) {

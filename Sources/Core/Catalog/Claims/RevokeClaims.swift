@@ -34,7 +34,7 @@ import Wire
         return .claimsRevoked
     }
 
-    private func remains(_ basis: ClaimBasis) -> Bool {
+    func remains(_ basis: ClaimBasis) -> Bool {
         guard let teams else { return false }
         // A grant to a team applies to all its members, whatever their role.
         return basis.principal == self.holder

@@ -7,7 +7,7 @@ extension Accounts {
     /// Releases the locks and uploads that a user's current account and teams no longer allow.
     ///
     /// Revoking access must not depend on the groups of other drives, so errors are ignored. A
-    /// claim that is missed can't be used and expires, and a manager can release it.
+    /// claim that is missed can't be used, and its group's `ClaimReview` releases it.
     ///
     /// - Parameter teams: The teams whose drives and shares to visit, or `nil` to visit those of
     ///   the user and all their teams.
@@ -26,7 +26,7 @@ extension Accounts {
                 }
             }
         } catch {
-            // The remaining claims expire.
+            // `ClaimReview` releases the remaining claims.
         }
     }
 
