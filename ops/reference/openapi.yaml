@@ -2295,7 +2295,7 @@ paths:
                           type: string
                           enum: [shared, filesReceived, addedToTeam, teamJoined, passwordReset, twoFactorReset, massChange,
                                  identityLinked, identityUnlinked, signInDue, suspended,
-                                 webhookDisabled, memberAdded,
+                                 webhookDisabled, webhookDeleted, memberAdded,
                                  emailChanged, passwordRecovered, configChanged]
                         file_id: {type: string, description: The item or drive that it concerns}
                         name: {type: string, description: "The item's name at the time. For memberAdded, the member's"}

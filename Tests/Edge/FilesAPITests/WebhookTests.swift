@@ -224,6 +224,21 @@ extension FakeServer {
         }
     }
 
+    @Test func `a creator who loses access is told of each webhook that is deleted`() throws {
+        try APIClient.run(nodeCount: 1) { ada, ben in
+            try await ada.createTeam((ben, "viewer"))
+            for host in ["a", "b"] {
+                try await ben.addWebhook(on: "crew:1", to: "https://\(host).example")
+            }
+            try await ada.expect(204, "DELETE teams/crew/members/ben")
+            try await ben.wait(.seconds(3))
+            let inbox = try await ben.get("me/notifications").rows("notifications", "kind", "name")
+            expectEqual(
+                inbox.sorted(),
+                ["addedToTeam crew", "webhookDeleted a.example", "webhookDeleted b.example"])
+        }
+    }
+
     @Test func `creating one needs a recent sign-in, and a user has at most twenty`() throws {
         try APIClient.run(nodeCount: 1) { ada, ben in
             try await ada.createTeam((ben, "viewer"))

@@ -66,7 +66,8 @@ struct WebhookDispatch: LeaderDuty {
             id, for: Subject(creator, teams: user?.teams ?? []),
             epoch: user.flatMap { $0.isRemoved ? nil : $0.keyEpoch },
             isSuspended: user?.isActive != true || !settings.values.flag("enabled"),
-            encryptedURL: try await self.lead.encryptPlainURL(of: id))
+            encryptedURL: try await self.lead.encryptPlainURL(of: id),
+            notifies: self.lead.cluster.versions?.current ?? .first >= .secondRelease)
         switch try await self.lead.submit(advance) {
         case .nothingToSend: return false
         case .cursorAdvanced: return true

@@ -25,6 +25,7 @@ extension Inbox.Entry {
         case .passwordRecovered: "Your password was reset with a link from an email"
         case .configChanged: "The server's settings for \(item) were changed"
         case .webhookDisabled: "Your webhook to \(item) was disabled"
+        case .webhookDeleted: "Your webhook to \(item) lost access to its folder, and was deleted"
         case .identityLinked: "Your account was linked to single sign-on"
         case .identityUnlinked: "\(who) unlinked your account from single sign-on"
         case .signInDue:

@@ -35,6 +35,9 @@ import Wire
         /// An administrator, or their rules for single sign-on, gave a user a role in a team that
         /// the recipient is in. The name is that user's. It needs `ClusterVersion.secondRelease`.
         case memberAdded = 18
+        /// A webhook lost its folder, or its creator's access or password changed. The name is the
+        /// host of its URL. It needs `ClusterVersion.secondRelease`.
+        case webhookDeleted = 29
 
         /// Whether only those with access to the item may learn of the event.
         public var concernsItem: Bool {
@@ -70,8 +73,8 @@ import Wire
     /// The key in the queue. Notifications with the same key are combined.
     var topic: RowKey<Self> {
         var number = self.massChange.map { ItemNumber(rawValue: $0.id) } ?? self.item.number
-        // A later member must not hide an earlier one.
-        if self.kind == .memberAdded {
+        // A later member or host must not hide an earlier one.
+        if self.kind == .memberAdded || self.kind == .webhookDeleted {
             number = ItemNumber(rawValue: StableHash.of(self.name.utf8))
         }
         let event = (self.kind, self.item.drive, number)

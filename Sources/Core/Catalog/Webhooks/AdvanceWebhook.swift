@@ -19,6 +19,8 @@ import Wire
     public let isSuspended: Bool
     /// The `Webhook.encryptedURL` for a webhook that was created without one.
     @Limit(Webhook.maxEncryptedURLBytes) public var encryptedURL: [UInt8]?
+    /// Whether the creator is notified of a deletion. It needs `ClusterVersion.secondRelease`.
+    public var notifies: Bool = false
 
     @Wire public enum Outcome: CommandOutcome {
         @Tag(162) case messageReady(WebhookMessage, Webhook)
@@ -52,6 +54,11 @@ import Wire
             found.isVisible(with: access)
         else {
             try webhook.delete(in: entry)
+            if self.notifies {
+                try entry.notifications.queue(
+                    .webhookDeleted, for: webhook.creator, about: webhook.item,
+                    named: webhook.host, by: nil, from: self.id.drive)
+            }
             return .nothingToSend
         }
         if let test = webhook.test, !self.isSuspended { return .messageReady(test, webhook) }

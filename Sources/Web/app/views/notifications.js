@@ -32,6 +32,8 @@ const kinds = {
     massChange: {icon: "rewind", text: ({notification}) => element("b", {}, damageOf(notification))},
     webhookDisabled: {icon: "warning", text: ({notification}) =>
         ["Your ", element("a", {href: linkTo("account")}, "webhook"), ` to ${notification.name} was disabled`]},
+    webhookDeleted: {icon: "warning", text: ({notification}) =>
+        `Your webhook to ${notification.name} lost access to its folder, and was deleted`},
 };
 
 export class NotificationsView {
