@@ -35,8 +35,10 @@ public enum MailError: Error, Equatable, Sendable, CustomStringConvertible {
     case noTLS
     case untrustedCertificate
     case wrongPassword
-    /// The server refused something with this reply code. A retry may succeed.
+    /// The server refused the session or the sender with this reply code. A retry may succeed.
     case refused(code: Int)
+    /// The server works, but refused this recipient or message. A retry may succeed.
+    case deferred(code: Int)
     /// The server will never accept this recipient or message.
     case rejected(code: Int)
     case failed(curlCode: Int)
@@ -52,7 +54,7 @@ public enum MailError: Error, Equatable, Sendable, CustomStringConvertible {
             "The mail server's certificate is expired, for another host, or from an unknown "
                 + "authority. An operator can add one: holdfast config set network ca+=@FILE"
         case .wrongPassword: "The mail server refused the username or password"
-        case .refused(let code):
+        case .refused(let code), .deferred(let code):
             "The mail server replied with SMTP code \(code). Check the username, the password and "
                 + "the sender's address"
         case .rejected(let code):

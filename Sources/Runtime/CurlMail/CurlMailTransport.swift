@@ -54,6 +54,10 @@ extension MailError {
         case .badRecipient where reply >= 500 && reply != 530 && reply != 554,
             .badMessage where reply >= 500:
             self = .rejected(code: reply)
+        // With 421, the server is shutting down (RFC 5321 §3.8).
+        case .badRecipient where reply >= 400 && reply != 421 && reply != 530,
+            .badMessage where reply >= 400 && reply != 421:
+            self = .deferred(code: reply)
         case .badRecipient, .badMessage, .failed:
             self = reply >= 400 ? .refused(code: reply) : .failed(curlCode: code)
         }

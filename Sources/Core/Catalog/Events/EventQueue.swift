@@ -60,15 +60,23 @@ import Wire
     }
 
     /// Returns a queue's oldest events, as many as one `RemoveEvents` takes.
-    public static func nextBatch(of id: ID, in view: CatalogView) throws(StoreError)
+    ///
+    /// - Parameter last: An event to skip, with all earlier ones.
+    /// - Throws: `StoreError` if a row can't be read.
+    public static func nextBatch(of id: ID, after last: VersionID? = nil, in view: CatalogView)
+        throws(StoreError)
         -> [BucketEvent]
     {
-        try view.get(id.key)?.events(limit: RemoveEvents.maxEvents, in: view) ?? []
+        try view.get(id.key)?.events(after: last, limit: RemoveEvents.maxEvents, in: view) ?? []
     }
 
-    private func events(limit: Int, in view: CatalogView) throws(StoreError) -> [BucketEvent] {
+    private func events(after last: VersionID? = nil, limit: Int, in view: CatalogView)
+        throws(StoreError) -> [BucketEvent]
+    {
         let rows = Tables.events.prefix(self.id.bucket, (self.id.version, self.id.target))
-        return try view.values(rows.from(self.id.key(of: self.first).bytes), limit: limit)
+        var start = self.id.key(of: self.first).bytes
+        if let last, last >= self.first { start = self.id.key(of: last).bytes + [0] }
+        return try view.values(rows.from(start), limit: limit)
     }
 
     /// Appends an event, or drops it if the queue is full.

@@ -51,7 +51,7 @@ import Wire
     public let kind: Kind
     public let item: DriveItem
     /// The drive whose slot queues the notification, and which orders its change numbers.
-    let origin: BucketName
+    public let origin: BucketName
     /// The item's name at the time of the last event.
     @Limit(CatalogLimits.itemNameBytes.upperBound) public let name: String
     /// The latest users who caused the events, or the names that senders gave, newest first.
