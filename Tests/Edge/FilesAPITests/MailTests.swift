@@ -250,6 +250,26 @@ import Testing
         }
     }
 
+    @Test(.long, arguments: [(MailError.rejected(code: 550), 15), (.deferred(code: 450), 135)])
+    func `refused recipients raise the health check only for an administrator's mail`(
+        error: MailError, seconds: Int
+    ) throws {
+        try MailFixture.run { world in
+            world.server.set(.fail(error))
+            for user in [world.ben, world.ada] {
+                let file = try await user.create("\(user.name)/notes")
+                let link = try await user.link(file).string("id")
+                try await user.expect(
+                    204, "POST files/\(file)/links/\(link)/mail",
+                    ["to": ["a@example.net", "b@example.net", "c@example.net"]])
+                try await user.wait(.seconds(seconds))
+                let health = HealthMonitor(try user.testbed.node(0).cluster).latest
+                expectEqual(
+                    health?.problems.contains { $0.check == .mailFailing }, user.name == "ada")
+            }
+        }
+    }
+
     @Test(.long) func `administrators hear once of a check that keeps failing`() throws {
         try MailFixture.run { world in
             world.ada.testbed[2].crash()

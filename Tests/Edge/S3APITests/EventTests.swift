@@ -106,6 +106,34 @@ extension FakeServer {
         }
     }
 
+    @Test(arguments: [400, 503] as [UInt16])
+    func `more than a batch of refused events delay only their own keys`(status: UInt16) throws {
+        try S3Client.run { s3, _ in
+            let isBroken = Mutex(true)
+            let accepted = Mutex<[String]>([])
+            _ = try await s3.receiver { request in
+                let body = JSONValue(request.body)
+                let event = "\(body?["EventName"]?.text ?? "") \(body?["Key"]?.text ?? "")"
+                if event.contains("Put photos/bad"), isBroken.withLock({ $0 }) {
+                    return .init(status)
+                }
+                accepted.withLock { $0.append(event) }
+                return .init()
+            }
+            try await s3.watch(Self.rule("app", "<Event>s3:ObjectRemoved:*</Event>"))
+            for index in 0..<70 { try await s3.expect(200, "PUT bad\(index)") }
+            try await s3.expect(204, "DELETE bad0")
+            try await s3.expect(200, "PUT good")
+            try await s3.anonymous.eventually { accepted.withLock { !$0.isEmpty } }
+            expectEqual(accepted.withLock { $0 }, ["s3:ObjectCreated:Put photos/good"])
+            isBroken.withLock { $0 = false }
+            try await s3.anonymous.eventually { accepted.withLock { $0.count == 72 } }
+            expectEqual(
+                accepted.withLock { $0 }.filter { $0.hasSuffix("bad0") },
+                ["s3:ObjectCreated:Put photos/bad0", "s3:ObjectRemoved:Delete photos/bad0"])
+        }
+    }
+
     @Test(.long) func `a dead target raises a health check until it is removed`() throws {
         try S3Client.run { s3, _ in
             let client = s3.anonymous

@@ -29,7 +29,8 @@ struct BucketAccounting: LeaderDuty {
         if self.waiting.isEmpty { self.waiting = try await self.bucketsByOwner() }
         let started = self.slots.take(self.waiting) { ($0[0].owner, $0[0].owner) }
         let slots = self.slots
-        self.waiting.removeAll { slots.contains($0[0].owner) }
+        let running = slots.running
+        self.waiting.removeAll { running.contains($0[0].owner) }
         for usages in started {
             self.lead.spawn { [duty = self] in
                 do { try await duty.settle(usages) } catch {

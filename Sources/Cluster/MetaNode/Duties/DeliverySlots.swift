@@ -2,7 +2,7 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// The webhooks, event queues or mails that a group's leader is serving, each in one task. Their
+/// The deliveries or other items that a group's leader is serving, each in one task. Their
 /// holders, who are users or owners, take turns.
 package final class DeliverySlots<ID: Hashable & Sendable, Holder: Hashable & Sendable>: Sendable {
     private struct State {
@@ -21,27 +21,12 @@ package final class DeliverySlots<ID: Hashable & Sendable, Holder: Hashable & Se
     private let state = Mutex(State())
 
     package init(capacity: Int = 64, reserve: Int = 64, maxPerHolder: Int) {
-        (self.capacity, self.reserve, self.maxPerHolder) = (capacity, reserve, maxPerHolder)
+        self.capacity = capacity
+        self.reserve = reserve
+        self.maxPerHolder = maxPerHolder
     }
 
-    func contains(_ id: ID) -> Bool { self.state.withLock { $0.running[id] != nil } }
-
-    /// Starts a task for each item that gets a slot.
-    func start<Item: Sendable>(
-        _ due: [Item], on lead: LeaderContext, key: (Item) -> (ID, Holder),
-        serve: @escaping @Sendable (Item) async -> Void
-    ) {
-        guard !due.isEmpty else { return }
-        // From a random place, so that none of a holder's items waits indefinitely.
-        let start = lead.environment.randomBytes(2).reduce(0) { $0 << 8 | Int($1) } % due.count
-        for item in self.take(Array(due[start...] + due[..<start]), key: key) {
-            let id = key(item).0
-            lead.spawn {
-                await serve(item)
-                self.release(id)
-            }
-        }
-    }
+    var running: Set<ID> { self.state.withLock { Set($0.running.keys) } }
 
     /// Gives the free slots to items that have none, and returns those. Each slot goes to the first
     /// item of the holder who has the fewest, or among equals, who has waited longest.
@@ -59,7 +44,8 @@ package final class DeliverySlots<ID: Hashable & Sendable, Holder: Hashable & Se
                 guard state.running.count < limit else { break }
                 let (id, holder) = keys[index]
                 state.turn += 1
-                (state.running[id], state.holders[holder]) = (holder, (held + 1, state.turn))
+                state.running[id] = holder
+                state.holders[holder] = (held + 1, state.turn)
                 granted.append(index)
             }
             return granted
@@ -84,4 +70,7 @@ struct DeliveryRetry {
         self.pause = last.map { min($0.pause * 2, pauses.upperBound) } ?? pauses.lowerBound
         self.time = now + self.pause
     }
+
+    /// Returns whether the retry is so late that its message is probably gone.
+    func isAbandoned(at now: Instant) -> Bool { now > self.time + .seconds(600) }
 }

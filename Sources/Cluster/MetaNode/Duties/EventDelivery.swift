@@ -8,29 +8,47 @@ import Synchronization
 import Telemetry
 
 /// Sends the events of the group's buckets, at least once. See ops/design/webhooks.md.
-struct EventDelivery: LeaderDuty {
+struct EventDelivery: DeliveryQueue {
     static let name = "bucket events"
-    private static let busyPause: Duration = .milliseconds(100)
+    static let policy = DeliveryPolicy(
+        capacity: 4, reserve: 4, maxPerHolder: 4, retryPauses: .seconds(1) ... .seconds(60),
+        rotates: true)
     private static let queuesPerStep = 1_024
-    private static let queuesPerTarget = 4
-    /// Further queues, of owners for whom the target is serving none.
-    private static let reservePerTarget = 4
     private static let requestsPerQueue = 8
     /// After this long, a queue begins no more requests, and gives up its slot.
     private static let turn: Duration = .seconds(5)
-    private static let retryPauses: ClosedRange<Duration> = .seconds(1) ... .seconds(60)
-    /// A failure is forgotten once its retry is this late, since its queue is probably gone.
-    private static let failureLifetime: Duration = .seconds(600)
 
-    private typealias Outcome = (sent: [VersionID], error: String?)
+    private typealias Outcome = (sent: [VersionID], error: DeliveryError?)
 
-    private final class Failures: Sendable {
-        let byQueue = Mutex<[EventQueue.ID: (retry: DeliveryRetry, error: String)]>([:])
+    /// A position in a queue. It moves past events that fail, so that they delay only their own
+    /// keys. It returns to them after it has reached the end, and a pause.
+    private struct Cursor {
+        var last: VersionID?
+        /// The hashes of the keys that have a failed event.
+        var failedKeys: Set<UInt64> = []
+        var error: DeliveryError?
+        var retry: DeliveryRetry?
+        /// The queue's row when the end was last reached. Until it changes, no event is new.
+        var end: EventQueue?
+
+        func skips(_ event: BucketEvent) -> Bool {
+            self.failedKeys.contains(StableHash.of(event.key.utf8))
+        }
+
+        func mustRewind(at now: Instant) -> Bool {
+            self.end != nil && (self.retry?.time ?? now) <= now
+        }
+    }
+
+    /// The cursors of the queues that have failed events.
+    private final class Cursors: Sendable {
+        let byQueue = Mutex<[EventQueue.ID: Cursor]>([:])
     }
 
     /// One pass over the group's queues, which may take several steps.
     private struct Pass {
         var last: EventQueue.ID?
+        var nonEmpty: Set<EventQueue.ID> = []
         var report = NodeReport.Outbox()
         /// The report names a failing queue, or else one with drops, or else the oldest.
         var worst: (rank: Int, seconds: UInt64) = (0, 0)
@@ -38,6 +56,7 @@ struct EventDelivery: LeaderDuty {
         mutating func add(_ queue: EventQueue, error: String?, at time: Timestamp) {
             let seconds =
                 queue.count == 0 ? 0 : UInt64(clamping: time.seconds - queue.oldest.seconds)
+            if queue.count > 0 { self.nonEmpty.insert(queue.id) }
             self.report.length += queue.count
             self.report.dropped += queue.dropped
             self.report.oldestSeconds = max(self.report.oldestSeconds, seconds)
@@ -50,102 +69,115 @@ struct EventDelivery: LeaderDuty {
     }
 
     private let lead: LeaderContext
-    private var slots: [EventTarget: DeliverySlots<EventQueue.ID, OwnerID>] = [:]
-    private let failures = Failures()
+    private let cursors = Cursors()
     private var pass = Pass()
 
     init(_ lead: LeaderContext) { self.lead = lead }
 
-    func defaultPause() -> Duration { .milliseconds(500) }
+    func end() { self.lead.reports.eventBacklogs.withLock { $0[self.lead.group] = nil } }
 
-    func end() async { self.lead.reports.eventBacklogs.withLock { $0[self.lead.group] = nil } }
+    func key(of queue: EventQueue) -> (id: EventQueue.ID, holder: String, target: String) {
+        (queue.id, queue.owner.text, queue.id.target.text)
+    }
 
-    mutating func step() async throws(StoreError) -> Duration? {
-        let (lead, last) = (self.lead, self.pass.last)
+    mutating func nextPage(errors: [EventQueue.ID: DeliveryError]) async throws(StoreError)
+        -> DeliveryPage<EventQueue>
+    {
+        let lead = self.lead
+        let last = self.pass.last
         let found = try await lead.read { (view) throws(StoreError) in
             try EventQueue.all(after: last, limit: Self.queuesPerStep, in: view)
         }
-        guard let queues = found, let time = lead.time else { return nil }
-        let now = lead.now
-        let failures = self.failures.byQueue.withLock { all in
-            all = all.filter { $0.value.retry.time + Self.failureLifetime > now }
-            return all
-        }
-        for queue in queues { self.pass.add(queue, error: failures[queue.id]?.error, at: time) }
-        self.pass.last = queues.last?.id
-        if queues.count < Self.queuesPerStep {
-            let report = self.pass.report
-            lead.reports.eventBacklogs.withLock { $0[lead.group] = report }
-            self.pass = Pass()
-        }
-        let due = queues.filter { $0.count > 0 && (failures[$0.id]?.retry.time ?? now) <= now }
-        let byTarget = Dictionary(grouping: due, by: \.id.target)
-        for (target, queues) in byTarget.sorted(by: { $0.key.text < $1.key.text }) {
-            self.start(queues, of: target)
-        }
-        return due.isEmpty && self.pass.last == nil ? nil : Self.busyPause
-    }
-
-    private mutating func start(_ queues: [EventQueue], of target: EventTarget) {
-        let slots =
-            self.slots[target]
-            ?? DeliverySlots(
-                capacity: Self.queuesPerTarget, reserve: Self.reservePerTarget,
-                maxPerHolder: Self.queuesPerTarget)
-        self.slots[target] = slots
-        slots.start(queues, on: self.lead, key: { ($0.id, $0.owner) }) { [self] queue in
-            await TenantContext(.user(queue.owner.text)).run { await self.serve(queue) }
-        }
-    }
-
-    private func serve(_ queue: EventQueue) async {
-        let outcome: Outcome
-        do { outcome = try await self.takeTurn(queue.id) } catch { outcome = ([], "\(error)") }
-        self.failures.byQueue.withLock { all in
-            let retry = DeliveryRetry(
-                after: outcome.sent.isEmpty ? all[queue.id]?.retry : nil, pauses: Self.retryPauses,
-                at: self.lead.now)
-            all[queue.id] = outcome.error.map { (retry, $0) }
-        }
-    }
-
-    /// Sends batches until one makes no progress, or the turn is over. Returns the last events that
-    /// were sent, and the last batch's error.
-    private func takeTurn(_ id: EventQueue.ID) async throws -> Outcome {
-        let (lead, end) = (self.lead, self.lead.now + Self.turn)
-        let config = try await lead.unlock(.bucketEvents, deadline: end)
-        let receiver = try WebhookReceiver.targets(in: config).first { $0.name == id.target }?
-            .receiver
-        var outcome: Outcome = ([], nil)
-        while lead.now < end, await lead.isLeading {
-            let events =
-                try await lead.read { (view) throws(StoreError) in
-                    try EventQueue.nextBatch(of: id, in: view)
-                } ?? []
-            var batch: Outcome = (events.map(\.id), nil)
-            if let receiver { batch = await self.send(events, of: id, to: receiver, until: end) }
-            guard !batch.sent.isEmpty else { return (outcome.sent, batch.error) }
-            _ = try await lead.submit(RemoveEvents(batch.sent, of: id))
-            outcome = batch
-            guard receiver != nil else {
-                // The target may be back by the next batch, which therefore needs a new turn.
-                lead.reports.events.discarded.add(UInt64(events.count))
-                break
+        guard let queues = found, let time = lead.time else { return DeliveryPage() }
+        var due: [EventQueue] = []
+        for queue in queues {
+            let cursor = self.cursors.byQueue.withLock { $0[queue.id] } ?? Cursor()
+            self.pass.add(queue, error: (errors[queue.id] ?? cursor.error)?.description, at: time)
+            if queue.count > 0, cursor.end != queue || cursor.mustRewind(at: lead.now) {
+                due.append(queue)
             }
         }
-        return outcome
+        self.pass.last = queues.last?.id
+        if queues.count < Self.queuesPerStep {
+            let pass = self.pass
+            lead.reports.eventBacklogs.withLock { $0[lead.group] = pass.report }
+            self.cursors.byQueue.withLock { all in
+                all = all.filter { pass.nonEmpty.contains($0.key) }
+            }
+            self.pass = Pass()
+        }
+        return DeliveryPage(items: due, hasMore: self.pass.last != nil)
     }
 
-    /// Sends the events of different keys concurrently, and those of one key in order.
+    func deliver(_ queue: EventQueue) async throws {
+        try await TenantContext(.user(queue.owner.text)).run { try await self.takeTurn(queue) }
+    }
+
+    /// Sends batches until the queue ends, the target fails, or the turn is over.
+    private func takeTurn(_ queue: EventQueue) async throws {
+        let lead = self.lead
+        let end = lead.now + Self.turn
+        let config = try await lead.unlock(.bucketEvents, deadline: end)
+        let target = try WebhookReceiver.targets(in: config).first { $0.name == queue.id.target }
+        guard let receiver = target?.receiver else {
+            // The target may be back by the next batch, which therefore needs a new turn.
+            let events = try await self.batch(of: queue.id, after: nil)
+            _ = try await lead.submit(RemoveEvents(events.map(\.id), of: queue.id))
+            lead.reports.events.discarded.add(UInt64(events.count))
+            return
+        }
+        var cursor = self.cursors.byQueue.withLock { $0[queue.id] } ?? Cursor()
+        if cursor.mustRewind(at: lead.now) { cursor = Cursor(retry: cursor.retry) }
+        var hasSent = false
+        while lead.now < end, await lead.isLeading {
+            let events = try await self.batch(of: queue.id, after: cursor.last)
+            let (sent, failure) = await self.send(
+                events, of: queue.id, to: receiver, until: end, &cursor)
+            if !sent.isEmpty {
+                _ = try await lead.submit(RemoveEvents(sent, of: queue.id))
+                hasSent = true
+            }
+            // The turn may have ended before some of the events were tried.
+            let tried = events.prefix { sent.contains($0.id) || cursor.skips($0) }
+            cursor.last = tried.last?.id ?? cursor.last
+            let isAtEnd = tried.count == events.count && events.count < RemoveEvents.maxEvents
+            if isAtEnd, cursor.end == nil {
+                cursor.retry = DeliveryRetry(
+                    after: cursor.retry, pauses: Self.policy.retryPauses, at: lead.now)
+            }
+            if isAtEnd { cursor.end = queue }
+            self.cursors.byQueue.withLock { [cursor] in
+                $0[queue.id] = cursor.error == nil ? nil : cursor
+            }
+            if let failure, !hasSent { throw failure }
+            if isAtEnd || failure != nil { return }
+        }
+    }
+
+    private func batch(of id: EventQueue.ID, after last: VersionID?) async throws -> [BucketEvent] {
+        try await self.lead.read { (view) throws(StoreError) in
+            try EventQueue.nextBatch(of: id, after: last, in: view)
+        } ?? []
+    }
+
+    /// Sends the events of different keys concurrently, and those of one key in order. Notes every
+    /// error in the cursor, but returns only a failure of the target.
     private func send(
         _ events: [BucketEvent], of queue: EventQueue.ID, to receiver: WebhookReceiver,
-        until end: Instant
+        until end: Instant, _ cursor: inout Cursor
     ) async -> Outcome {
-        let chains = Dictionary(grouping: events, by: \.key).values.sorted { $0[0].id < $1[0].id }
+        let chains = Dictionary(grouping: events.filter { !cursor.skips($0) }, by: \.key).values
+            .sorted { $0[0].id < $1[0].id }
         let outcomes = await chains.concurrentMap(limit: Self.requestsPerQueue) {
             await self.send(inOrder: $0, of: queue, to: receiver, until: end)
         }
-        return (outcomes.flatMap { $0.sent }, outcomes.compactMap { $0.error }.last)
+        for (chain, outcome) in zip(chains, outcomes) where outcome.error != nil {
+            cursor.failedKeys.insert(StableHash.of(chain[0].key.utf8))
+            cursor.error = outcome.error
+        }
+        return (
+            outcomes.flatMap { $0.sent }, outcomes.compactMap { $0.error }.last { !$0.isRejection }
+        )
     }
 
     private func send(

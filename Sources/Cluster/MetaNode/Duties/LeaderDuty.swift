@@ -64,9 +64,11 @@ struct LeaderContext: Sendable {
         IdentityReview.self,
         Sweeper.self, Placer.self, ReferenceRecount.self, RowExpiry.self,
         RetentionSync.self,
-        ShareDelivery.self, JobRecovery.self, SlotMover.self, BucketAccounting.self,
-        DeletionBacklog.self, WorkDispatch.self, HoldingsScan.self, WebhookDispatch.self,
-        MailDelivery.self, HealthMail.self, EventDelivery.self, GroupSizing.self,
+        JobRecovery.self, SlotMover.self, BucketAccounting.self,
+        DeletionBacklog.self, WorkDispatch.self, HoldingsScan.self,
+        DeliveryLoop<ShareDelivery>.self, DeliveryLoop<NotificationDelivery>.self,
+        DeliveryLoop<WebhookDispatch>.self, DeliveryLoop<MailDelivery>.self,
+        DeliveryLoop<EventDelivery>.self, HealthMail.self, GroupSizing.self,
         EventQuota.self, ClaimReview.self,
     ]
 

@@ -3,92 +3,85 @@ import ClusterClient
 import IORuntime
 import OrderedStorage
 import Primitives
-import Telemetry
 
-/// Delivers this group's share notices and notifications to the recipients' groups. Whatever fails
-/// stays queued for the next pass.
-struct ShareDelivery: LeaderDuty {
+/// Delivers this group's share notices to the recipients' groups.
+struct ShareDelivery: DeliveryQueue {
     static let name = "share delivery"
-    private let lead: LeaderContext
-    /// The recipients' slots that failed in this step. One unavailable group must not block the
-    /// others.
-    private var silent: Set<Slot> = []
-    /// The rows after which the next step continues, or `nil` to start over. Otherwise a page of
-    /// undeliverable rows would block all later ones.
-    private var lastNotice: ShareNotice?
-    private var lastNotification: UserNotification?
-    /// Whether the last page was full and delivered. The next one then begins at another drive, so
-    /// that drives take turns. A team's notification counts once for each member.
-    private var isBusy = (notices: false, notifications: false)
-
-    private static let pause: Duration = .milliseconds(500)
-    private static let busyPause: Duration = .milliseconds(10)
-    private static let rowsPerStep = 64
-    /// The number of a team's members that are notified at once.
-    private static let maxConcurrency = 64
+    static let policy = DeliveryPolicy(
+        capacity: 64, reserve: 16, maxPerHolder: 64, retryPauses: .milliseconds(250) ... .seconds(1)
+    )
     private static let timeout: Duration = .seconds(5)
+
+    private let lead: LeaderContext
+    private var scan = DriveScan<ShareNotice>()
 
     init(_ lead: LeaderContext) { self.lead = lead }
 
-    mutating func defaultPause() -> Duration { Self.pause }
-
-    mutating func step() async throws(StoreError) -> Duration? {
-        let (lastNotice, lastNotification) = (self.lastNotice, self.lastNotification)
-        let wasBusy = self.isBusy
-        let queued = try await self.lead.read { (view) throws(StoreError) in
-            (
-                try view.shareNotices(
-                    after: lastNotice, skipsDrive: wasBusy.notices, limit: Self.rowsPerStep),
-                try view.queuedNotifications(
-                    after: lastNotification, skipsDrive: wasBusy.notifications,
-                    limit: Self.rowsPerStep)
-            )
+    mutating func nextPage(errors: [String: DeliveryError]) async throws(StoreError)
+        -> DeliveryPage<ShareNotice>
+    {
+        try await self.scan.next(on: self.lead, errors) {
+            (view, last, skips, limit) throws(StoreError) in
+            try view.shareNotices(after: last, skipsDrive: skips, limit: limit)
         }
-        guard let (notices, notifications) = queued else { return nil }
-        self.silent = []
-        let (cluster, deadline) = (self.lead.cluster, self.deadline)
-        let results = await notices.concurrentResults { (notice) throws(ClusterError) in
-            try await cluster.deliver(notice, deadline: deadline)
-        }
-        for case (let notice, .failure(let error)) in zip(notices, results) {
-            self.failed(notice.recipient, error)
-        }
-        self.lastNotice = notices.count == Self.rowsPerStep ? notices.last : nil
-        self.isBusy.notices = self.lastNotice != nil && self.silent.isEmpty
-        // Notices go first, because a revoked share stays listed until its notice arrives.
-        let hasNotices = self.isBusy.notices || wasBusy.notices
-        let limit = hasNotices ? 1 : Self.rowsPerStep
-        var (rows, recipients) = (0, 0)
-        self.lastNotification = nil
-        for notification in notifications {
-            rows += 1
-            if !self.silent.contains(notification.recipient.slot) {
-                do throws(ClusterError) {
-                    recipients += try await self.deliver(notification)
-                } catch { self.failed(notification.recipient, error) }
-            }
-            // A pause follows a failure, so such a step gets through all its rows.
-            if rows == limit || (recipients >= limit && self.silent.isEmpty) {
-                self.lastNotification = notification
-                break
-            }
-        }
-        self.isBusy.notifications = self.lastNotification != nil && self.silent.isEmpty
-        let hasMore = hasNotices || self.isBusy.notifications || wasBusy.notifications
-        return hasMore ? Self.busyPause : nil
     }
 
+    func key(of notice: ShareNotice) -> (id: String, holder: String, target: String) {
+        let id = "\(notice.item.drive):\(notice.item.number) to \(notice.recipient)"
+        return (id, notice.item.drive.text, self.lead.target(of: notice.recipient))
+    }
+
+    func deliver(_ notice: ShareNotice) async throws {
+        try await self.lead.cluster.deliver(notice, deadline: self.lead.now + Self.timeout)
+    }
+}
+
+/// Delivers this group's notifications. Those of one drive for one recipient stay in order.
+struct NotificationDelivery: DeliveryQueue {
+    static let name = "notification delivery"
+    static let policy = DeliveryPolicy(
+        capacity: 2, reserve: 0, maxPerHolder: 1, retryPauses: ShareDelivery.policy.retryPauses,
+        rotates: true)
+    /// The number of a team's members that are notified at once. A turn ends after as many.
+    private static let maxConcurrency = 64
+    private static let timeout: Duration = .seconds(5)
+
+    private let lead: LeaderContext
+    private var scan = DriveScan<UserNotification>()
     private var deadline: Instant { self.lead.now + Self.timeout }
 
-    private mutating func failed(_ recipient: UserName, _ error: ClusterError) {
-        guard self.silent.insert(recipient.slot).inserted else { return }
-        self.lead.logger.warning(
-            "cannot deliver a share notice or notification; will retry",
-            ["user": "\(recipient)", "reason": "\(error)"])
+    init(_ lead: LeaderContext) { self.lead = lead }
+
+    mutating func nextPage(errors: [String: DeliveryError]) async throws(StoreError)
+        -> DeliveryPage<[UserNotification]>
+    {
+        let page = try await self.scan.next(on: self.lead, errors) {
+            (view, last, skips, limit) throws(StoreError) in
+            try view.queuedNotifications(after: last, skipsDrive: skips, limit: limit)
+        }
+        let batches = Dictionary(grouping: page.items) { self.key(of: [$0]).id }.sorted {
+            $0.key < $1.key
+        }
+        return DeliveryPage(items: batches.map(\.value), hasMore: page.hasMore, pause: page.pause)
+    }
+
+    func key(of batch: [UserNotification]) -> (id: String, holder: String, target: String) {
+        let first = batch[0]
+        return (
+            "\(first.origin) to \(first.recipient)", first.origin.text,
+            self.lead.target(of: first.recipient)
+        )
+    }
+
+    func deliver(_ batch: [UserNotification]) async throws {
+        var recipients = 0
+        for notification in batch where recipients < Self.maxConcurrency {
+            recipients += try await self.send(notification)
+        }
     }
 
     /// Returns the number of recipients.
-    private func deliver(_ notification: UserNotification) async throws(ClusterError) -> Int {
+    private func send(_ notification: UserNotification) async throws(ClusterError) -> Int {
         let cluster = self.lead.cluster
         let users = try await self.recipients(of: notification)
         for batch in users.batches(of: Self.maxConcurrency) {
@@ -114,5 +107,35 @@ struct ShareDelivery: LeaderDuty {
         let team = try await cluster.query(query, deadline: self.deadline).found
         return team?.members.filter { notification.concerns($0.user, as: $0.role) }.map(\.user)
             ?? [notification.recipient]
+    }
+}
+
+/// Pages through queued rows that are ordered by drive.
+private struct DriveScan<Row: Sendable>: Sendable {
+    private static var rowsPerPage: Int { 64 }
+    private var last: Row?
+
+    /// A page begins at another drive, so that drives take turns. But while deliveries fail, no row
+    /// is skipped, or a page of undeliverable rows would block the rest of their drive's.
+    mutating func next(
+        on lead: LeaderContext, _ errors: [String: DeliveryError],
+        read: @escaping @Sendable (CatalogView, Row?, Bool, Int) throws(StoreError) -> [Row]
+    ) async throws(StoreError) -> DeliveryPage<Row> {
+        let last = self.last
+        let rows =
+            try await lead.read { (view) throws(StoreError) in
+                try read(view, last, errors.isEmpty, Self.rowsPerPage)
+            } ?? []
+        self.last = rows.count == Self.rowsPerPage ? rows.last : nil
+        return DeliveryPage(
+            items: rows, hasMore: last != nil || self.last != nil,
+            pause: .milliseconds(errors.isEmpty ? 10 : 100))
+    }
+}
+
+extension LeaderContext {
+    /// Each group is a target, so that an unavailable one takes no slots from the others.
+    fileprivate func target(of user: UserName) -> String {
+        self.cluster.group(owning: user.slot).map { "\($0)" } ?? ""
     }
 }

@@ -8,52 +8,49 @@ import OrderedStorage
 import Primitives
 import Telemetry
 
-/// Serves the group's due webhooks, each in a task of its own. See ops/design/webhooks.md.
-struct WebhookDispatch: LeaderDuty {
+/// Serves the group's due webhooks. See ops/design/webhooks.md.
+struct WebhookDispatch: DeliveryQueue {
     static let name = "webhooks"
-    private static let busyPause: Duration = .milliseconds(100)
+    /// These pauses follow failures of the cluster. Those of a receiver are in the webhook's row.
+    static let policy = DeliveryPolicy(
+        capacity: 64, reserve: 64, maxPerHolder: Webhook.maxPerUser,
+        retryPauses: .milliseconds(500) ... .seconds(1), rotates: true)
     private static let webhooksPerStep = 4_096
     /// A webhook gives up its slot after so many messages.
     private static let roundsPerTurn = 16
     private static let lookupTimeout: Duration = .seconds(5)
-    /// The pause after the cluster itself has failed, which counts as no attempt.
-    private static let errorPause: Duration = .milliseconds(500)
+
+    typealias Item = (id: WebhookID, creator: UserName)
 
     private let lead: LeaderContext
-    private let slots = DeliverySlots<WebhookID, UserName>(maxPerHolder: Webhook.maxPerUser)
-    private var last: (id: WebhookID, creator: UserName)?
+    private var last: Item?
 
     init(_ lead: LeaderContext) { self.lead = lead }
 
-    func defaultPause() -> Duration { .milliseconds(500) }
-
-    mutating func step() async throws(StoreError) -> Duration? {
+    mutating func nextPage(errors: [WebhookID: DeliveryError]) async throws(StoreError)
+        -> DeliveryPage<Item>
+    {
         let last = self.last
         let due =
             try await self.lead.read { (view) throws(StoreError) in
                 try AdvanceWebhook.due(after: last, limit: Self.webhooksPerStep, in: view)
             } ?? []
         self.last = due.count == Self.webhooksPerStep ? due.last : nil
-        guard !due.isEmpty else { return nil }
-        self.slots.start(due, on: self.lead, key: { ($0.id, $0.creator) }) { [self] webhook in
-            await TenantContext(.user(webhook.creator.text)).run {
-                await self.serve(webhook.id, of: webhook.creator)
-            }
-        }
-        return Self.busyPause
+        return DeliveryPage(items: due, hasMore: self.last != nil)
     }
 
-    private func serve(_ id: WebhookID, of creator: UserName) async {
-        do {
+    func key(of webhook: Item) -> (id: WebhookID, holder: String, target: String) {
+        // Users choose the URLs, so all receivers share one set of slots.
+        (webhook.id, webhook.creator.text, "")
+    }
+
+    func deliver(_ webhook: Item) async throws {
+        try await TenantContext(.user(webhook.creator.text)).run {
             for _ in 0..<Self.roundsPerTurn {
-                guard await self.lead.isLeading, try await self.advance(id, of: creator) else {
-                    return
-                }
+                guard await self.lead.isLeading,
+                    try await self.advance(webhook.id, of: webhook.creator)
+                else { return }
             }
-        } catch {
-            self.lead.logger.debug(
-                "cannot advance a webhook; will retry", ["webhook": "\(id)", "reason": "\(error)"])
-            _ = await self.lead.isLeading(after: Self.errorPause)
         }
     }
 

@@ -43,10 +43,14 @@ struct WebhookReceiver: Sendable {
     }
 
     /// Like `post`, but returns why the message wasn't accepted, or `nil` if it was.
-    func deliver(_ body: [UInt8], id: String, at time: Timestamp?) async -> String? {
+    func deliver(_ body: [UInt8], id: String, at time: Timestamp?) async -> DeliveryError? {
         do {
             let status = try await self.post(body, id: id, at: time)
-            return status / 100 == 2 ? nil : "\(self.url.authority) responded with status \(status)"
-        } catch { return "\(error)" }
+            guard status / 100 != 2 else { return nil }
+            let reason = "\(self.url.authority) responded with status \(status)"
+            // 500 is missing, because apps send it for a message that they can't process.
+            return [408, 429, 502, 503, 504].contains(status)
+                ? .targetFailed(reason) : .rejected(reason)
+        } catch { return .targetFailed("\(error)") }
     }
 }

@@ -10,19 +10,16 @@ import Synchronization
 import Telemetry
 
 /// Sends the mail in this group's outbox, at least once. See `ops/design/mail.md`.
-///
-/// A step only starts attempts, so one that hangs delays neither the step nor other users' mail.
-struct MailDelivery: LeaderDuty {
+struct MailDelivery: DeliveryQueue {
     static let name = "mail delivery"
+    /// The slots are connections to the mail server. Each user has one at a time.
+    static let policy = DeliveryPolicy(
+        capacity: 4, reserve: 0, maxPerHolder: 1, retryPauses: .seconds(5) ... .seconds(300))
     private let lead: LeaderContext
-    private let attempts = Attempts()
-    /// The connections to the mail server. Each user has one at a time.
-    private let slots = DeliverySlots<UInt64, UserName>(capacity: 4, reserve: 0, maxPerHolder: 1)
+    private let drops = Drops()
     /// How long notifications wait to be read, and when that setting was read.
     private var delay: (span: Duration, read: Instant)?
 
-    private static let pause: Duration = .milliseconds(500)
-    private static let busyPause: Duration = .milliseconds(100)
     /// Keeps reading a long outbox to a small share of the time.
     private static let pausePerMail: Duration = .microseconds(50)
     private static let timeout: Duration = .seconds(30)
@@ -31,35 +28,40 @@ struct MailDelivery: LeaderDuty {
 
     init(_ lead: LeaderContext) { self.lead = lead }
 
-    mutating func defaultPause() -> Duration { Self.pause }
+    func end() { self.lead.reports.noteOutbox(nil, of: self.lead.group) }
 
-    func end() async { self.lead.reports.noteOutbox(nil, of: self.lead.group) }
+    func key(of mails: [QueuedMail]) -> (id: UInt64, holder: String, target: String) {
+        (mails[0].id, mails[0].user.text, "")
+    }
 
-    mutating func step() async throws(StoreError) -> Duration? {
-        let (lead, limit) = (self.lead, MailOutbox.maxPerGroup + Self.removalsPerEntry)
+    mutating func nextPage(errors: [UInt64: DeliveryError]) async throws(StoreError)
+        -> DeliveryPage<[QueuedMail]>
+    {
+        let lead = self.lead
         let found = try await lead.read { (view) throws(StoreError) in
-            try view.queuedMail(limit: limit)
+            try view.queuedMail(limit: MailOutbox.maxPerGroup + Self.removalsPerEntry)
         }
-        guard let queued = found, let time = lead.time else { return nil }
-        let scanPause = Self.pausePerMail * queued.count
-        if queued.count > MailOutbox.maxPerGroup {
+        guard let queued = found, let time = lead.time else { return DeliveryPage() }
+        var page = DeliveryPage<[QueuedMail]>(hasMore: queued.count > MailOutbox.maxPerGroup)
+        page.pause += Self.pausePerMail * queued.count
+        if page.hasMore {
             await self.trim(queued)
-            return Self.busyPause + scanPause
+            return page
         }
         await self.readDelay(if: queued.contains(where: \.content.isDelayed))
         let due = Self.messages(in: queued, dueAt: time, delay: self.delay?.span)
-        var report = self.attempts.report(on: due.map(\.mails[0].id), at: lead.now)
+        // Any user can have mail rejected, so that must not raise the health check.
+        let waiting = due.filter { errors[$0.mails[0].id]?.isRejection != true }
+        var report = self.drops.report(at: lead.now)
         report.length = UInt64(queued.count)
         report.oldestSeconds = UInt64(
-            clamping: due.first.map { (time - $0.due).components.seconds } ?? 0)
+            clamping: waiting.first.map { (time - $0.due).components.seconds } ?? 0)
+        if let error = waiting.compactMap({ errors[$0.mails[0].id] }).last {
+            report.lastError = NodeReport.text("\(error)")
+        }
         lead.reports.noteOutbox(report, of: lead.group)
-        let ready = due.map(\.mails).filter {
-            !self.attempts.isPostponed($0[0], at: lead.now) && !self.slots.contains($0[0].id)
-        }
-        for mails in self.slots.take(ready, key: { ($0[0].id, $0[0].user) }) {
-            lead.spawn { [duty = self] in await duty.attempt(mails) }
-        }
-        return (ready.isEmpty ? Self.pause : Self.busyPause) + scanPause
+        page.items = due.map(\.mails)
+        return page
     }
 
     /// Groups the mails that are due into messages, oldest first.
@@ -100,7 +102,7 @@ struct MailDelivery: LeaderDuty {
     private func trim(_ queued: [QueuedMail]) async {
         let excess = MailOutbox.excess(of: queued, over: MailOutbox.maxPerGroup)
         guard await self.remove(excess) else { return }
-        self.attempts.dropped(excess.count, "The outbox is full", at: self.lead.now)
+        self.drops.add(excess.count, "The outbox is full", at: self.lead.now)
         self.lead.logger.warning("the outbox is full; dropped mail", ["count": excess.count])
     }
 
@@ -108,38 +110,42 @@ struct MailDelivery: LeaderDuty {
         await self.lead.propose(mails.map { AnyCommand(RemoveMail($0)) }, isUrgent: true) != nil
     }
 
-    private func attempt(_ mails: [QueuedMail]) async {
-        let (lead, first) = (self.lead, mails[0])
-        var failure: String?
+    func deliver(_ mails: [QueuedMail]) async throws {
+        let deadline = self.lead.now + Self.timeout
+        let user = try await self.lead.cluster.query(UserQuery(mails[0].user), deadline: deadline)
+            .found
         do {
-            if try await self.send(mails) {
-                lead.reports.mailSent.add()
-                self.attempts.succeeded()
+            if let user, try await self.send(mails, of: user, deadline: deadline) {
+                self.lead.reports.mailSent.add()
+                self.drops.clear()
             }
         } catch {
-            lead.reports.mailFailures.add()
-            lead.logger.warning("cannot send a mail", ["user": first.user, "reason": "\(error)"])
-            if case .rejected? = error as? MailError {
-                self.attempts.dropped(1, "\(error)", at: lead.now)
-            } else {
-                failure = "\(error)"
+            self.lead.reports.mailFailures.add()
+            self.lead.logger.warning(
+                "cannot send a mail", ["user": mails[0].user, "reason": "\(error)"])
+            // A server that won't relay for us refuses every recipient. That is reported only for
+            // administrators' mail, whose addresses no other user can choose.
+            let isReported = user?.isAdministrator == true
+            if case .deferred? = error as? MailError, !isReported {
+                throw DeliveryError.rejected("\(error)")
             }
+            guard case .rejected? = error as? MailError else { throw error }
+            if isReported { self.drops.add(1, "\(error)", at: self.lead.now) }
         }
-        if failure == nil, !(await self.remove(mails)) { failure = "Can't update the outbox" }
-        if let failure { self.attempts.failed(first, failure, at: lead.now) }
-        self.slots.release(first.id)
+        guard await self.remove(mails) else {
+            throw DeliveryError.targetFailed("Can't update the outbox")
+        }
     }
 
     /// Returns `false` if the message is no longer wanted or allowed, or if mail is off.
-    private func send(_ mails: [QueuedMail]) async throws -> Bool {
-        let (lead, first) = (self.lead, mails[0])
-        let deadline = lead.now + Self.timeout
-        // The step may have read the outbox just before an attempt ended.
+    private func send(_ mails: [QueuedMail], of user: User, deadline: Instant) async throws -> Bool
+    {
+        let lead = self.lead
+        let first = mails[0]
+        // The mail may have expired, or its slot may have moved, since the outbox was read.
         let isQueued = try await lead.read { (view) throws(StoreError) in try view.isQueued(first) }
         guard isQueued == true,
             let relay = MailRelay(try await lead.unlock(.mail, deadline: deadline), lead.config),
-            let user = try await lead.cluster.query(UserQuery(first.user), deadline: deadline)
-                .found,
             let recipient = first.recipient.mailbox
         else { return false }
         let composer = MailComposer(lead: lead, user: user, relay: relay, deadline: deadline)
@@ -153,51 +159,23 @@ struct MailDelivery: LeaderDuty {
     }
 }
 
-/// The failures of one leadership. The next leader simply tries everything again.
-private final class Attempts: Sendable {
-    private struct State {
-        var retries: [UInt64: DeliveryRetry] = [:]
-        var lastError: String?
-        /// The mails that were given up since the last success, and when the last one was.
-        var dropped: (count: Int, time: Instant)?
+/// The mails that were given up since the last one was sent.
+private final class Drops: Sendable {
+    private static let shown: Duration = .seconds(86_400)
+    private let state = Mutex<(count: Int, reason: String, time: Instant)?>(nil)
+
+    func add(_ count: Int, _ reason: String, at now: Instant) {
+        self.state.withLock { $0 = (($0?.count ?? 0) + count, reason, now) }
     }
 
-    private static let retryPauses: ClosedRange<Duration> = .seconds(5) ... .seconds(300)
-    private static let dropsShown: Duration = .seconds(86_400)
+    func clear() { self.state.withLock { $0 = nil } }
 
-    private let state = Mutex(State())
-
-    /// Returns whether a mail waits for its retry.
-    func isPostponed(_ mail: QueuedMail, at now: Instant) -> Bool {
-        self.state.withLock { $0.retries[mail.id].map { $0.time > now } ?? false }
-    }
-
-    func failed(_ mail: QueuedMail, _ failure: String, at now: Instant) {
-        self.state.withLock { state in
-            state.retries[mail.id] = DeliveryRetry(
-                after: state.retries[mail.id], pauses: Self.retryPauses, at: now)
-            state.lastError = failure
-        }
-    }
-
-    func succeeded() { self.state.withLock { $0.dropped = nil } }
-
-    func dropped(_ count: Int, _ reason: String, at now: Instant) {
-        self.state.withLock {
-            ($0.dropped, $0.lastError) = ((($0.dropped?.count ?? 0) + count, now), reason)
-        }
-    }
-
-    /// Forgets the mails that are no longer due, and reports on the failures of the others.
-    func report(on due: [UInt64], at now: Instant) -> NodeReport.Outbox {
-        let due = Set(due)
-        return self.state.withLock { state in
-            state.retries = state.retries.filter { due.contains($0.key) }
-            if let last = state.dropped?.time, now - last > Self.dropsShown { state.dropped = nil }
-            if state.retries.isEmpty, state.dropped == nil { state.lastError = nil }
+    func report(at now: Instant) -> NodeReport.Outbox {
+        self.state.withLock { drops in
+            if let last = drops?.time, now - last > Self.shown { drops = nil }
             return NodeReport.Outbox(
-                dropped: UInt64(state.dropped?.count ?? 0),
-                lastError: state.lastError.map(NodeReport.text))
+                dropped: UInt64(drops?.count ?? 0),
+                lastError: drops.map { NodeReport.text($0.reason) })
         }
     }
 }
