@@ -39,7 +39,7 @@ enum DriveList {
     private struct Listed {
         let item: DriveItem
         let name: String
-        /// The share, or `nil` for the user's own drive and team drives.
+        /// An upload-only share of the item, which applies if its other shares have ended.
         var share: Share?
     }
 
@@ -52,9 +52,14 @@ enum DriveList {
             items.append(Listed(item: DriveItem(.root, in: drive), name: drive.text))
         }
         var seen = Set(items.map(\.item))
-        for share in try await request.userDrives.shares(.answered)
+        let shares = try await request.userDrives.shares(.answered)
+        let uploadOnly = Dictionary(
+            grouping: shares.filter { $0.notice.role == .uploader }, by: \.notice.item)
+        for share in shares
         where share.state == .accepted && seen.insert(share.notice.item).inserted {
-            items.append(Listed(item: share.notice.item, name: share.notice.name, share: share))
+            let item = share.notice.item
+            items.append(
+                Listed(item: item, name: share.notice.name, share: uploadOnly[item]?.first))
         }
         return items
     }
