@@ -8,6 +8,8 @@ import Primitives
 ///
 /// A value serves one operation, all of whose calls share its deadline.
 package struct UserDrives: Sendable {
+    private static let offerTimeout: Duration = .seconds(1)
+
     let access: DriveAccess
     let subject: Subject
     var deadline: Instant
@@ -57,6 +59,14 @@ package struct UserDrives: Sendable {
         if entries.contains(where: { $0.notification.kind == .shared }) {
             for share in try await self.shares() { states[share.notice.item] = share.state }
         }
+        // An item in the trash can't be accepted, so it isn't offered. If its group doesn't respond,
+        // the notification stays.
+        let offered = entries.map(\.notification.item).filter { states[$0] == .pending }
+        let deadline = min(self.deadline, self.access.environment.now + Self.offerTimeout)
+        let results = await offered.concurrentResults(limit: DriveAccess.maxCalls) { item in
+            try await self.isGone(item, deadline: deadline)
+        }
+        for case (let item, .success(true)) in zip(offered, results) { states[item] = nil }
         return entries.compactMap { entry -> InboxItem? in
             guard entry.notification.kind == .shared else {
                 return InboxItem(entry: entry, shareState: nil)
@@ -84,17 +94,31 @@ package struct UserDrives: Sendable {
 
     /// Accepts or declines an item that is shared with the user or with their teams.
     ///
-    /// - Throws: `DriveRefusal.noSuchItem` if it isn't.
+    /// - Throws: `DriveRefusal.noSuchItem` if it isn't, or if an item in the trash is accepted.
     package func answerShare(of item: DriveItem, isDeclined: Bool) async throws {
         let recipients = try await self.shares()
             .filter { $0.notice.item == item }.map(\.notice.recipient)
         guard !recipients.isEmpty else { throw DriveRefusal.noSuchItem }
+        if !isDeclined, try await self.isGone(item, deadline: self.deadline) {
+            throw DriveRefusal.noSuchItem
+        }
         for recipient in recipients {
             let answer = AnswerShare(
                 item, by: self.subject, in: recipient == self.subject.user ? nil : recipient,
                 isDeclined: isDeclined)
             let outcome = try await self.access.submit(answer, deadline: self.deadline)
             if outcome == .forbidden { throw DriveRefusal.forbidden }
+        }
+    }
+
+    /// Returns whether an item or an ancestor is deleted, or the user has no role on it.
+    private func isGone(_ item: DriveItem, deadline: Instant) async throws -> Bool {
+        let query = ItemRoleQuery(item, for: Subject(self.subject.user, teams: self.subject.teams))
+        do {
+            _ = try await self.access.query(query, deadline: deadline)
+            return false
+        } catch is DriveRefusal {
+            return true
         }
     }
 

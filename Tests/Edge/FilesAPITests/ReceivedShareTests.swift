@@ -31,4 +31,22 @@ import Testing
             expectTrue(listing.text.contains("/dav/ada/"))
         }
     }
+
+    @Test(arguments: [("viewer", "ada/a/b"), ("uploader", "ada/a")])
+    func `a share can't be accepted while its folder is in the trash`(role: String, deleted: String)
+        throws
+    {
+        try APIClient.run(nodeCount: 1) { ada, ben in
+            try await ada.create("ada/a/b/x")
+            let folder = try await ada.id("ada/a/b")
+            let trashed = try await ada.id(deleted)
+            try await ada.grant(role, on: folder, to: "ben")
+            try await ben.eventually { try await ben.get("me/notifications").value("unread") == 1 }
+            try await ada.expect(200, "DELETE files/\(trashed)")
+            expectEqual(try await ben.get("me/notifications").list("notifications"), [])
+            try await ben.expect(404, "PATCH shares/with-me/\(folder)", ["state": "accepted"])
+            try await ada.expect(200, "POST trash/\(trashed)/restore")
+            try await ben.expect(204, "PATCH shares/with-me/\(folder)", ["state": "accepted"])
+        }
+    }
 }

@@ -34,10 +34,10 @@ import WebDAV
 
     private func answer(_ id: String, isDeclined: Bool) async throws {
         let notifications = OCSNotifications(self.request)
+        let gone = DAVProblem(.notFound, "This is no longer shared with you")
         let shares = try await self.request.userDrives.shares()
         guard let share = shares.first(where: { Self.id(of: $0.notice.item) == UInt64(id) }) else {
-            return try notifications.refuseAction(
-                DAVProblem(.notFound, "This is no longer shared with you"))
+            return try notifications.refuseAction(gone)
         }
         // An outdated notification must not remove a folder that was accepted on another device.
         guard share.state != .accepted else { return }
@@ -45,7 +45,9 @@ import WebDAV
         let entries = try await notifications.unread().filter {
             $0.notification.kind == .shared && $0.notification.item == item
         }
-        try await self.request.userDrives.answerShare(of: item, isDeclined: isDeclined)
+        do {
+            try await self.request.userDrives.answerShare(of: item, isDeclined: isDeclined)
+        } catch DriveRefusal.noSuchItem { return try notifications.refuseAction(gone) }
         // This wakes the user's push connections, even if the answer is in a team's group.
         try await notifications.dismiss(entries)
     }
