@@ -2223,7 +2223,9 @@ paths:
   /v1/shares/with-me:
     get:
       summary: List the items that are shared with the user
-      description: Of each sender's pending shares, the newest 100 are listed. Answering them reveals the others.
+      description: The first page has all answered shares, and each sender's newest 100 pending ones. Later pages have the rest.
+      parameters:
+        - {$ref: "#/components/parameters/cursor"}
       responses:
         "200":
           description: The files and folders
@@ -2231,8 +2233,9 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [shares]
+                required: [shares, next_cursor]
                 properties:
+                  next_cursor: {type: string, nullable: true}
                   shares:
                     type: array
                     items:

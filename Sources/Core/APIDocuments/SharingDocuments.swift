@@ -13,13 +13,18 @@ import Primitives
 }
 
 /// A file or folder that is shared with the user, or with one of their teams.
-@Memberwise public struct ShareDocument: ListedDocument {
-    public static let listName = "shares"
+@Memberwise public struct ShareDocument: APIDocument {
     public let file: FileDocument
     public let sharedBy: String
     public let team: String?
     public let sharedAt: String
     public let state: String
+}
+
+/// A page of the items that are shared with the user.
+@Memberwise public struct SharedWithMeDocument: PagedDocument {
+    public let shares: [ShareDocument]
+    public let nextCursor: String?
 }
 
 /// The grants and links in the user's drives.

@@ -107,7 +107,7 @@ package struct DriveSearch: Sendable {
             subject.teams = self.subject.teams.filter { $0.team == recipient }
             let user = UserDrives(of: subject, self.drives, deadline: deadline)
             let drives = try await user.teamDrives()
-            let shares = try await user.shares()
+            let shares = try await user.sharesIncludingOlder()
             let items =
                 drives.map { DriveItem(.root, in: $0) }
                 + shares.filter { $0.notice.recipient == recipient && $0.state != .declined }

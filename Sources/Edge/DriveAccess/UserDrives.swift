@@ -96,19 +96,24 @@ package struct UserDrives: Sendable {
     ///
     /// - Throws: `DriveRefusal.noSuchItem` if it isn't, or if an item in the trash is accepted.
     package func answerShare(of item: DriveItem, isDeclined: Bool) async throws {
-        let recipients = try await self.shares()
-            .filter { $0.notice.item == item }.map(\.notice.recipient)
+        let listed = try await self.shares()
+        let recipients =
+            listed.filter { $0.notice.item == item }.map(\.notice.recipient)
+            + Self.truncatedRecipients(in: listed)
         guard !recipients.isEmpty else { throw DriveRefusal.noSuchItem }
         if !isDeclined, try await self.isGone(item, deadline: self.deadline) {
             throw DriveRefusal.noSuchItem
         }
-        for recipient in recipients {
+        var isShared = false
+        for recipient in Set(recipients).sorted() {
             let answer = AnswerShare(
                 item, by: self.subject, in: recipient == self.subject.user ? nil : recipient,
                 isDeclined: isDeclined)
             let outcome = try await self.access.submit(answer, deadline: self.deadline)
             if outcome == .forbidden { throw DriveRefusal.forbidden }
+            if outcome == .shareRecorded { isShared = true }
         }
+        guard isShared else { throw DriveRefusal.noSuchItem }
     }
 
     /// Returns whether an item or an ancestor is deleted, or the user has no role on it.

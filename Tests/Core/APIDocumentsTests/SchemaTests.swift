@@ -68,7 +68,7 @@ import Testing
         "patch /v1/files/{id}/links/{link}": ShareLinkDocument.self,
         "post /v1/files/{id}/links/{link}/reveal": ShareLinkURLDocument.self,
         "get /v1/files/{id}/activity": DocumentList<ActivityDocument>.self,
-        "get /v1/shares/with-me": DocumentList<ShareDocument>.self,
+        "get /v1/shares/with-me": SharedWithMeDocument.self,
         "get /v1/shares/by-me": SharedByMeDocument.self,
         "get /v1/me/notifications": InboxDocument.self,
         "get /v1/me/mail": MailPreferencesDocument.self,

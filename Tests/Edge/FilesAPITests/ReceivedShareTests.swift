@@ -49,4 +49,22 @@ import Testing
             try await ben.expect(204, "PATCH shares/with-me/\(folder)", ["state": "accepted"])
         }
     }
+
+    @Test func `a sender's oldest unanswered share is listed, searched and accepted`() throws {
+        try APIClient.run(nodeCount: 1) { ada, ben in
+            let oldest = try await ada.create("ada/oldest")
+            try await ada.grant("viewer", on: oldest, to: "ben")
+            try await ada.wait(.seconds(1))
+            try await ada.create((0..<110).map { "\($0)" }, in: "ada/d")
+            for index in 0..<110 {
+                try await ada.grant("viewer", on: ada.id("ada/d/\(index)"), to: "ben")
+            }
+            try await ada.wait(.seconds(2))
+            expectEqual(
+                try await ben.pages("shares/with-me?").map { $0.list("shares").count }, [100, 11])
+            expectTrue(try await ben.get("search?q=oldest").text.contains(oldest))
+            try await ben.expect(204, "PATCH shares/with-me/\(oldest)", ["state": "accepted"])
+            try await ben.expect(404, "PATCH shares/with-me/ben:1", ["state": "accepted"])
+        }
+    }
 }

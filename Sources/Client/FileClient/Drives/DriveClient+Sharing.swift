@@ -113,7 +113,13 @@ extension DriveClient {
 
     /// Returns the items that others share with the user.
     package func sharedWithMe() async throws(FileClientError) -> [ShareDocument] {
-        try await self.list(["shares", "with-me"], about: "items shared with you")
+        var shares: [ShareDocument] = []
+        try await self.pages(of: ["shares", "with-me"], [], about: "items shared with you") {
+            (page: SharedWithMeDocument) throws(FileClientError) in
+            shares += page.shares
+            return true
+        }
+        return shares
     }
 
     /// Returns the grants on items that the user shares.

@@ -12,7 +12,7 @@ enum ShareOperations {
     static func withMe(_ request: FilesRequest) async throws {
         let subject = try request.subject
         var entries: [ShareDocument] = []
-        let shares = try await request.userDrives.shares()
+        let (shares, next) = try await self.page(request)
         let items = try await request.userDrives.find(shares.map(\.notice.item))
         let user = try request.userDrives
         let uploaders = await shares.concurrentResults(limit: DriveAccess.maxCalls) { share in
@@ -37,7 +37,26 @@ enum ShareOperations {
                     team: notice.recipient == subject.user ? nil : notice.recipient.text,
                     sharedAt: ISOTime.text(share.recorded), state: "\(share.state)"))
         }
-        await request.respond(.ok, DocumentList(entries))
+        let cursor = next.map { "\($0.recipient):\(Hex.encode($0.after?.bytes ?? []))" }
+        await request.respond(.ok, SharedWithMeDocument(shares: entries, nextCursor: cursor))
+    }
+
+    /// The first page has every sender's newest shares, so that a flood hides nobody else's.
+    private static func page(_ request: FilesRequest) async throws -> (
+        shares: [Share], next: UserDrives.ShareCursor?
+    ) {
+        let listed = try await request.userDrives.shares()
+        guard let cursor = request.parameter("cursor") else {
+            return (listed, UserDrives.truncatedRecipients(in: listed).first.map { ($0, nil) })
+        }
+        let parts = cursor.utf8.split(
+            separator: UInt8(ascii: ":"), omittingEmptySubsequences: false
+        ).map { String(repairing: Array($0)) }
+        guard parts.count == 2, let recipient = UserName(parts[0]), let key = Hex.decode(parts[1]),
+            key.count <= CatalogLimits.objectKeyBytes.upperBound
+        else { throw Refusal.invalid("cursor", "The cursor is invalid") }
+        return try await request.userDrives.olderShares(
+            than: listed, from: (recipient, key.isEmpty ? nil : KeySuffix(key)))
     }
 
     /// Accepts or declines a share.

@@ -35,7 +35,7 @@ import WebDAV
     private func answer(_ id: String, isDeclined: Bool) async throws {
         let notifications = OCSNotifications(self.request)
         let gone = DAVProblem(.notFound, "This is no longer shared with you")
-        let shares = try await self.request.userDrives.shares()
+        let shares = try await self.request.userDrives.sharesIncludingOlder()
         guard let share = shares.first(where: { Self.id(of: $0.notice.item) == UInt64(id) }) else {
             return try notifications.refuseAction(gone)
         }
@@ -53,7 +53,9 @@ import WebDAV
     }
 
     private func list() async throws -> JSONValue {
-        let shares = try await self.request.userDrives.shares().filter { $0.state == .pending }
+        let shares = try await self.request.userDrives.sharesIncludingOlder().filter {
+            $0.state == .pending
+        }
         var items = try await self.request.userDrives.locatedItems(of: shares.map(\.notice.item))
         var documents: [JSONValue] = []
         for share in shares {

@@ -44,8 +44,15 @@ export function deleteLink(file, link) {
     return send("DELETE", `files/${file.id}/links/${link.id}`);
 }
 
-export function sharedWithMe(options) {
-    return send("GET", "shares/with-me", options).then(response => response.shares);
+/** Unless `includesOlder` is set, it returns only the newest 100 of each sender's pending shares. */
+export async function sharedWithMe({includesOlder = false, ...options} = {}) {
+    let page = await send("GET", "shares/with-me", options);
+    const {shares} = page;
+    while (includesOlder && page.next_cursor) {
+        page = await send("GET", "shares/with-me", {...options, query: {cursor: page.next_cursor}});
+        shares.push(...page.shares);
+    }
+    return shares;
 }
 
 /** @param state "accepted" or "declined" */

@@ -73,8 +73,8 @@ export class Received extends EventTarget {
 }
 
 /** Returns the user's shares and team drives, each item once. */
-export async function readShares(options) {
-    const [shares, known] = await Promise.all([sharedWithMe(options), drives(options)]);
+export async function readShares(options, includesOlder = false) {
+    const [shares, known] = await Promise.all([sharedWithMe({...options, includesOlder}), drives(options)]);
     const items = new Map(shares.map(({file, ...share}) => [file.id, {...file, ...share}]));
     const others = known.filter(({name}) => !isOwn(name));
     const linkable = others.filter(({role, member_links: isAllowed}) => isAllowed && role === "editor");

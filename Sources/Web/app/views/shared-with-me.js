@@ -47,7 +47,7 @@ export class SharedWithMeView {
             onClose: () => navigate(linkTo("shared"), {replace: true}),
         });
         this.#poller = new Poller(
-            {notifications, read: readShares, onRead: shares => this.#update(shares)});
+            {notifications, read: options => readShares(options, true), onRead: shares => this.#update(shares)});
         this.#showDeclined = button("Show declined", () => {
             this.#isShowingDeclined = !this.#isShowingDeclined;
             this.#show();
