@@ -48,6 +48,7 @@ extension BucketRefusal: RefusalConvertible {
     package var refusal: Refusal {
         switch self {
         case .publicAccessBlocked, .versionLocked: Refusal(.forbidden, self.description)
+        case .settingsChanged: Refusal(.conflict, code: "changed", self.description)
         case .isDrive: Refusal(.notImplemented, self.description)
         case .aclsDisabled, .hasPublicACL, .lockNeedsVersioning, .lockNotEnabled, .settingsTooLarge:
             Refusal(.invalidRequest, self.description)

@@ -15,7 +15,7 @@ import Wire
     /// The number of events that this entry aggregates. Reads are aggregated, and so are the files
     /// that one command stores in a folder; in that case `item` and `name` identify the folder.
     public private(set) var count: UInt32 = 1
-    public fileprivate(set) var details: AuditDetails = [:]
+    public internal(set) var details: AuditDetails = [:]
 
     /// Whether the entry belongs to a change that the `ItemQuota` has charged, or undoes one.
     fileprivate var isPaidFor: Bool {
@@ -124,11 +124,16 @@ extension OpenEntry {
     ///
     /// - Throws: `StoreError.aborted` instead, if the action can give somebody access to an item.
     func audit(_ event: AuditEntry, in drive: BucketName, ordinal: UInt16) throws(StoreError) {
+        let key = Tables.audit[drive, event.time, (self.version.position, ordinal)]
+        try self.audit(event, in: drive, at: key)
+    }
+
+    /// Does the same with a key that isn't in use.
+    func audit(_ event: AuditEntry, in drive: BucketName, at unused: RowKey<AuditEntry>)
+        throws(StoreError)
+    {
         guard !event.isPaidFor, let tree = try self.tree(of: drive), !tree.quota.admits(event)
-        else {
-            let key = Tables.audit[drive, event.time, (self.version.position, ordinal)]
-            return try self.add(key, event)
-        }
+        else { return try self.add(unused, event) }
         if [.shared, .linkCreated, .linkChanged].contains(event.action) {
             throw tree.abort(.changeQuotaExceeded)
         }
@@ -141,5 +146,17 @@ extension OpenEntry {
             summary.details[.omitted] = "\(omitted &+ UInt64(last.count))"
         }
         try self.set(key, to: summary)
+    }
+
+    /// Queues the current command's entries for the audit log of the bucket's owner.
+    func queueAudit(_ events: [AuditEntry], about bucket: Bucket) {
+        guard let owner = UserName(bucket.owner.text) else { return }
+        for (ordinal, var event) in events.enumerated() {
+            event.time = self.now
+            let queued = QueuedAudit(
+                bucket: bucket.name, drive: owner.drive, position: self.version.position,
+                ordinal: UInt8(clamping: ordinal), event: event)
+            self.put(queued.key, queued)
+        }
     }
 }

@@ -16,6 +16,9 @@ import Wire
     public var objectLock: ObjectLockConfiguration?
     @Limit(EventRule.maxPerBucket) public var eventRules: [EventRule] = []
 
+    /// Identifies these settings in a precondition.
+    public var digest: UInt64 { StableHash.of(self.encoded) }
+
     /// Whether `public-read` has any effect.
     public var honorsACLs: Bool {
         self.ownership != .bucketOwnerEnforced && self.publicAccessBlock?.ignoresACLs != true
@@ -57,6 +60,8 @@ public enum BucketRefusal: UInt8, Error, WireMessage, CustomStringConvertible {
     case versionLocked = 6
     case settingsTooLarge = 7
     case isDrive = 8
+    /// See `ConfigureBucket.basis`.
+    case settingsChanged = 9
 
     public var description: String {
         switch self {
@@ -67,6 +72,7 @@ public enum BucketRefusal: UInt8, Error, WireMessage, CustomStringConvertible {
         case .lockNotEnabled: "Object lock is not enabled for this bucket"
         case .versionLocked: "The version is protected by object lock"
         case .settingsTooLarge: "The bucket's policy and rules are too large together. Remove some"
+        case .settingsChanged: "The bucket's settings were changed at the same time. Try again"
         case .isDrive: "Drives have no policies, ACLs, tags, events, lifecycle rules or object lock"
         }
     }

@@ -2,7 +2,7 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Replaces one of the settings in a bucket's row.
+/// Replaces settings in a bucket's row.
 @Wire public struct ConfigureBucket: Command {
     public static let rules = CommandRules(tag: 117, scope: .dataGroups, proposer: .edge)
 
@@ -27,6 +27,13 @@ import Wire
     public private(set) var owner: OwnerID?
     /// See `BucketUsage.epoch`. It needs `ClusterVersion.secondRelease`.
     public var reservesQuota: Bool = false
+    /// The entries to queue if the command succeeds. See `QueuedAudit`.
+    @Limit(QueuedAudit.maxPerChange) public var audit: [AuditEntry] = []
+    /// The `BucketSettings.digest` from which the changes were derived. If the bucket has another
+    /// one, they are refused. It needs `ClusterVersion.secondRelease`.
+    public var basis: UInt64?
+    /// Changes that follow `change`: all or none apply. They need `ClusterVersion.secondRelease`.
+    @Limit(Self.maxFurtherChanges) public var furtherChanges: [Change] = []
 
     @Wire public enum Outcome: CommandOutcome {
         @Tag(113) case bucketConfigured
@@ -34,14 +41,20 @@ import Wire
         @Tag(112) case bucketRefused(BucketRefusal)
     }
 
+    private static let maxFurtherChanges = QueuedAudit.maxPerChange - 1
     /// Leaves space in the row for a longer key or owner.
     private static let maxRowBytes = CatalogLimits.rowValueBytes - 1_024
 
     public var slot: Slot? { self.bucket.slot }
 
+    private var changes: [Change] { [self.change] + self.furtherChanges }
+
     /// The other settings can revoke access or free space.
     public var grows: Bool {
-        if case .crossOrigin(let rules) = self.change { !rules.isEmpty } else { false }
+        self.changes.contains { change in
+            guard case .crossOrigin(let rules) = change else { return false }
+            return !rules.isEmpty
+        }
     }
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
@@ -50,7 +63,14 @@ import Wire
         else { return .noSuchBucket }
         guard !bucket.isDrive else { return .bucketRefused(.isDrive) }
         let rules = bucket.settings.lifecycle
-        if let refusal = self.change(&bucket, at: entry.now) { return .bucketRefused(refusal) }
+        if let basis = self.basis, basis != bucket.settings.digest {
+            return .bucketRefused(.settingsChanged)
+        }
+        for change in self.changes {
+            if let refusal = Self.apply(change, to: &bucket, at: entry.now) {
+                return .bucketRefused(refusal)
+            }
+        }
         guard bucket.encoded.count <= Self.maxRowBytes else {
             return .bucketRefused(.settingsTooLarge)
         }
@@ -58,12 +78,15 @@ import Wire
         entry.invalidateAccess(to: self.bucket)
         if bucket.settings.lifecycle != rules { try LifecycleScan.start(in: self.bucket, entry) }
         if self.reservesQuota { try entry.quotas.requireReservations(in: bucket) }
+        entry.queueAudit(self.audit, about: bucket)
         return .bucketConfigured
     }
 
-    private func change(_ bucket: inout Bucket, at now: Timestamp) -> BucketRefusal? {
+    private static func apply(_ change: Change, to bucket: inout Bucket, at now: Timestamp)
+        -> BucketRefusal?
+    {
         let old = bucket.settings
-        switch self.change {
+        switch change {
         case .policy(let text, let isPublic):
             if isPublic, old.publicAccessBlock?.blocksPolicy == true { return .publicAccessBlocked }
             bucket.settings.policy = text

@@ -17,6 +17,8 @@ import Wire
     public private(set) var settings = BucketSettings()
     /// See `BucketUsage.epoch`. It needs `ClusterVersion.secondRelease`.
     public var reservesQuota: Bool = false
+    /// The entries to queue if the command succeeds. See `QueuedAudit`.
+    @Limit(QueuedAudit.maxPerChange) public var audit: [AuditEntry] = []
 
     public enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case bucketCreated = 16
@@ -48,6 +50,7 @@ import Wire
                 maxItems: self.maxItems))
         if self.reservesQuota { try entry.quotas.requireReservations(in: bucket) }
         entry.invalidate(.bucket(self.name))
+        entry.queueAudit(self.audit, about: bucket)
         return .bucketCreated
     }
 }

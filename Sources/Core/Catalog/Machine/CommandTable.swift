@@ -122,6 +122,8 @@ public enum CommandTable {
         KeepParts.self,
         CompleteFileUpload.self,
         RecordAudit.self,
+        DeliverAudit.self,
+        ConfirmAudit.self,
         StoreThumbnail.self,
         AdvanceWork.self,
         ReportWork.self,

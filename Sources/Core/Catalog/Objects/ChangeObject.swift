@@ -18,6 +18,11 @@ import Wire
     /// The version for which the change was authorized.
     public let version: VersionID
     @Label("_") public let change: Change
+    /// The entry to queue if the command succeeds. See `QueuedAudit`.
+    public private(set) var audit: AuditEntry?
+
+    /// Ends the audit log's summary of a change that governance retention would have prevented.
+    public static let bypassNote = ", bypassing governance"
 
     @Wire public enum Outcome: CommandOutcome {
         @Tag(116) case objectChanged
@@ -39,6 +44,7 @@ import Wire
         guard var head = try entry.view.object(self.key, in: self.bucket, version: self.version)
         else { return .noSuchKey }
         let weight = Int64(head.attributes.weight(with: self.key))
+        let oldRetention = head.attributes.controls.retention
         let wasLocked = head.attributes.controls.isLocked(by: entry.clock)
         if let refusal = self.change(&head.attributes.controls, bucket.settings, entry.clock) {
             return .bucketRefused(refusal)
@@ -60,6 +66,14 @@ import Wire
             try entry.objects.announce(
                 tags.isEmpty ? .deleteTags : .putTags, head, of: self.key, in: bucket)
         }
+        if var event = self.audit {
+            if let old = oldRetention, old.binds(by: entry.clock),
+                !old.isKept(by: head.attributes.controls.retention)
+            {
+                event.details[.changed]?.append(Self.bypassNote)
+            }
+            entry.queueAudit([event], about: bucket)
+        }
         return .objectChanged
     }
 
@@ -78,9 +92,7 @@ import Wire
             guard settings.objectLock != nil else { return .lockNotEnabled }
             new?.since = clock.time
             if let old = controls.retention, old.binds(by: clock, bypassesGovernance) {
-                guard let until = new?.until, until >= old.until, new?.mode == old.mode else {
-                    return .versionLocked
-                }
+                guard old.isKept(by: new) else { return .versionLocked }
                 // Otherwise an extension by a second would end the lock while the clock is ahead.
                 new?.since = min(old.since, clock.time)
             }

@@ -11,6 +11,8 @@ import Wire
     public let key: ObjectKey
     public let version: VersionName
     public private(set) var bypassesGovernance: Bool = false
+    /// The entry to queue if only the bypass allows the deletion. See `QueuedAudit`.
+    public private(set) var audit: AuditEntry?
 
     @Wire public enum Outcome: CommandOutcome {
         /// The version was deleted or didn't exist. `wasMarker` is true for a delete marker.

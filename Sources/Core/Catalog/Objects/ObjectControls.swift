@@ -72,6 +72,12 @@ import Wire
     var period: Duration { self.until - self.since }
     var lifespan: Lifespan { Lifespan(start: self.since, end: self.until) }
 
+    /// Returns whether `new` has the same mode, and lasts at least as long.
+    func isKept(by new: ObjectRetention?) -> Bool {
+        guard let new else { return false }
+        return new.mode == self.mode && new.until >= self.until
+    }
+
     func binds(by clock: GroupClock, _ bypassesGovernance: Bool = false) -> Bool {
         !clock.hasEnded(self.lifespan) && !(bypassesGovernance && self.mode == .governance)
     }

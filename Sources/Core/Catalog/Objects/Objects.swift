@@ -28,10 +28,17 @@ struct Objects {
     ///
     /// - Throws: `StoreError.aborted`, which rolls the command back, if the version is locked.
     func release(_ head: ObjectHead, of key: ObjectKey, in bucket: BucketName) throws(StoreError) {
-        let bypasses = (self.entry.command as? DeleteVersion)?.bypassesGovernance ?? false
-        if head.attributes.controls.isLocked(by: self.entry.clock, bypassesGovernance: bypasses) {
-            throw self.entry.abort(
-                with: CommandResult(DeleteVersion.Outcome.bucketRefused(.versionLocked)))
+        let controls = head.attributes.controls
+        if controls.isLocked(by: self.entry.clock) {
+            guard let deletion = self.entry.command as? DeleteVersion, deletion.bypassesGovernance,
+                !controls.isLocked(by: self.entry.clock, bypassesGovernance: true)
+            else {
+                throw self.entry.abort(
+                    with: CommandResult(DeleteVersion.Outcome.bucketRefused(.versionLocked)))
+            }
+            if let event = deletion.audit, let row = try self.entry.bucket(bucket) {
+                self.entry.queueAudit([event], about: row)
+            }
         }
         try self.entry.manifests.releaseManifest(of: head, in: bucket)
         try self.entry.quotas.addUsage(

@@ -25,6 +25,14 @@ extension CatalogView {
         return try self.ownedValues(Tables.notifications.all.from(start), limit: limit)
     }
 
+    /// Returns the first queued audit entries, of the buckets that follow `last`.
+    public func queuedAudit(after last: BucketName? = nil, limit: Int) throws(StoreError)
+        -> [QueuedAudit]
+    {
+        let start = last.flatMap { Tables.queuedAudit.prefix($0).keys.end }
+        return try self.ownedValues(Tables.queuedAudit.all.from(start), limit: limit)
+    }
+
     /// Returns the first mails in the group's outbox, by user.
     public func queuedMail(limit: Int) throws(StoreError) -> [QueuedMail] {
         try self.ownedValues(Tables.outbox.all, limit: limit)

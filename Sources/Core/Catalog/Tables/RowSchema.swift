@@ -24,7 +24,7 @@ public enum RowSchema {
         Tables.uploads.kind, Tables.uploadProgress.kind, Tables.uploadsByAge.kind,
         Tables.listedUploads.kind, Tables.completedUploads.kind,
         Tables.chunks.kind, Tables.chunkQueues.kind, Tables.deletions.kind,
-        Tables.pendingCopies.kind, Tables.fingerprints.kind,
+        Tables.pendingCopies.kind, Tables.fingerprints.kind, Tables.queuedAudit.kind,
         // Drives.
         Tables.drives.kind, Tables.items.kind, Tables.itemLocations.kind,
         Tables.filesByContent.kind, Tables.thumbnails.kind, Tables.itemChanges.kind,

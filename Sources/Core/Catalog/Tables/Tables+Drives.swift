@@ -69,6 +69,8 @@ extension Tables {
         0x6a, section: 29, lifespan: { Lifespan(from: $0.time, for: CatalogLimits.auditLifetime) })
     /// A time, the `VersionID.position` of a command, and an ordinal among that command's entries.
     typealias AuditKey = Key3<InBucket, Descending<Timestamp>, Key2<Descending<UInt64>, UInt16>>
+    /// The entries about buckets that their owners' audit logs may not have yet.
+    static let queuedAudit = Table<Key3<InBucket, UInt64, UInt8>, QueuedAudit>(0xb7, section: 63)
 
     // MARK: Background work
 
