@@ -11,6 +11,12 @@ import Wire
     /// The last `DriveJob.updated` that the edge has seen. If the stored value differs, another
     /// edge has taken over the job.
     public let known: Timestamp
+    /// Whether a request waits for the result. If such a job ends quickly, its record is deleted,
+    /// so that it doesn't count against the user's limit. It needs `ClusterVersion.secondRelease`.
+    public private(set) var isAwaited: Bool = false
+
+    /// Too short for another edge to consider the job stalled, which would record it again.
+    private static let maxQuickTime: Duration = .seconds(4)
 
     @Wire public enum Outcome: CommandOutcome {
         @Tag(94) case jobRecorded(at: Timestamp)
@@ -34,7 +40,8 @@ import Wire
         // Two updates within one millisecond must get different timestamps. The edge's clock must
         // not count: a timestamp in the future would delay the job's recovery until then.
         job.updated = present.map { max(entry.now, $0.updated + .milliseconds(1)) } ?? entry.now
-        try entry.set(key, to: job)
+        let isQuick = entry.now - job.started < Self.maxQuickTime
+        try entry.set(key, to: self.isAwaited && job.state != .running && isQuick ? nil : job)
         return .jobRecorded(at: job.updated)
     }
 }
