@@ -24,17 +24,26 @@ import Primitives
     /// - Throws: `BucketRefusal`, or 403 if an administrator's rule forbids it.
     package func apply(_ change: ConfigureBucket.Change, to bucket: Bucket) async throws {
         try await self.check(change, from: bucket.settings)
-        try await self.handle(bucket).configure(change, ownedBy: bucket.owner)
-        self.exchange.dropLeases(in: bucket.name)
-        try await self.audit(change.summary, in: bucket)
+        let entries = self.entries([change.summary], in: bucket.name, ownedBy: bucket.owner)
+        try await self.recording(entries, for: bucket.owner) { audit in
+            try await self.handle(bucket).configure(change, ownedBy: bucket.owner, audit: audit)
+            self.exchange.dropLeases(in: bucket.name)
+        }
     }
 
     /// Changes the tags, ACL or lock of a version. It throws the same errors.
     package func apply(
         _ change: ChangeObject.Change, to key: ObjectKey, _ version: VersionID, in bucket: Bucket
     ) async throws {
-        try await self.handle(bucket).change(key, version: version, change)
-        if let summary = change.summary { try await self.audit(summary, of: key, in: bucket) }
+        var summaries = change.summary.map { [$0] } ?? []
+        // Only the command can tell whether a bypass is needed, so without it we must assume so.
+        if case .retention(_, bypassesGovernance: true) = change, try await !self.commandsRecord() {
+            summaries = summaries.map { $0 + ChangeObject.bypassNote }
+        }
+        let entries = self.entries(summaries, of: key, in: bucket.name, ownedBy: bucket.owner)
+        try await self.recording(entries, for: bucket.owner) { audit in
+            try await self.handle(bucket).change(key, version: version, change, audit: audit.first)
+        }
     }
 
     /// Throws 403 if an administrator's rule forbids a change.
@@ -95,26 +104,67 @@ import Primitives
         }
     }
 
-    /// Records a change in the audit log of the owner's drive, if they have one.
-    package func audit(_ summary: String, of key: ObjectKey? = nil, in bucket: Bucket) async throws
-    {
-        guard let owner = UserName(bucket.owner.text), !UserName.reserved.contains(owner.text)
-        else { return }
-        let (access, name) = (
-            self.authority.access, "\(bucket.name)" + (key.map { "/\($0)" } ?? "")
-        )
-        let entry = AuditEntry(
-            key == nil ? .bucketChanged : .objectChanged,
-            by: self.principal.flatMap { UserName($0.owner.text) } ?? owner,
-            from: RequestOrigin(
-                address: self.exchange.auditAddress(self.exchange.clientAddress),
-                label: self.principal?.label ?? ""),
-            at: access.environment.wallClock,
-            name: name.prefix(bytes: CatalogLimits.itemNameBytes.upperBound),
-            details: [.changed: summary])
+    // MARK: Auditing
+
+    /// Describes changes to a bucket or an object. Returns nothing if the owner can't have a log.
+    package func entries(
+        _ summaries: [String], of key: ObjectKey? = nil, in bucket: BucketName,
+        ownedBy owner: OwnerID
+    ) -> [AuditEntry] {
+        guard let owner = UserName(owner.text), !UserName.reserved.contains(owner.text)
+        else { return [] }
+        let name = "\(bucket)" + (key.map { "/\($0)" } ?? "")
+        let user = self.principal.flatMap { UserName($0.owner.text) } ?? owner
+        let origin = RequestOrigin(
+            address: self.exchange.auditAddress(self.exchange.clientAddress),
+            label: self.principal?.label ?? "")
+        return summaries.map { summary in
+            AuditEntry(
+                key == nil ? .bucketChanged : .objectChanged, by: user, from: origin,
+                at: self.authority.access.environment.wallClock,
+                name: name.prefix(bytes: CatalogLimits.itemNameBytes.upperBound),
+                details: [.changed: summary])
+        }
+    }
+
+    /// Describes the deletion of a version under governance retention.
+    package func bypassEntries(of key: ObjectKey?, in bucket: Bucket) -> [AuditEntry] {
+        self.entries(
+            ["version deleted" + ChangeObject.bypassNote], of: key, in: bucket.name,
+            ownedBy: bucket.owner)
+    }
+
+    /// Makes a change, and records it in the audit log of the owner's drive, if they have one.
+    ///
+    /// - Parameter change: Submits commands that carry the entries, so that a crash keeps both or
+    ///   neither. Before `ClusterVersion.secondRelease` it gets none, and they are sent afterwards.
+    /// - Throws: The error of `change`, or `ClusterError`.
+    package func recording<Value>(
+        _ entries: [AuditEntry], for owner: OwnerID, _ change: ([AuditEntry]) async throws -> Value
+    ) async throws -> Value {
+        guard !entries.isEmpty, try await !self.commandsRecord()
+        else { return try await change(entries) }
+        let value = try await change([])
+        try await self.record(entries, for: owner)
+        return value
+    }
+
+    /// Records entries with a command of their own.
+    ///
+    /// - Throws: `ClusterError` if the owner's group is unavailable.
+    package func record(_ entries: [AuditEntry], for owner: OwnerID) async throws {
+        guard !entries.isEmpty, let owner = UserName(owner.text) else { return }
         // The change may have ended the request's own authorization.
-        _ = try await access.metadata.cluster.submit(
-            RecordAudit([entry], in: owner.drive), deadline: self.exchange.deadline)
+        _ = try await self.authority.access.metadata.cluster.submit(
+            RecordAudit(entries, in: owner.drive), deadline: self.exchange.deadline)
+    }
+
+    /// Returns whether commands may carry audit entries and preconditions.
+    ///
+    /// - Throws: `ClusterError` if the cluster's version is unknown.
+    package func commandsRecord() async throws -> Bool {
+        try await self.authority.access.metadata.hasReached(
+            .secondRelease, deadline: self.exchange.deadline)
     }
 }
 
@@ -149,10 +199,9 @@ extension ChangeObject.Change {
         case .tags: nil
         case .acl(let isPublic): ConfigureBucket.Change.acl(isPublic: isPublic).summary
         case .legalHold(let isOn): isOn ? "legal hold on" : "legal hold off"
-        case .retention(let retention, let bypasses):
-            (retention.map { "\($0.mode) retention until \(ISOTime.textInSeconds($0.until))" }
-                ?? "retention removed")
-                + (bypasses ? ", bypassing governance" : "")
+        case .retention(let retention, _):
+            retention.map { "\($0.mode) retention until \(ISOTime.textInSeconds($0.until))" }
+                ?? "retention removed"
         }
     }
 }

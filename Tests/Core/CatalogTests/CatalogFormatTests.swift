@@ -12,6 +12,8 @@ import Wire
         let work = try DriveWorld().workSamples()
         let commands: [any Command] = [
             work.advance, work.report, FingerprintTests.recordHash, FingerprintTests.recordIDs,
+            DeliverAudit([QueuedAuditTests.sample], to: ada.drive),
+            ConfirmAudit([QueuedAuditTests.sample], of: photos),
             OpenCommandStream(client),
             create(photos), DeleteBucket(photos), RaiseURLEpoch(of: photos),
             SetBucketTags(bucket: photos, value: [1, 2]),

@@ -12,6 +12,7 @@ import Wire
         ClusterVersion.bucketTags.rawValue: ["command 116 ", "query 115 ", "row 72"],
         ClusterVersion.secondRelease.rawValue: [
             "grantee 4 ", "encrypted-url ",
+            "command 85 ", "command 86 ", "row 183",
             "command 147 ", "command 228 ", "command 237 ", "command 238 ", "command 239 ",
             "command 243 ", "command 244 ", "query 243 ", "query 244 ", "row 180", "row 181",
             "row 182", "command 157 ", "user-lock 200 ",

@@ -171,7 +171,8 @@ struct SlotMoveGroups {
             try self.source.send(EventQueueTests.watch(name))
             // This queues a scan, and each later write queues its key.
             let rule = LifecycleRule(id: "old", expiration: .age(.seconds(1_000_000)))
-            try self.source.send(ConfigureBucket(name, .lifecycle([rule])))
+            let audit = [QueuedAuditTests.sample.event]
+            try self.source.send(ConfigureBucket(name, .lifecycle([rule]), audit: audit))
         }
         try self.leaveFiles(in: "files-\(number)")
     }

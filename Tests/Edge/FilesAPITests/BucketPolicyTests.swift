@@ -62,7 +62,9 @@ import Testing
             try await site.visitor.expect(400, "GET /site/open/a?response-content-type=text/html")
             try await site.visitor.with(accessKey: "HFWRONG", secret: "x").expect(
                 403, "GET /site/open/a")
-            expectTrue(try await site.ada.get("audit").text.contains("public policy"))
+            try await site.ada.eventually {
+                try await site.ada.get("audit").text.contains("public policy")
+            }
             try await site.ada.get("buckets").has(["buckets": [["access": "custom-public"]]])
             try await site.ada.expect(
                 400, "PUT buckets/site/expiry", ["prefix": "open/*", "days": 1])
@@ -253,7 +255,7 @@ import Testing
             try await ada.expect(
                 200, "PUT /vault/a?legal-hold", text: "<LegalHold><Status>ON</Status></LegalHold>")
             try await ada.expect(403, "DELETE /vault/a?versionId=\(version)")
-            expectTrue(try await ada.get("audit").text.contains("legal hold on"))
+            try await ada.eventually { try await ada.get("audit").text.contains("legal hold on") }
         }
     }
 }

@@ -76,7 +76,9 @@ import Testing
                 try await ada.expect(200, "GET /app?list-type=2")
             }
             expectEqual(try await ben.expect(200, "GET /app?policy").json, policy)
-            expectTrue(try await ben.auditLog("ben").contains("bucketChanged ben app"))
+            try await ben.eventually {
+                try await ben.auditLog("ben").contains("bucketChanged ben app")
+            }
 
             try await ada.expect(200, "PATCH config/links", ["allow": "off"])
             try await ben.waitForRevocation()

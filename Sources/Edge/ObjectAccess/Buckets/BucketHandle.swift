@@ -67,17 +67,23 @@ package struct BucketHandle {
 
     // MARK: Settings in the bucket's row
 
-    /// Changes a setting, immediately on this edge, and within a second on all others.
+    /// Changes settings, immediately on this edge, and within a second on all others.
     ///
+    /// - Parameters:
+    ///   - further: See `ConfigureBucket.furtherChanges`.
+    ///   - basis: The settings that the bucket must still have. See `ConfigureBucket.basis`.
     /// - Throws: `BucketRefusal`, or `.noSuchBucket` if `owner` has no such bucket.
-    package func configure(_ change: ConfigureBucket.Change, ownedBy owner: OwnerID? = nil)
-        async throws
-    {
+    package func configure(
+        _ change: ConfigureBucket.Change, then further: [ConfigureBucket.Change] = [],
+        ownedBy owner: OwnerID? = nil, basis: BucketSettings? = nil, audit: [AuditEntry] = []
+    ) async throws {
         defer {
             self.buckets.known.forget(self.name)
             self.buckets.crossOrigin.forget(self.name)
         }
-        var command = ConfigureBucket(self.name, change, owner: owner)
+        var command = ConfigureBucket(
+            self.name, change, owner: owner, audit: audit, basis: basis?.digest,
+            furtherChanges: further)
         if case .objectLock = change {
             command.reservesQuota = try await self.metadata.hasReached(
                 .secondRelease, deadline: self.deadline)
@@ -92,10 +98,12 @@ package struct BucketHandle {
     /// Changes the tags, ACL or lock of a version.
     ///
     /// - Throws: `BucketRefusal`, or `.unavailable` if the version has just been replaced.
-    package func change(_ key: ObjectKey, version: VersionID, _ change: ChangeObject.Change)
-        async throws
-    {
-        let command = ChangeObject(bucket: self.name, key: key, version: version, change)
+    package func change(
+        _ key: ObjectKey, version: VersionID, _ change: ChangeObject.Change,
+        audit: AuditEntry? = nil
+    ) async throws {
+        let command = ChangeObject(
+            bucket: self.name, key: key, version: version, change, audit: audit)
         switch try await self.metadata.submit(command, deadline: self.deadline) {
         case .objectChanged: return
         case .noSuchBucket: throw AccessError.noSuchBucket(self.name)

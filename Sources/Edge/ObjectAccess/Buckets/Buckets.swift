@@ -136,7 +136,7 @@ package struct Buckets: Sendable {
     ///   reached its bucket limit.
     package func createBucket(
         _ name: BucketName, owner: OwnerID, chargedTo drive: DriveUsage? = nil,
-        settings: BucketSettings = BucketSettings(), deadline: Instant
+        settings: BucketSettings = BucketSettings(), audit: [AuditEntry] = [], deadline: Instant
     ) async throws -> BucketCreation {
         for _ in 0..<Self.bucketKeyAttempts {
             let wrapped = try await self.metadata.cluster.generateBucketKey(
@@ -144,7 +144,7 @@ package struct Buckets: Sendable {
             var create = CreateBucket(
                 name: name, owner: owner, wrappedKey: wrapped.bytes,
                 limitBytes: drive?.limitBytes(for: name),
-                maxItems: drive?.maxItems(for: name) ?? .max, settings: settings)
+                maxItems: drive?.maxItems(for: name) ?? .max, settings: settings, audit: audit)
             if settings.objectLock != nil {
                 create.reservesQuota = try await self.metadata.hasReached(
                     .secondRelease, deadline: deadline)

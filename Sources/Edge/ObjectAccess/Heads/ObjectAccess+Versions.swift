@@ -16,10 +16,11 @@ extension ObjectAccess {
     /// - Throws: `.noSuchBucket`, or `BucketRefusal` if the version is locked.
     package func delete(
         _ version: VersionName, of key: ObjectKey, in bucket: BucketName,
-        bypassesGovernance: Bool = false, deadline: Instant
+        bypassesGovernance: Bool = false, audit: AuditEntry? = nil, deadline: Instant
     ) async throws -> Bool {
         let delete = DeleteVersion(
-            bucket: bucket, key: key, version: version, bypassesGovernance: bypassesGovernance)
+            bucket: bucket, key: key, version: version, bypassesGovernance: bypassesGovernance,
+            audit: audit)
         switch try await self.metadata.submit(delete, deadline: deadline) {
         case .versionDeleted(let wasMarker): return wasMarker
         case .bucketRefused(let refusal): throw refusal

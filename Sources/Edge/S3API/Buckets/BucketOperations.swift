@@ -37,18 +37,19 @@ package enum BucketOperations {
         for change in changes { try await request.changes.check(change, from: BucketSettings()) }
         let drive = try await request.authority.drive(
             charging: name, ownedBy: principal.owner, deadline: request.deadline)
-        let creation = try await request.access.buckets.createBucket(
-            name, owner: principal.owner, chargedTo: drive, settings: settings,
-            deadline: request.deadline)
-        // As in us-east-1, the owner may create a bucket again, which makes retries safe. But that
-        // changes nothing, so it must not confirm any settings.
-        guard creation == .created || settings == BucketSettings() && tags.isEmpty else {
-            throw S3Refusal(.bucketAlreadyOwnedByYou)
+        let entries = request.changes.entries(
+            changes.map(\.summary), in: name, ownedBy: principal.owner)
+        try await request.changes.recording(entries, for: principal.owner) { audit in
+            let creation = try await request.access.buckets.createBucket(
+                name, owner: principal.owner, chargedTo: drive, settings: settings, audit: audit,
+                deadline: request.deadline)
+            // As in us-east-1, the owner may create a bucket again, which makes retries safe. But
+            // that changes nothing, so it must not confirm any settings.
+            guard creation == .created || settings == BucketSettings() && tags.isEmpty else {
+                throw S3Refusal(.bucketAlreadyOwnedByYou)
+            }
         }
         if !tags.isEmpty { try await request.bucket(name).setTags(tags.encoded) }
-        for change in changes {
-            try await request.changes.audit(change.summary, in: request.bucket(name).read())
-        }
         var headers = request.exchange.makeHeaders()
         headers.addChecked("Location", "/\(name)")
         await request.exchange.respond(.ok, headers)

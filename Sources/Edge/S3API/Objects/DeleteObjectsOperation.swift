@@ -45,24 +45,39 @@ enum DeleteObjectsOperation {
         try request.granted.checkOwner(request.headers.nonEmptyText("x-amz-expected-bucket-owner"))
         let (stores, deadline) = (request.stores, request.deadline)
         let bypasses = try await request.bypasses(for: all)
-        if bypasses.contains(true) {
-            try await request.changes.audit(
-                "deletion of \(bypasses.count { $0 }) versions, bypassing governance",
-                in: request.granted.bucket)
-        }
+        let entries = try await self.auditEntries(for: items, bypasses: bypasses, request)
         let results = await items.indices.concurrentResults(limit: self.deletesInFlight) {
             guard all[$0].isGranted else { throw AccessError.forbidden }
             return try await self.delete(
-                items[$0], bypasses: bypasses[$0], in: bucket, of: stores, by: deadline)
+                items[$0], bypasses: bypasses[$0], audit: entries[$0], in: bucket, of: stores,
+                by: deadline)
         }
         return results.map { result in
             do { return try result.get() } catch { return .refused(S3Refusal(of: error)) }
         }
     }
 
+    /// Returns the entry that each deletion records if it needs its bypass. While commands can't
+    /// carry entries, this records one for the whole request instead.
+    private static func auditEntries(
+        for items: [DeleteDocument.Item], bypasses: [Bool], _ request: S3Request
+    ) async throws -> [AuditEntry?] {
+        let changes = request.changes
+        let bucket = try request.granted.bucket
+        if bypasses.contains(true), try await !changes.commandsRecord() {
+            let summary = "deletion of \(bypasses.count { $0 }) versions" + ChangeObject.bypassNote
+            let entries = changes.entries([summary], in: bucket.name, ownedBy: bucket.owner)
+            try await changes.record(entries, for: bucket.owner)
+            return items.map { _ in nil }
+        }
+        return zip(items, bypasses).map { item, mayBypass in
+            mayBypass ? changes.bypassEntries(of: item.object, in: bucket).first : nil
+        }
+    }
+
     private static func delete(
-        _ item: DeleteDocument.Item, bypasses: Bool, in bucket: BucketName, of stores: ObjectStores,
-        by deadline: Instant
+        _ item: DeleteDocument.Item, bypasses: Bool, audit: AuditEntry?, in bucket: BucketName,
+        of stores: ObjectStores, by deadline: Instant
     ) async throws -> ItemDeletion {
         guard let key = item.object else { return .refused(S3Refusal(.keyTooLong)) }
         if let text = item.version {
@@ -73,7 +88,8 @@ enum DeleteObjectsOperation {
                 return .refused(ObjectOperations.versionWithCondition)
             }
             let wasMarker = try await stores.plain.delete(
-                version, of: key, in: bucket, bypassesGovernance: bypasses, deadline: deadline)
+                version, of: key, in: bucket, bypassesGovernance: bypasses, audit: audit,
+                deadline: deadline)
             return .deleted(marker: wasMarker ? version : nil)
         }
         let deletion = try await stores.store(of: bucket, deadline: deadline).delete(

@@ -130,12 +130,12 @@ package enum ObjectOperations {
             guard precondition == .none else { throw self.versionWithCondition }
             let permission = try request.granted
             let bypasses = try await request.bypasses(for: [permission])[0]
-            let wasMarker = try await request.access.delete(
-                version, of: object.key, in: object.bucket, bypassesGovernance: bypasses,
-                deadline: request.deadline)
-            if bypasses {
-                try await request.changes.audit(
-                    "version deleted, bypassing governance", of: object.key, in: permission.bucket)
+            let bucket = permission.bucket
+            let entries = bypasses ? request.changes.bypassEntries(of: object.key, in: bucket) : []
+            let wasMarker = try await request.changes.recording(entries, for: bucket.owner) {
+                try await request.access.delete(
+                    version, of: object.key, in: object.bucket, bypassesGovernance: bypasses,
+                    audit: $0.first, deadline: request.deadline)
             }
             headers.add(version)
             if wasMarker { headers.addChecked("x-amz-delete-marker", "true") }
