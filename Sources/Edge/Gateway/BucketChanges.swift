@@ -31,6 +31,22 @@ import Primitives
         }
     }
 
+    /// Applies all or none of the changes that were derived from a bucket's settings.
+    ///
+    /// - Throws: The same errors, and `BucketRefusal.settingsChanged` if `bucket` is outdated.
+    package func apply(_ changes: [ConfigureBucket.Change], derivedFrom bucket: Bucket) async throws
+    {
+        for change in changes { try await self.check(change, from: bucket.settings) }
+        guard let first = changes.first, try await self.commandsRecord() else {
+            for change in changes { try await self.apply(change, to: bucket) }
+            return
+        }
+        try await self.handle(bucket).configure(
+            first, then: Array(changes.dropFirst()), ownedBy: bucket.owner, basis: bucket.settings,
+            audit: self.entries(changes.map(\.summary), in: bucket.name, ownedBy: bucket.owner))
+        self.exchange.dropLeases(in: bucket.name)
+    }
+
     /// Changes the tags, ACL or lock of a version. It throws the same errors.
     package func apply(
         _ change: ChangeObject.Change, to key: ObjectKey, _ version: VersionID, in bucket: Bucket

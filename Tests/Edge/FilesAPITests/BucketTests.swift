@@ -227,4 +227,23 @@ import Testing
             try await ada.expect(404, "GET /app/b")
         }
     }
+
+    @Test func `simultaneous changes of a bucket's settings don't overwrite each other`() throws {
+        try Self.run { ada, ben in
+            let edits = await [0, 1, 2].concurrentResults { edge in
+                try await ben.at(edge).expect(
+                    204, "PUT buckets/app/expiry", ["days": 1, "prefix": .text("x\(edge)")])
+            }
+            for edit in edits { _ = try edit.get() }
+            expectEqual(try await ben.get("buckets").list("buckets.0.expiry").count, 3)
+
+            try await ben.expect(204, "PUT buckets/app/access", ["public": false])
+            let policy: JSONValue = ["Statement": [Self.statement("Deny", "ada", "s3:*")]]
+            async let published = ben.expect(204, "PUT buckets/app/access", ["public": true])
+            try await ben.at(1).expect(204, "PUT /app?policy", policy)
+            _ = try await published
+            try await ada.waitForRevocation()
+            try await ada.expect(403, "GET /app/a")
+        }
+    }
 }

@@ -12,6 +12,7 @@ import Primitives
 /// all others.
 enum OwnBucketOperations {
     private static let bucketsPerPage = 50
+    private static let maxChangeAttempts = 10
 
     static func list(_ request: FilesRequest) async throws {
         let owners = Principal(of: try request.caller).owners(as: .manager)
@@ -91,8 +92,21 @@ enum OwnBucketOperations {
         }
     }
 
-    /// Applies changes to the user's bucket in the path, if all of them are allowed.
+    /// Applies changes to the user's bucket in the path, if all of them are allowed. If its
+    /// settings change meanwhile, the changes are planned and authorized again.
     private static func change(
+        _ request: FilesRequest, _ action: S3Action,
+        _ plan: (Bucket) throws -> [ConfigureBucket.Change]
+    ) async throws {
+        for _ in 0..<Self.maxChangeAttempts {
+            do { return try await self.attemptChange(request, action, plan) } catch {
+                guard error as? BucketRefusal == .settingsChanged else { throw error }
+            }
+        }
+        throw BucketRefusal.settingsChanged
+    }
+
+    private static func attemptChange(
         _ request: FilesRequest, _ action: S3Action,
         _ plan: (Bucket) throws -> [ConfigureBucket.Change]
     ) async throws {
@@ -108,9 +122,7 @@ enum OwnBucketOperations {
             exchange: request.exchange)
         try await changes.authority.authorize(
             principal, AccessRequest(action), in: name, for: request.exchange)
-        let steps = try plan(bucket)
-        for step in steps { try await changes.check(step, from: bucket.settings) }
-        for step in steps { try await changes.apply(step, to: bucket) }
+        try await changes.apply(plan(bucket), derivedFrom: bucket)
         await request.respond(.noContent)
     }
 }
