@@ -42,18 +42,25 @@ package struct DriveJobs: Sendable {
                 createsParents: createsParents))
     }
 
-    /// Runs a copy or move to completion, and returns the new item. If it takes long, it is
+    /// Runs a copy or move to completion, and returns the new item. That of a folder is first
     /// recorded as a job, so that another edge can resume it.
     func finish(_ copy: DriveAccess.Copy, of source: LocatedItem) async throws -> LocatedItem {
         let job = try await self.prepare(
             source, in: copy.sourceDrive, to: copy.target, in: copy.targetDrive,
             isMove: copy.isMove, createsParents: copy.createsParents)
-        // Another edge wouldn't know the scope of a session or link, so such jobs aren't recorded.
-        let record = JobRecord(
-            job, self.drives, self.subject.scope == nil ? .whenLong : .never, on: self.loop)
+        let record = JobRecord(job, self.drives, try await self.policy(for: source), on: self.loop)
+        _ = try await record.write()
         let result = try await self.finish(record).get()
         return try await self.drives.drive(copy.targetDrive, for: self.current())
             .find(ItemPath(from: result)).located
+    }
+
+    private func policy(for source: LocatedItem) async throws -> JobRecord.Policy {
+        // A file is copied atomically. Another edge wouldn't know the scope of a session or link.
+        guard source.item.isFolder, self.subject.scope == nil else { return .never }
+        let isUpgraded = try await self.drives.objects.metadata.hasReached(
+            .secondRelease, deadline: self.drives.stepDeadline)
+        return isUpgraded ? .whileAwaited : .whenLong
     }
 
     private func prepare(
@@ -203,7 +210,7 @@ package struct DriveJobs: Sendable {
             let rest =
                 mayBeDone
                 ? ". Everything was copied, but the originals may not have been removed"
-                : await self.rollBack(progress, record)
+                : await self.rollBack(progress, record, after: error)
             progress.state = .failed(
                 reason: "\(Self.reason(error))\(rest)".prefix(bytes: CatalogLimits.jobReasonBytes))
             result = .failure(error)
@@ -238,11 +245,16 @@ package struct DriveJobs: Sendable {
     }
 
     /// Removes a partial copy. Returns a sentence for the user about what is left.
-    private func rollBack(_ job: DriveJob, _ record: JobRecord) async -> String {
+    private func rollBack(_ job: DriveJob, _ record: JobRecord, after error: any Error) async
+        -> String
+    {
         // The folder is the first item, possibly created by a previous edge. A single file is
         // copied atomically.
         guard job.items > 0 || record.job.items > 0 else { return "" }
         let left = ". A partial copy may remain at \(job.name) in the drive \(job.target.drive)"
+        // The client may have repeated its request after the crash, and be working in the folder.
+        let refusal = error as? DriveRefusal
+        if record.isResumed, refusal == .nameTaken || refusal == .wrongKind { return left }
         do {
             // If another edge has taken over the job, it needs the partial copy.
             guard try await record.write() else {
@@ -256,6 +268,8 @@ package struct DriveJobs: Sendable {
         let place = ItemPath(from: job.target.number, [job.name])
         let source = try await self.drives.drive(job.source.drive, for: self.current())
             .find(ItemPath(from: job.source.number), withBytes: true)
+        // A repeated request may have finished the move, so its folders must not be created again.
+        guard source.located.isPresent else { throw DriveRefusal.noSuchItem }
         guard source.item.isFolder else {
             let copy = try await self.copy(job, source.item, to: place)
             (job.items, job.bytes) = (1, source.item.bytes)

@@ -11,6 +11,8 @@ final class JobRecord: Sendable {
         case always
         /// Only once it has been running for a while.
         case whenLong
+        /// From the start, while a request waits for it. See `RecordJob.isAwaited`.
+        case whileAwaited
         case never
     }
 
@@ -45,8 +47,9 @@ final class JobRecord: Sendable {
         self.drives = drives
         self.isResumed = isResumed
         self.policy = policy
+        let isPersisted = policy == .always || policy == .whileAwaited
         self.state = Mutex(
-            State(job: job, written: drives.environment.now, isPersisted: policy == .always))
+            State(job: job, written: drives.environment.now, isPersisted: isPersisted))
     }
 
     var job: DriveJob { self.state.withLock { $0.job } }
@@ -58,7 +61,7 @@ final class JobRecord: Sendable {
         defer { self.turns.release(turn) }
         let (job, isPersisted) = self.state.withLock { ($0.job, $0.isPersisted) }
         guard isPersisted else { return true }
-        let record = RecordJob(job, known: job.updated)
+        let record = RecordJob(job, known: job.updated, isAwaited: self.policy == .whileAwaited)
         switch try await self.drives.submit(record, deadline: self.drives.stepDeadline) {
         case .jobRecorded(let time):
             let now = self.drives.environment.now
@@ -70,7 +73,7 @@ final class JobRecord: Sendable {
             return true
         case .jobTakenOver: return false
         case .limitReached:
-            guard self.policy == .whenLong else { throw DriveRefusal.limitReached }
+            guard self.policy != .always else { throw DriveRefusal.limitReached }
             // The job continues without a record, and tries again later.
             let now = self.drives.environment.now
             self.state.withLock { ($0.isPersisted, $0.written) = (false, now) }
@@ -98,7 +101,7 @@ final class JobRecord: Sendable {
         let now = self.drives.environment.now
         guard now - self.state.withLock({ $0.written }) >= Self.period else { return }
         self.take(progress)
-        if self.policy == .whenLong { self.state.withLock { $0.isPersisted = true } }
+        if self.policy != .never { self.state.withLock { $0.isPersisted = true } }
         guard try await self.write() else {
             throw AccessError.unavailable("another edge has taken over the job")
         }

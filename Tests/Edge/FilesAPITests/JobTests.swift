@@ -1,6 +1,7 @@
 import Formats
 import SimulatedAPI
 import SimulatedRuntime
+import Simulation
 import TestSupport
 import Testing
 
@@ -155,6 +156,37 @@ import Testing
             try await Self.result(of: job, ben).has(Self.totals(source)).has(["path": "ben/b"])
             expectTrue(try await ben.at(2).get("content/ben/b/big").body == bytes(300_000))
             expectEqual(try await ben.content("ben/b/\(Self.longPath)"), Self.longPath)
+        }
+    }
+
+    @Test(arguments: ["COPY", "MOVE"])
+    func `a WebDAV request is finished if its edge crashes during the first files`(method: String)
+        throws
+    {
+        try APIClient.run(nodeCount: 5) { ada, ben in
+            try await ada.createTeam((ben, "editor"))
+            try await ben.create((0..<30).map { "\($0)" }, in: "ben/a")
+            let address = SimulatedClient.edge(of: ben.testbed[4])
+            async let lost = ben.exchange(
+                method, "/dav/ben/a", headers: [("Destination", "/dav/crew/b")], with: address)
+            for _ in 0..<1_000 {
+                if try await ben.request("GET files?path=crew/b").statusCode == 200 { break }
+            }
+            ben.testbed[4].crash()
+            _ = try? await lost
+            try await ben.eventually { try await ben.get("files?path=crew/b").value("files") == 30 }
+            let status = method == "COPY" ? 200 : 404
+            try await ben.eventually {
+                try await ben.request("GET files?path=ben/a").statusCode == status
+            }
+        }
+    }
+
+    @Test func `a quick copy leaves no job behind`() throws {
+        try APIClient.run { _, ben in
+            try await ben.create(["x"], in: "ben/a")
+            try await ben.expect(201, "COPY /dav/ben/a", headers: ["Destination": "/dav/ben/b"])
+            expectEqual(try await ben.get("jobs").list("jobs"), [])
         }
     }
 }
