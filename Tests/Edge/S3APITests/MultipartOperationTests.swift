@@ -91,4 +91,27 @@ import Testing
             try await s3.expectError(416, "InvalidPartNumber", "GET a?partNumber=3")
         }
     }
+
+    @Test func `a copied part has the checksum that its upload asks for`() throws {
+        try S3Client.run { s3, _ in
+            try await s3.expect(200, "PUT long", "<hello world>")
+            try await s3.expect(200, "PUT whole", "hello world")
+            let sources = [
+                [("x-amz-copy-source", "photos/long"), ("x-amz-copy-source-range", "bytes=1-11")],
+                [("x-amz-copy-source", "photos/whole")],
+            ]
+            for (name, sum) in [("CRC32", "DUoRhQ=="), ("SHA1", "Kq5sNclPz7QV2+lfQIuc6R7oRu0=")] {
+                for headers in sources {
+                    let upload = try await s3.startUpload(
+                        "b", headers: [("x-amz-checksum-algorithm", name)])
+                    let copy = try await s3.expect(
+                        200, "PUT \(upload)&partNumber=1", headers: headers)
+                    expectEqual(try copy.texts("Checksum\(name)"), [sum])
+                    let parts = completion(part(1, etag: try copy.texts("ETag").only()))
+                    let object = try await s3.expect(200, "POST \(upload)", parts)
+                    expectEqual(try object.texts("Checksum\(name)").count, 1)
+                }
+            }
+        }
+    }
 }

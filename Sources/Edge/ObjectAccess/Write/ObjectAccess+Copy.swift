@@ -113,18 +113,21 @@ extension ObjectStore {
 
     /// Copies a range of an object into a part of an upload, by reading and storing it again.
     ///
-    /// - Parameter choose: Returns the byte range to copy from the source version.
+    /// - Parameters:
+    ///   - wrap: Returns the body to store, which may add checksums to that of the range.
+    ///   - choose: Returns the byte range to copy from the source version.
     /// - Throws: The errors of `read` for the source, and those of `putPart` for the target.
     package func copyPart(
         _ number: PartNumber, of id: UploadID, of target: ObjectName, from source: CopySource,
         in origin: (any ObjectStore)? = nil, on loop: any EventLoop, deadline: Instant,
+        wrap: (any BodySource) -> any BodySource,
         choose: (ObjectHead) throws -> Range<UInt64>
     ) async throws -> StoredPart {
         let reader = try await (origin ?? self).read(
             source.hashed, version: source.version, age: .current, on: loop, deadline: deadline)
         let range = try choose(reader.head)
         reader.restrict(to: range)
-        let body = ObjectBody(reader)
+        let body = wrap(ObjectBody(reader))
         var options = PutOptions()
         options.declared.sizeBytes = UInt64(range.count)
         return try await self.putPart(

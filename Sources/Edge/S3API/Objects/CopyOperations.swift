@@ -67,12 +67,16 @@ package enum CopyOperations {
     ) async throws {
         let copy = try PartCopyRequest(request.headers)
         let (_, permission) = try await self.open(copy.source, request)
+        let algorithm = try await MultipartOperations.algorithm(of: upload, of: target, request)
         let part = try await refusingDeleteMarker {
             try await request.store(of: target.bucket).copyPart(
                 number, of: upload, of: target, from: copy.source,
                 in: request.store(of: copy.source.name.bucket), on: request.exchange.loop,
                 deadline: request.deadline
-            ) { head in
+            ) { body in
+                guard let algorithm else { return body }
+                return ChecksummedBody(body, algorithm)
+            } choose: { head in
                 try permission.check(head)
                 return try copy.range(of: head)
             }
@@ -90,6 +94,30 @@ package enum CopyOperations {
             $0.element("ETag", "\"\(copied.etag)\"")
             $0.checksums(copied.checksums, withType: true)
         }
+    }
+}
+
+/// A copied part, with the checksum that its upload requires. Those of the source may cover more
+/// bytes, or use another algorithm.
+private final class ChecksummedBody: BodySource {
+    private let source: any BodySource
+    private let algorithm: ChecksumAlgorithm
+    private var checksum: BodyChecksum
+
+    init(_ source: any BodySource, _ algorithm: ChecksumAlgorithm) {
+        self.source = source
+        self.algorithm = algorithm
+        self.checksum = BodyChecksum(algorithm)
+    }
+
+    func next(upTo limit: Int) async throws -> [UInt8] {
+        let bytes = try await self.source.next(upTo: limit)
+        self.checksum.update(bytes)
+        return bytes
+    }
+
+    var verifiedChecksums: [ObjectChecksum] {
+        [ObjectChecksum(algorithm: self.algorithm, value: self.checksum.finish())]
     }
 }
 

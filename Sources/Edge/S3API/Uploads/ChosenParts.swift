@@ -59,7 +59,7 @@ package struct ChosenParts: Equatable, Sendable {
             checksums: self.checksums, precondition: precondition)
     }
 
-    /// Returns the object's checksum, or `nil` if a part has none, as with a copied range.
+    /// Returns the object's checksum, or `nil` if a part has none.
     private static func compose(
         _ wanted: UploadChecksum, of parts: [ListedPart]
     ) -> ObjectChecksum? {

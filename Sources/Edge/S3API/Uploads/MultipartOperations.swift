@@ -55,11 +55,9 @@ enum MultipartOperations {
         let body = request.body(put.form)
         // A presigned part has no checksum, but the object's is composed of those of its parts.
         if !put.hasChecksum, try !request.granted.bucket.isDrive,
-            case .open(let opened, _) = try await request.access.upload(
-                upload, of: object.key, in: object.bucket, deadline: request.deadline),
-            let checksum = opened.checksum
+            let algorithm = try await self.algorithm(of: upload, of: object, request)
         {
-            body.compute(checksum.algorithm)
+            body.compute(algorithm)
         }
         let stored: StoredPart
         do {
@@ -71,6 +69,16 @@ enum MultipartOperations {
         headers.add(etag: stored.etag)
         stored.checksums.add(to: &headers, withType: false)
         await request.exchange.respond(.ok, headers)
+    }
+
+    /// Returns the checksum algorithm with which an open upload was created, if any.
+    static func algorithm(of upload: UploadID, of object: ObjectName, _ request: S3Request)
+        async throws -> ChecksumAlgorithm?
+    {
+        let state = try await request.access.upload(
+            upload, of: object.key, in: object.bucket, deadline: request.deadline)
+        guard case .open(let opened, _) = state else { return nil }
+        return opened.checksum?.algorithm
     }
 
     static func listParts(_ object: ObjectName, _ request: S3Request) async throws {
