@@ -32,11 +32,13 @@ package final class RequestAuthenticator: Sendable {
     private let failures: FailedSignIns
     private let known = TTLCache<KeyName, KnownKey>(
         lifetime: RequestAuthenticator.keyLifetime, maxEntries: 10_000, maxNegativeEntries: 1_000,
-        maxBytes: 8 << 20, sizeBytes: { $0.principal.memoryBytes })
+        maxBytes: 8 << 20, sizeBytes: { $0.principal.memoryBytes },
+        owner: { $0.principal.owner.text })
     /// The results of SigV2 checks, including failures.
     private let proofs = TTLCache<ProofName, SigV2Verdict>(
         lifetime: RequestAuthenticator.keyLifetime, maxEntries: 1_000, maxBytes: 1 << 20,
-        sizeBytes: { if case .holds(let principal) = $0 { principal.memoryBytes } else { 0 } })
+        sizeBytes: { if case .holds(let principal) = $0 { principal.memoryBytes } else { 0 } },
+        owner: { if case .holds(let principal) = $0 { principal.owner.text } else { nil } })
 
     /// Verified claims, by the checksum of their `repeatedBytes`. They only save parsing: every
     /// request's key, time and signature are still checked.

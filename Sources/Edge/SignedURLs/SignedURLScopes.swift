@@ -81,7 +81,8 @@ package final class SignedURLScopes: Sendable {
     private let scopes = TTLCache<BucketName, SignedURLScope>(
         lifetime: SignedURLScopes.lifetime, maxStaleAge: SignedURLScopes.maxStaleAge,
         maxEntries: SignedURLScopes.maxBuckets,
-        sizeBytes: { $0.bucket.memoryBytes + 16 * $0.revoked.count })
+        sizeBytes: { $0.bucket.memoryBytes + 16 * $0.revoked.count },
+        owner: { $0.bucket.owner.text })
 
     package init(environment: any Environment, source: any SignedURLScopeSource) {
         self.environment = environment

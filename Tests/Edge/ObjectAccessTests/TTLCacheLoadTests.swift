@@ -169,4 +169,24 @@ struct TTLCacheLoadTests {
             }
         }
     }
+
+    @Test(arguments: [0, 50_000])
+    func `a tenant who fills the cache evicts only their own values`(sizeBytes: Int) {
+        self.run { world in
+            let cache = Cache(
+                lifetime: .seconds(1), maxEntries: 100, maxBytes: 1 << 20, sizeBytes: { $0 })
+            for (name, count) in [("victim", 5), ("greedy", 500)] {
+                for number in 0..<count {
+                    _ = try await TenantContext(.user(name)).run {
+                        try await cache.value(
+                            "\(name)\(number)", in: world.environment, deadline: world.loop.now
+                        ) { sizeBytes }
+                    }
+                }
+            }
+            expectEqual((0..<5).count { cache.lastValue("victim\($0)") != nil }, 5)
+            expectEqual(cache.lastValue("greedy400"), nil)
+            expectEqual(cache.lastValue("greedy499"), sizeBytes)
+        }
+    }
 }

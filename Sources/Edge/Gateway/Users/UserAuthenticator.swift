@@ -20,7 +20,7 @@ package final class UserAuthenticator: Sendable {
     /// Sessions by their tokens' hashes. A revoked one may still work for the cache's lifetime.
     private let known = TTLCache<[UInt8], SignedInUser>(
         lifetime: .seconds(1), maxEntries: 100_000, maxNegativeEntries: 1_000,
-        sizeBytes: { 512 + 2 * $0.encoded.count })
+        sizeBytes: { 512 + 2 * $0.encoded.count }, owner: { $0.user.name.text })
     let byPassword: PasswordSessions
     let failures: FailedSignIns
     package let directory: UserDirectory

@@ -35,7 +35,8 @@ package struct Buckets: Sendable {
     /// Recently used buckets. Their keys may be used only for authorized requests. Missing buckets
     /// aren't cached, because every edge must see a new one immediately.
     let known = TTLCache<BucketName, OpenBucket>(
-        lifetime: .seconds(1), maxEntries: 10_000, sizeBytes: { $0.bucket.memoryBytes })
+        lifetime: .seconds(1), maxEntries: 10_000, sizeBytes: { $0.bucket.memoryBytes },
+        owner: { $0.bucket.owner.text })
     /// CORS rules by bucket. They grant no access, so stale rules are harmless and are served
     /// without a time limit. Otherwise every response would wait for metadata during an outage.
     let crossOrigin = TTLCache<BucketName, [CrossOriginRule]>(

@@ -28,8 +28,16 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
         /// When the last load was attempted, even if it failed.
         @usableFromInline var attemptedAt: Instant
         @usableFromInline let sizeBytes: Int
+        /// The name of the tenant that the entry is charged to.
+        @usableFromInline let owner: String
+        /// Rises with each entry that is stored.
+        let number: UInt64
 
-        @usableFromInline init(value: Value?, loadedAt: Instant, sizeBytes: Int) {
+        @usableFromInline init(
+            value: Value?, loadedAt: Instant, sizeBytes: Int, owner: String, number: UInt64
+        ) {
+            self.owner = owner
+            self.number = number
             self.sizeBytes = sizeBytes
             self.value = value
             self.loadedAt = loadedAt
@@ -65,6 +73,7 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
         /// The loads in progress. A key has several if a caller couldn't join the earlier ones.
         @usableFromInline var loading: [Key: [Load]] = [:]
         @usableFromInline var loads: UInt64 = 0
+        @usableFromInline var stores: UInt64 = 0
 
         @usableFromInline init() {}
 
@@ -90,6 +99,7 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
     @usableFromInline let maxEntries: Int
     @usableFromInline let maxNegativeEntries: Int
     @usableFromInline let sizeBytes: @Sendable (Value) -> Int
+    @usableFromInline let owner: @Sendable (Value) -> String?
     @usableFromInline let state = Mutex(State())
 
     /// Creates an empty cache.
@@ -98,17 +108,22 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
     ///   - lifetime: How long a value is served without reloading. If zero, every call loads.
     ///   - refreshAge: The age at which one caller reloads. Defaults to half of `lifetime`.
     ///   - maxStaleAge: The maximum age of a value that is served while metadata is unavailable.
-    ///   - maxEntries: The number of values at which the cache is cleared.
+    ///   - maxEntries: The number of values at which some are evicted.
     ///   - maxNegativeEntries: The maximum number of missing keys to cache. Use 0 if a new value
     ///     must be visible immediately.
-    ///   - maxBytes: The total size at which the large entries are evicted.
+    ///   - maxBytes: The total size at which some values are evicted.
     ///   - sizeBytes: Estimates a value's memory. Pass it if users can make values large.
+    ///   - owner: Names the tenant that a value is charged to, by default the one that first loads
+    ///     it. Pass it if values are loaded before their request is authenticated.
     package init(
         lifetime: Duration, refreshAge: Duration? = nil, maxStaleAge: Duration = .zero,
         maxEntries: Int, maxNegativeEntries: Int = 0, maxBytes: Int = 16 << 20,
-        sizeBytes: @escaping @Sendable (Value) -> Int = { _ in 0 }
+        sizeBytes: @escaping @Sendable (Value) -> Int = { _ in 0 },
+        owner: @escaping @Sendable (Value) -> String? = { _ in nil }
     ) {
-        (self.sizeBytes, self.maxBytes) = (sizeBytes, maxBytes)
+        self.sizeBytes = sizeBytes
+        self.owner = owner
+        self.maxBytes = maxBytes
         self.lifetime = lifetime
         self.refreshAge = refreshAge ?? lifetime / 2
         self.maxStaleAge = max(lifetime, maxStaleAge)
@@ -367,6 +382,9 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
         _ key: Key, _ value: Value?, _ loadedAt: Instant, in state: inout State
     ) {
         let sizeBytes = value.map { Self.entryBytes + self.sizeBytes($0) } ?? 0
+        let owner =
+            value.flatMap(self.owner) ?? state.cached[key]?.owner
+            ?? TenantContext.current.tenant.name
         state.remove(key)
         if value == nil {
             guard self.maxNegativeEntries > 0 else { return }
@@ -375,16 +393,56 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
                 state.negativeKeys = []
             }
             state.negativeKeys.insert(key)
-        } else if state.cached.count - state.negativeKeys.count >= self.maxEntries {
-            (state.cached, state.negativeKeys, state.sizeBytes) = ([:], [], 0)
-        } else if state.sizeBytes + sizeBytes > self.maxBytes {
-            // One tenant's large values must not evict the small ones of all others.
-            let share = self.maxBytes / 2 / max(1, state.cached.count)
-            for (key, entry) in state.cached where entry.sizeBytes >= share { state.remove(key) }
+        } else if state.cached.count - state.negativeKeys.count >= self.maxEntries
+            || state.sizeBytes + sizeBytes > self.maxBytes
+        {
+            self.evict(from: &state, forBytes: sizeBytes)
         }
-        state.cached[key] = Entry(value: value, loadedAt: loadedAt, sizeBytes: sizeBytes)
+        state.stores += 1
+        state.cached[key] = Entry(
+            value: value, loadedAt: loadedAt, sizeBytes: sizeBytes, owner: owner,
+            number: state.stores)
         state.sizeBytes += sizeBytes
     }
+
+    /// Evicts from the owners who hold the most (max-min fairness), beginning with their largest
+    /// and oldest values. It frees a quarter of the cache, so that the sorting is rare.
+    @usableFromInline func evict(from state: inout State, forBytes sizeBytes: Int) {
+        // A small value still takes one of `maxEntries`.
+        let minCost = self.maxBytes / self.maxEntries
+        var keys: [Key] = []
+        var ranks: [EvictionRank] = []
+        for (key, entry) in state.cached where entry.value != nil {
+            ranks.append(
+                EvictionRank(
+                    cost: max(entry.sizeBytes, minCost), age: state.stores - entry.number,
+                    owner: entry.owner, index: keys.count))
+            keys.append(key)
+        }
+        ranks.sort()
+        var held: [String: Int] = [:]
+        for index in ranks.indices {
+            ranks[index].cost += held[ranks[index].owner] ?? 0
+            held[ranks[index].owner] = ranks[index].cost
+        }
+        for rank in ranks.sorted(by: >) {
+            let count = state.cached.count - state.negativeKeys.count
+            let hasSpace = state.sizeBytes + sizeBytes <= self.maxBytes / 4 * 3
+            if hasSpace, count <= self.maxEntries * 3 / 4 { return }
+            state.remove(keys[rank.index])
+        }
+    }
+}
+
+/// Orders the values of a full `TTLCache`. The greatest is evicted first.
+private struct EvictionRank: Comparable {
+    /// At first the value's own cost, and then also that of its owner's lesser values.
+    var cost: Int
+    let age: UInt64
+    let owner: String
+    let index: Int
+
+    static func < (a: Self, b: Self) -> Bool { (a.cost, a.age) < (b.cost, b.age) }
 }
 
 /// Limits that apply while metadata is unavailable.
