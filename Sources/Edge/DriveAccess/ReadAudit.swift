@@ -8,7 +8,8 @@ import Telemetry
 /// Records file reads in the audit logs of drives.
 ///
 /// An edge aggregates reads, as one entry per user, client and file, and flushes them every 10
-/// seconds and when it shuts down. If it crashes, the reads since the last flush are lost.
+/// seconds and when it shuts down. A user's first read of a file in that period is committed after
+/// a second. A crash loses what isn't committed: the alternative is a commit before every read.
 /// Auditing never fails a read: entries that can't be kept or committed are dropped and counted.
 package final class ReadAudit: Sendable {
     private struct Key: Hashable, Sendable {
@@ -23,10 +24,13 @@ package final class ReadAudit: Sendable {
         /// The entry's position in its batch.
         let ordinal: Int
         let name: String
-        let first: Timestamp
+        var first: Timestamp
         var count: UInt32 = 0
 
-        mutating func add(_ more: UInt32) { self.count += min(more, .max - self.count) }
+        mutating func add(_ more: UInt32, at now: Timestamp) {
+            if self.count == 0 { self.first = now }
+            self.count += min(more, .max - self.count)
+        }
     }
 
     private struct State: Sendable {
@@ -36,9 +40,12 @@ package final class ReadAudit: Sendable {
         /// Admits those of cache nodes, which can invent reads and addresses.
         var relayed = FairQueue(capacity: 10_000, reserve: 4_000, maxWaiting: 0)
         var isFlushScheduled = false
+        /// The entries that `flushFirstReads` will commit.
+        var firstReads: [Key] = []
     }
 
     private static let period: Duration = .seconds(10)
+    private static let firstReadDelay: Duration = .seconds(1)
     private static let timeout: Duration = .seconds(30)
     private static let drainPollInterval: Duration = .milliseconds(10)
     /// Beyond this many entries from cache nodes, they have only the node's address.
@@ -95,6 +102,7 @@ package final class ReadAudit: Sendable {
             drive: drive, user: subject.user, item: item, address: origin.address,
             label: origin.label)
         let now = self.objects.environment.wallClock
+        var mustScheduleFirstReads = false
         let mustSchedule = self.state.withLock { state in
             if let relay, state.relayed.held >= Self.maxRelayedAddresses, state.reads[key] == nil {
                 key.address = relay
@@ -104,11 +112,22 @@ package final class ReadAudit: Sendable {
                     self.dropped.add()
                     return false
                 }
+                // Links and cache nodes can have a new address for each read, so theirs wait.
+                if relay == nil, subject.scope == nil {
+                    mustScheduleFirstReads = state.firstReads.isEmpty
+                    state.firstReads.append(key)
+                }
             }
             let first = Reads(ordinal: state.reads.count, name: name, first: now)
-            state.reads[key, default: first].add(count)
+            state.reads[key, default: first].add(count, at: now)
             defer { state.isFlushScheduled = true }
             return !state.isFlushScheduled
+        }
+        if mustScheduleFirstReads {
+            loop.spawn {
+                do { try await loop.sleep(for: Self.firstReadDelay) } catch { return }
+                self.flushFirstReads(on: loop)
+            }
         }
         guard mustSchedule else { return }
         loop.spawn {
@@ -143,6 +162,23 @@ package final class ReadAudit: Sendable {
 
     private func flush(on loop: any EventLoop) {
         let reads = self.state.withLock { exchange(&$0, with: State()).reads }
+        self.record(reads.filter { $0.value.count > 0 }, on: loop)
+    }
+
+    /// Commits the new entries. They stay in `reads`, so that repetitions wait for `flush`.
+    private func flushFirstReads(on loop: any EventLoop) {
+        let reads = self.state.withLock { state in
+            var reads: [Key: Reads] = [:]
+            for key in exchange(&state.firstReads, with: []) {
+                reads[key] = state.reads[key]
+                state.reads[key]?.count = 0
+            }
+            return reads
+        }
+        self.record(reads, on: loop)
+    }
+
+    private func record(_ reads: [Key: Reads], on loop: any EventLoop) {
         let ordered = reads.sorted { $0.value.ordinal < $1.value.ordinal }
         let byDrive = Dictionary(grouping: ordered, by: \.key.drive)
         for (drive, reads) in byDrive.sorted(by: { $0.key.text < $1.key.text }) {

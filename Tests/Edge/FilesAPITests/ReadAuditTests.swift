@@ -1,3 +1,4 @@
+import Formats
 import IORuntime
 import Node
 import Primitives
@@ -39,6 +40,20 @@ import Testing
             try await ben.eventually {
                 registry.exposition.contains("\nholdfast_audit_entries_dropped_total 1\n")
             }
+        }
+    }
+
+    @Test func `a first read is recorded after a second, and its repetitions together`() throws {
+        try APIClient.run { _, ben in
+            try await ben.create("ben/a")
+            for _ in 0..<3 {
+                try await ben.at(1).get("content/ben/a")
+                try await ben.wait(.milliseconds(1_200))
+                expectEqual(try await ben.auditLog("ben").count { $0 == "read ben a" }, 1)
+            }
+            try await ben.wait(.seconds(7))
+            let reads = try await ben.get("audit").list("entries").filter { $0["action"] == "read" }
+            expectEqual(reads.map { $0.value("count") }, [2, 1])
         }
     }
 }
