@@ -61,7 +61,7 @@ struct LeaderContext: Sendable {
 
     /// The duties of a data group's leader. Add a new one here.
     private static let duties: [any LeaderDuty.Type] = [
-        IdentityReview.self, AuditDelivery.self,
+        IdentityReview.self, DeliveryLoop<AuditDelivery>.self,
         Sweeper.self, Placer.self, ReferenceRecount.self, RowExpiry.self,
         RetentionSync.self,
         JobRecovery.self, SlotMover.self, BucketAccounting.self,
