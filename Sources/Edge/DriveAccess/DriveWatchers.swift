@@ -33,13 +33,13 @@ package final class DriveWatchers: Sendable {
     private static let sweepsPerRefresh = 5
 
     private let cluster: ClusterClient
-    private let streams: HeadCache
+    private let headCache: HeadCache
     private let state = Mutex(State())
 
     init(_ objects: ObjectAccess) {
         self.cluster = objects.metadata.cluster
-        self.streams = objects.streams
-        self.streams.watch { [weak self] update, _ in self?.heard(update) }
+        self.headCache = objects.headCache
+        self.headCache.watch { [weak self] update, _ in self?.heard(update) }
     }
 
     /// Starts watching drives. Every later change is reported until the caller calls `end`.
@@ -65,7 +65,7 @@ package final class DriveWatchers: Sendable {
             defer { state.isSweeping = true }
             return (watch, !state.isSweeping)
         }
-        for group in groups.sorted() { self.streams.follow(group) }
+        for group in groups.sorted() { self.headCache.follow(group) }
         if mustSweep { self.cluster.environment.loopRoles.background.spawn { await self.sweep() } }
         return watch
     }
@@ -113,7 +113,9 @@ package final class DriveWatchers: Sendable {
             let now = self.cluster.loop.now
             for watch in watches { watch.expire(at: now) }
             if round.isMultiple(of: Self.sweepsPerRefresh) { await self.refreshGroups(watches) }
-            for group in self.state.withLock({ $0.groups }).sorted() { self.streams.follow(group) }
+            for group in self.state.withLock({ $0.groups }).sorted() {
+                self.headCache.follow(group)
+            }
             let isOver = self.state.withLock { state in
                 if state.watches.isEmpty { (state.isSweeping, state.groups) = (false, []) }
                 return state.watches.isEmpty

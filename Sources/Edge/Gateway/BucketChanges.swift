@@ -8,14 +8,15 @@ import Primitives
 /// Carries out authorized changes to who may use a bucket and how long its objects last. It applies
 /// the administrators' rules to them, and records them in the owner's audit log.
 @Memberwise package struct BucketChanges {
-    package let authority: Authority
+    package let authorizer: BucketAuthorizer
     package let directory: UserDirectory
     /// The sender, or `nil` if the request is anonymous.
     package let principal: Principal?
     package let exchange: APIExchange
 
     private func handle(_ bucket: Bucket) -> BucketHandle {
-        let access = ObjectAccess(self.authority.access, authorization: self.exchange.authorization)
+        let access = ObjectAccess(
+            self.authorizer.access, authorization: self.exchange.authorization)
         return BucketHandle(bucket.name, of: access, deadline: self.exchange.deadline)
     }
 
@@ -75,7 +76,7 @@ import Primitives
             try await self.checkRetention(lock.defaultRetention?.period ?? .zero)
         case .events(let rules):
             // Not from the cache, which may lack a target that was just added.
-            let config = try await self.authority.access.metadata.cluster.config(
+            let config = try await self.authorizer.access.metadata.cluster.config(
                 deadline: self.exchange.deadline)
             let known = EventTarget.all(in: config[.bucketEvents]).map { $0.name }
             if let name = rules.map(\.arn.target).first(where: { !known.contains($0) }) {
@@ -105,7 +106,7 @@ import Primitives
     }
 
     private func requirePublicAccess() async throws {
-        guard try await self.authority.allowsPublicAccess(deadline: self.exchange.deadline) else {
+        guard try await self.authorizer.allowsPublicAccess(deadline: self.exchange.deadline) else {
             throw Refusal(
                 .forbidden, "An administrator has restricted links, which includes public buckets")
         }
@@ -137,7 +138,7 @@ import Primitives
         return summaries.map { summary in
             AuditEntry(
                 key == nil ? .bucketChanged : .objectChanged, by: user, from: origin,
-                at: self.authority.access.environment.wallClock,
+                at: self.authorizer.access.environment.wallClock,
                 name: name.prefix(bytes: CatalogLimits.itemNameBytes.upperBound),
                 details: [.changed: summary])
         }
@@ -171,7 +172,7 @@ import Primitives
     package func record(_ entries: [AuditEntry], for owner: OwnerID) async throws {
         guard !entries.isEmpty, let owner = UserName(owner.text) else { return }
         // The change may have ended the request's own authorization.
-        _ = try await self.authority.access.metadata.cluster.submit(
+        _ = try await self.authorizer.access.metadata.cluster.submit(
             RecordAudit(entries, in: owner.drive), deadline: self.exchange.deadline)
     }
 
@@ -179,7 +180,7 @@ import Primitives
     ///
     /// - Throws: `ClusterError` if the cluster's version is unknown.
     package func commandsRecord() async throws -> Bool {
-        try await self.authority.access.metadata.hasReached(
+        try await self.authorizer.access.metadata.hasReached(
             .secondRelease, deadline: self.exchange.deadline)
     }
 }

@@ -67,8 +67,8 @@ package final class ObjectAccess: ObjectStore {
         self.rules = access.rules
     }
 
-    /// The invalidation streams that this edge follows, for caches outside this module.
-    package var streams: HeadCache { self.currentObjects.heads }
+    /// Follows the invalidation streams, which caches outside this module watch too.
+    package var headCache: HeadCache { self.currentObjects.heads }
 
     /// Returns the rules for links, at most half a second old. They are never served stale (P2).
     package func linkRules(deadline: Instant) async throws -> LinkRules {

@@ -57,7 +57,7 @@ package struct S3API: EdgeAPI {
     }
 
     private let drives: DriveAccess
-    private let authority: Authority
+    private let authorizer: BucketAuthorizer
     private let authenticator: RequestAuthenticator
     private let users: UserAuthenticator
     private let region: String
@@ -71,7 +71,7 @@ package struct S3API: EdgeAPI {
         region: String, acceptsSigV2Headers: Bool
     ) {
         self.drives = drives
-        self.authority = Authority(drives.objects)
+        self.authorizer = BucketAuthorizer(drives.objects)
         self.authenticator = authenticator
         self.users = users
         self.region = region
@@ -141,7 +141,8 @@ package struct S3API: EdgeAPI {
             exchange: exchange,
             query: try S3Query(query, isPresigned: signed?.isPresigned ?? false),
             principal: principal, signature: signed,
-            stores: ObjectStores(self.drives, for: principal, exchange), authority: self.authority,
+            stores: ObjectStores(self.drives, for: principal, exchange),
+            authorizer: self.authorizer,
             directory: self.users.directory, region: self.region)
     }
 

@@ -4,7 +4,7 @@ import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// Translates S3's headers and parameters for `Authority`.
+/// Translates S3's headers and parameters for `BucketAuthorizer`.
 extension S3Request {
     /// The permission for the target. It throws 403 if there is none yet.
     var granted: Permission {
@@ -19,7 +19,7 @@ extension S3Request {
 
     var changes: BucketChanges {
         BucketChanges(
-            authority: self.authority, directory: self.directory, principal: self.principal,
+            authorizer: self.authorizer, directory: self.directory, principal: self.principal,
             exchange: self.exchange)
     }
 
@@ -104,7 +104,7 @@ extension S3Request {
         _ request: AccessRequest, and others: [S3Action] = [], in bucket: BucketName,
         _ headers: Headers
     ) async throws {
-        let permission = try await self.authority.authorize(
+        let permission = try await self.authorizer.authorize(
             self.principal, request, and: others, in: bucket, for: self.exchange)
         self.permission = permission
         try permission.checkOwner(headers.nonEmptyText("x-amz-expected-bucket-owner"))
@@ -122,7 +122,7 @@ extension S3Request {
         }
         if places.isEmpty { return bypasses }
         // With the deletions, since only the last decision is repeated while the request runs.
-        let all = try await self.authority.decide(
+        let all = try await self.authorizer.decide(
             granted + places.map { deletions[$0].request.with(.bypassGovernanceRetention) },
             of: self.principal, in: bucket.name, for: self.exchange)
         guard all.prefix(granted.count).allSatisfy(\.isGranted) else { throw AccessError.forbidden }

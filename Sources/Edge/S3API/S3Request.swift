@@ -16,7 +16,7 @@ import Signing
     /// What the signature says about the body, or `nil` for a form or an anonymous request.
     let signature: Requester?
     let stores: ObjectStores
-    let authority: Authority
+    let authorizer: BucketAuthorizer
     let directory: UserDirectory
     /// The value of `LocationConstraint`. Signatures may name any region.
     let region: String

@@ -43,7 +43,7 @@ extension SignedURLAPI {
         self.urls.allowed()
         exchange.identify(visitorOf: signer.grant.owner.text, link: claim.keyID)
         let owner = try await self.scopes.scope(of: bucket, deadline: exchange.deadline).owner
-        let permission = try await self.authority.authorize(
+        let permission = try await self.authorizer.authorize(
             owner, AccessRequest(.getObject, key), in: bucket, for: exchange)
         self.allowReuse(
             of: exchange, by: permission, until: policy.expirySeconds, network: policy.network)

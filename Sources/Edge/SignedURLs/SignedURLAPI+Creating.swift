@@ -117,7 +117,7 @@ extension SignedURLAPI {
         let open = try await self.access.buckets.open(
             wanted.bucket, deadline: exchange.deadline, bypassCache: true)
         let bucket = open.bucket
-        try await Authority(self.access) { _, _ in open.permissions }
+        try await BucketAuthorizer(self.access) { _, _ in open.permissions }
             .authorize(
                 requester.principal, AccessRequest(.manageSignedURLs), in: bucket.name,
                 for: exchange)

@@ -69,7 +69,7 @@ extension SignedURLAPI {
         of path: SignedURLPath, _ requester: Requester, _ exchange: APIExchange
     ) async throws -> BucketName {
         let bucket = try Self.bucket(of: path)
-        try await Authority(self.access).authorize(
+        try await BucketAuthorizer(self.access).authorize(
             requester.principal, AccessRequest(.manageSignedURLs), in: bucket, for: exchange)
         return bucket
     }

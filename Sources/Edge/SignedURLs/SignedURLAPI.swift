@@ -33,7 +33,7 @@ package final class SignedURLAPI: EdgeAPI {
 
     let environment: any Environment
     let access: ObjectAccess
-    let authority: Authority
+    let authorizer: BucketAuthorizer
     let cluster: ClusterClient
     let authenticator: RequestAuthenticator
     let urls: SignedURLAuthenticator
@@ -51,7 +51,7 @@ package final class SignedURLAPI: EdgeAPI {
         self.authenticator = authenticator
         self.urls = urls
         self.scopes = SignedURLScopes(environment: environment, source: access.buckets)
-        self.authority = Authority(access) { [scopes] in
+        self.authorizer = BucketAuthorizer(access) { [scopes] in
             try await scopes.scope(of: $0, deadline: $1).permissions
         }
         self.signers = SignerKeys(environment: environment, cluster: cluster)
@@ -112,7 +112,7 @@ package final class SignedURLAPI: EdgeAPI {
             visitorOf: scope.bucket.owner.text, link: String(signedURL.policy.id.rawValue))
         let method = exchange.head.method
         let request = try Self.request(exchange.head, for: key, under: signedURL.policy)
-        let permission = try await self.authority.authorize(
+        let permission = try await self.authorizer.authorize(
             scope.owner, request, in: bucket, for: exchange)
         switch method {
         case .get, .head:

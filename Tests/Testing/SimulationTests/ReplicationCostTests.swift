@@ -138,7 +138,7 @@ struct ReplicationCostTests {
             let slot = testbed.client.bucket.slot
             let group = try #require(try testbed.node(0).cluster.group(owning: slot))
             for index in 0..<5 {
-                let streams = try testbed.node(index).access.streams
+                let streams = try testbed.node(index).access.headCache
                 streams.watch { _, _ in last.value.withLock { $0[index] = simulator.now } }
                 streams.follow(group)
             }

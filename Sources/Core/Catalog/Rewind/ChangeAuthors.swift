@@ -18,14 +18,14 @@ struct ChangeAuthors {
     }
 
     /// - Parameter action: What happened, or `nil` for an item that left its place.
-    mutating func deed(
+    mutating func action(
         _ action: AuditAction?, _ change: VersionID, at time: Timestamp
-    ) throws(StoreError) -> RewindActivity.Deed? {
+    ) throws(StoreError) -> RewindActivity.Action? {
         guard let entry = try self.entry(of: change, at: time) else { return nil }
         let isOwn = entry.user == self.subject.user && self.subject.scope == nil
         let isExit = [.deleted, .renamed, .restored].contains(entry.action)
-        return RewindActivity.Deed(
-            action: action ?? (isExit ? entry.action : .moved), user: entry.user,
+        return RewindActivity.Action(
+            kind: action ?? (isExit ? entry.action : .moved), user: entry.user,
             device: isOwn || self.readsAuditLog ? entry.origin.device : "")
     }
 

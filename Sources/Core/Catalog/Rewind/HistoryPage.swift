@@ -28,7 +28,7 @@ import Wire
 
     @Wire struct Event: WireMessage, Equatable {
         let time: Timestamp
-        let deed: RewindActivity.Deed?
+        let action: RewindActivity.Action?
         let name: ItemName
         /// When the replaced content was saved, if the event is an overwrite.
         var saved: Timestamp?

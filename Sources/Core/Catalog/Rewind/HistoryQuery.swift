@@ -80,9 +80,10 @@ private struct HistoryWalk {
             guard let old = try self.next(Tables.fileVersions.prefix(name, folder)) else { return }
             // An imported version was replaced in another drive.
             if old.readers.isEmpty, old.isReadable(by: self.query.subject, with: access) {
-                let deed = try self.authors.deed(.changed, old.replacedChange, at: old.replaced)
+                let action = try self.authors.action(.changed, old.replacedChange, at: old.replaced)
                 let event = HistoryPage.Event(
-                    time: old.replaced, deed: deed, name: file.name, saved: old.file.head.modified)
+                    time: old.replaced, action: action, name: file.name,
+                    saved: old.file.head.modified)
                 self.budget.step(adding: event, to: &page.events)
             }
             return
@@ -98,8 +99,9 @@ private struct HistoryWalk {
             return
         }
         if self.query.listsEvents {
-            let deed = try self.authors.deed(nil, tombstone.change, at: tombstone.time)
-            let event = HistoryPage.Event(time: tombstone.time, deed: deed, name: tombstone.name)
+            let action = try self.authors.action(nil, tombstone.change, at: tombstone.time)
+            let event = HistoryPage.Event(
+                time: tombstone.time, action: action, name: tombstone.name)
             self.budget.step(adding: event, to: &page.events)
             return
         }
@@ -133,10 +135,10 @@ private struct HistoryWalk {
     ) throws(StoreError) {
         let first = page.firstUndone
         if self.query.listsEvents, item.created > self.query.time {
-            let deed =
+            let action =
                 access.seesHistory(at: item.createdChange)
-                ? try self.authors.deed(.created, item.createdChange, at: item.created) : nil
-            let event = HistoryPage.Event(time: item.created, deed: deed, name: item.name)
+                ? try self.authors.action(.created, item.createdChange, at: item.created) : nil
+            let event = HistoryPage.Event(time: item.created, action: action, name: item.name)
             self.budget.step(adding: event, to: &page.events)
         }
         guard let file = item.file else {

@@ -7,8 +7,8 @@ import Wire
 /// overwritten. So each wave of overwrites can be undone by itself.
 public struct RewindActivity: Sendable {
     /// Who did what.
-    @Wire public struct Deed: WireMessage, Equatable {
-        public let action: AuditAction
+    @Wire public struct Action: WireMessage, Equatable {
+        public let kind: AuditAction
         public let user: UserName
         /// Empty for other users' devices, unless the reader manages the drive.
         @Limit(RequestOrigin.maxDeviceBytes) public let device: String
@@ -18,30 +18,30 @@ public struct RewindActivity: Sendable {
         public var first: Timestamp
         public var last: Timestamp
         public var count: UInt64 = 1
-        /// Up to `maxDeeds`, each with the name of one of its items.
-        public fileprivate(set) var deeds: [(deed: Deed, count: UInt64, name: String)] = []
+        /// Up to `maxActions`, each with the name of one of its items.
+        public fileprivate(set) var actions: [(action: Action, count: UInt64, name: String)] = []
         /// When the newest of the contents that it replaced was saved, in milliseconds.
         fileprivate var replaced = Int64.min
 
         fileprivate func merging(_ other: Burst) -> Burst {
-            var deeds = self.deeds
-            for new in other.deeds {
-                if let index = deeds.firstIndex(where: { $0.deed == new.deed }) {
-                    deeds[index].count += new.count
-                } else if deeds.count < RewindActivity.maxDeeds {
-                    deeds.append(new)
+            var actions = self.actions
+            for new in other.actions {
+                if let index = actions.firstIndex(where: { $0.action == new.action }) {
+                    actions[index].count += new.count
+                } else if actions.count < RewindActivity.maxActions {
+                    actions.append(new)
                 }
             }
             return Burst(
                 first: min(self.first, other.first), last: max(self.last, other.last),
-                count: self.count + other.count, deeds: deeds,
+                count: self.count + other.count, actions: actions,
                 replaced: max(self.replaced, other.replaced))
         }
 
         fileprivate func isContinued(by next: Burst) -> Bool {
-            let isSameDevice = next.deeds.allSatisfy { new in
-                self.deeds.contains {
-                    $0.deed.user == new.deed.user && $0.deed.device == new.deed.device
+            let isSameDevice = next.actions.allSatisfy { new in
+                self.actions.contains {
+                    $0.action.user == new.action.user && $0.action.device == new.action.device
                 }
             }
             return next.first < self.last + (isSameDevice ? RewindActivity.pause : .seconds(1))
@@ -49,7 +49,7 @@ public struct RewindActivity: Sendable {
         }
     }
 
-    private static let maxDeeds = 12
+    private static let maxActions = 12
     static let pause: Duration = .seconds(30)
     /// Content that lasts less is a step of one save, such as a WebDAV client's empty file.
     private static let minLifetime: Duration = .seconds(1)
@@ -65,7 +65,7 @@ public struct RewindActivity: Sendable {
     public mutating func add(_ page: HistoryPage, after start: Timestamp) {
         for event in page.events where event.time > start {
             var change = Burst(first: event.time, last: event.time)
-            if let deed = event.deed { change.deeds = [(deed, 1, event.name.description)] }
+            if let action = event.action { change.actions = [(action, 1, event.name.description)] }
             if let saved = event.saved, event.time >= saved + Self.minLifetime {
                 change.replaced = saved.milliseconds
             }

@@ -56,9 +56,9 @@ enum OwnBucketOperations {
     static func create(_ request: FilesRequest) async throws {
         let document = try await request.document(allowing: ["name"])
         let (name, principal) = (try document.bucket("name"), Principal(of: try request.caller))
-        let (authority, deadline) = (Authority(request.drives.objects), request.deadline)
-        try await authority.authorizeCreation(of: name, by: principal, deadline: deadline)
-        let drive = try await authority.drive(
+        let (authorizer, deadline) = (BucketAuthorizer(request.drives.objects), request.deadline)
+        try await authorizer.authorizeCreation(of: name, by: principal, deadline: deadline)
+        let drive = try await authorizer.drive(
             charging: name, ownedBy: principal.owner, deadline: deadline)
         let creation = try await request.drives.objects.buckets.createBucket(
             name, owner: principal.owner, chargedTo: drive,
@@ -118,9 +118,10 @@ enum OwnBucketOperations {
             throw unknown
         }
         let changes = BucketChanges(
-            authority: Authority(access), directory: request.users.directory, principal: principal,
+            authorizer: BucketAuthorizer(access), directory: request.users.directory,
+            principal: principal,
             exchange: request.exchange)
-        try await changes.authority.authorize(
+        try await changes.authorizer.authorize(
             principal, AccessRequest(action), in: name, for: request.exchange)
         try await changes.apply(plan(bucket), derivedFrom: bucket)
         await request.respond(.noContent)

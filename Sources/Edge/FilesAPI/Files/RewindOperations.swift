@@ -19,10 +19,10 @@ enum RewindOperations {
             try await rewind.activity()
         }
         let bursts = activity.bursts.map { burst in
-            let actions = burst.deeds.map {
+            let actions = burst.actions.map {
                 RewindActivityDocument.Action(
-                    action: "\($0.deed.action)", username: $0.deed.user.text,
-                    device: $0.deed.device, count: $0.count, name: $0.name)
+                    action: "\($0.action.kind)", username: $0.action.user.text,
+                    device: $0.action.device, count: $0.count, name: $0.name)
             }
             return RewindActivityDocument.Burst(
                 firstAt: ISOTime.text(burst.first), lastAt: ISOTime.text(burst.last),

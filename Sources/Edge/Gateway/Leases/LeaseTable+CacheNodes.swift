@@ -191,7 +191,8 @@ extension LeaseTable {
             return recent?.first ?? now
         }
         let groups = self.allGroups
-        while self.streams.confirmedTime(of: groups).map({ since - $0 > LiveAuthorization.period })
+        while self.headCache.confirmedTime(of: groups).map({ since - $0 > LiveAuthorization.period }
+        )
             ?? true, loop.now - since < MetadataOutage.timeout
         {
             do { try await loop.sleep(for: .milliseconds(2)) } catch { return }
@@ -224,7 +225,7 @@ extension LeaseTable {
         for _ in 0..<ticks {
             let next = LogIndex(position.sequence).next
             if await waiters.wait(for: next, atMost: Self.pollTick, on: loop) { break }
-            _ = self.streams.confirmedTime(of: self.allGroups)
+            _ = self.headCache.confirmedTime(of: self.allGroups)
         }
         // The response confirms what it doesn't revoke, and after an outage the last check is old.
         while isResuming, loop.now - began < Self.pollTick,
@@ -234,7 +235,7 @@ extension LeaseTable {
         }
         // Read the confirmations first, so that the drops are at least as recent.
         let confirmations = self.allGroups.compactMap { group in
-            self.streams.confirmedTime(of: [group]).map {
+            self.headCache.confirmedTime(of: [group]).map {
                 FeedResponse.Confirmation(group: group, offset: $0 - began)
             }
         }

@@ -49,7 +49,7 @@ package final class LeaseTable: Sendable {
     private static let maxStaleness: Duration = .seconds(1)
 
     let access: ObjectAccess
-    let streams: HeadCache
+    let headCache: HeadCache
     let state: Mutex<State>
     /// Hides the names of tenants from cache nodes.
     private let pseudonymKey: [UInt8]
@@ -65,7 +65,7 @@ package final class LeaseTable: Sendable {
         self.urls = urls
         self.pseudonymKey = access.environment.randomBytes(16)
         self.access = access
-        self.streams = access.streams
+        self.headCache = access.headCache
         let epoch = access.environment.randomNumber() | 1
         self.state = Mutex(State(index: LeaseIndex(capacityBytes: capacityBytes, epoch: epoch)))
         self.issued = registry.counter(
@@ -73,7 +73,7 @@ package final class LeaseTable: Sendable {
         self.hits = registry.counter(
             "holdfast_edge_lease_hits_total",
             help: "Requests that the edge served from a ready response, without their API.")
-        self.streams.watch { [weak self] update, group in self?.heard(update, of: group) }
+        self.headCache.watch { [weak self] update, group in self?.heard(update, of: group) }
     }
 
     // MARK: Requests
@@ -99,7 +99,7 @@ package final class LeaseTable: Sendable {
         else { return false }
         if hit.needsReadIndex {
             for group in hit.lease.options?.groups ?? [] {
-                guard await self.streams.catchUp(with: group) else { return false }
+                guard await self.headCache.catchUp(with: group) else { return false }
             }
             guard self.state.withLock({ $0.index.isWatched(hit.lease) }) else { return false }
         }
@@ -112,12 +112,12 @@ package final class LeaseTable: Sendable {
     package func find(_ reuseKey: ReuseKey, for request: HTTPRequest, at now: Instant) -> Hit? {
         let key = LeaseIndex.Key.request(reuseKey)
         guard let lease = self.state.withLock({ $0.index.find(key) }), let options = lease.options,
-            let confirmed = self.streams.confirmedTime(of: options.groups)
+            let confirmed = self.headCache.confirmedTime(of: options.groups)
         else { return nil }
         let use = LeaseUse(.reused, age: now - lease.issued, staleness: now - confirmed)
         // Hits let the API's caches go cold, so it would make the URLs of buckets wait in an
         // outage.
-        guard use.age < options.lifetime, use.staleness < self.streams.boundedAge,
+        guard use.age < options.lifetime, use.staleness < self.headCache.boundedAge,
             options.isInBucket || use.staleness < Self.maxStaleness,
             self.allows(request, options.reuse)
         else { return nil }
@@ -261,7 +261,7 @@ package final class LeaseTable: Sendable {
             return (lease, options == nil ? nil : node.map(index.position), isInDoubt)
         }
         // This starts following the groups, and confirms them for the next request.
-        _ = self.streams.confirmedTime(of: options?.groups ?? [])
+        _ = self.headCache.confirmedTime(of: options?.groups ?? [])
         if isInDoubt {
             let loop = exchange.loop
             loop.spawn { await self.recheck(lease, on: loop, isCurrent) }

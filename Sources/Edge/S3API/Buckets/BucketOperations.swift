@@ -30,12 +30,12 @@ package enum BucketOperations {
         }
         let settings = try self.settings(request.headers)
         let tags = try self.tags(in: await request.collectBody())
-        try await request.authority.authorizeCreation(
+        try await request.authorizer.authorizeCreation(
             of: name, by: principal, deadline: request.deadline)
         var changes: [ConfigureBucket.Change] = settings.isListable ? [.acl(isPublic: true)] : []
         if let lock = settings.objectLock { changes.append(.objectLock(lock)) }
         for change in changes { try await request.changes.check(change, from: BucketSettings()) }
-        let drive = try await request.authority.drive(
+        let drive = try await request.authorizer.drive(
             charging: name, ownedBy: principal.owner, deadline: request.deadline)
         let entries = request.changes.entries(
             changes.map(\.summary), in: name, ownedBy: principal.owner)

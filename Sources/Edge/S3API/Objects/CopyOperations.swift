@@ -11,7 +11,7 @@ package enum CopyOperations {
         ObjectHead, Permission
     ) {
         let name = source.name
-        let permission = try await request.authority.authorize(
+        let permission = try await request.authorizer.authorize(
             request.principal, AccessRequest(.getObject, name.key, version: source.version),
             in: name.bucket, for: request.exchange)
         try permission.checkOwner(

@@ -39,7 +39,7 @@ enum DeleteObjectsOperation {
             access.precondition = item.precondition
             return access
         }
-        let all = try await request.authority.decide(
+        let all = try await request.authorizer.decide(
             wanted, of: request.principal, in: bucket, for: request.exchange)
         request.permission = all.first(where: \.isGranted)
         try request.granted.checkOwner(request.headers.nonEmptyText("x-amz-expected-bucket-owner"))

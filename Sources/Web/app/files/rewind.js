@@ -154,7 +154,7 @@ function burstRow({to, first_at: time, changes, actions: done = []}, select) {
     return element("label", {},
         element("input", {type: "radio", name: "burst", onchange: () => select(to)}),
         done.length > 0 ? faceOf(done[0].username) : element("span", {class: "avatar soft"}, icon("rewind")),
-        element("span", {class: "rewind-deeds"}, lines.length > 0 ? lines : element("span", {},
+        element("span", {class: "rewind-summary"}, lines.length > 0 ? lines : element("span", {},
             changes ? format.count(changes, "change") : "Your last rewind", element("small", {}, format.exactDate(time)))));
 }
 

@@ -10,7 +10,7 @@ import Signing
 
 /// Authorizes operations on buckets, for the S3 and signed URL APIs. The APIs for drives don't use
 /// it, because the drive's group checks each of their operations.
-package struct Authority: Sendable {
+package struct BucketAuthorizer: Sendable {
     /// Returns a bucket's permissions, as fresh as a revocation must be.
     package typealias Source =
         @Sendable (BucketName, _ deadline: Instant) async throws -> BucketPermissions
