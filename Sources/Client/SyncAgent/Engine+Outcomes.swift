@@ -125,6 +125,7 @@ extension Engine {
     // MARK: Failures
 
     private func fail(_ work: Work, _ error: ItemError, in lane: JobLane) {
+        if work.isRefusedFolderMode(error) { return self.trees.didRefuseFolderMode(work.entry.id) }
         self.fail(work.entry.id, error)
         // A write through a memory mapping can change a file without changing its stamp.
         if error == .changed, work.operation == .upload {
