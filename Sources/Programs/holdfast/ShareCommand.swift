@@ -62,7 +62,7 @@ struct ShareCommand {
             }
             throw CommandError.failed(
                 "\(user) still has access to \(file.path) as \(other.role) of "
-                    + "\(other.through.path): holdfast unshare \(other.through.path) \(user)")
+                    + "\(other.through.path): holdfast unshare /\(other.through.id) \(user)")
         })
 
     private enum Action {
@@ -148,7 +148,8 @@ struct ShareCommand {
         case .share(let path, let user, let role, let expires):
             let file = try await drives.file(named: path)
             try await drives.share(file, with: user, as: role, expires: expires)
-            return Self.say("\(user) now has the \(role) role on \(file.path)")
+            // The recipient may not see the folders above the item, so only its ID leads there.
+            return Self.say("\(user) now has the \(role) role on '\(file.name)', at /\(file.id)")
         case .answer(let name, let isAccepted):
             return try await Self.answer(name, isAccepted: isAccepted, drives)
         }
@@ -158,7 +159,7 @@ struct ShareCommand {
         _ name: String, isAccepted: Bool, _ drives: DriveClient
     ) async throws(FileClientError) -> Int32 {
         let files = try await drives.sharedWithMe().map(\.file).filter {
-            [$0.id, $0.path, $0.name, $0.name + "/"].contains(name)
+            [$0.id, "/\($0.id)", $0.path, "/\($0.path)", $0.name, "\($0.name)/"].contains(name)
         }
         guard let file = files.first, files.allSatisfy({ $0.id == file.id }) else {
             ErrorLine.write(
@@ -167,7 +168,8 @@ struct ShareCommand {
             return ExitStatus.failure
         }
         try await drives.answerShare(of: file.id, isAccepted: isAccepted)
-        return Self.say("\(isAccepted ? "Accepted" : "Declined") \(file.name)")
+        return Self.say(
+            isAccepted ? "accepted '\(file.name)', at /\(file.path)" : "declined '\(file.name)'")
     }
 
     private static func say(_ text: String) -> Int32 {
@@ -232,7 +234,9 @@ struct ShareCommand {
             var name = file.name + (file.isFolder ? "/" : "")
             if let team = share.team { name += " (with \(team))" }
             if share.state != "accepted" { name += " (\(share.state))" }
-            return (json, [share.sharedBy, role, ListTime.text(share.sharedAt), file.path, name])
+            // Without the slash, the name of a drive is refused until its share is accepted.
+            let path = "/\(file.path)"
+            return (json, [share.sharedBy, role, ListTime.text(share.sharedAt), path, name])
         }
         return self.write(rows: rows)
     }

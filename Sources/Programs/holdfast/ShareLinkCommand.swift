@@ -127,7 +127,7 @@ struct ShareLinkCommand {
 
     private static func notFound(_ id: String, _ file: FileDocument) -> Int32 {
         ErrorLine.write(
-            "link \(id) not found; see holdfast link \(file.path) --list")
+            "link \(id) not found; see holdfast link /\(file.id) --list")
         return ExitStatus.notFound
     }
 

@@ -261,3 +261,17 @@ def test_a_link_can_be_copied_after_the_master_key_is_replaced(own_cluster):
         own_cluster.kill(node)
     own_cluster.start(*own_cluster.nodes)
     assert user.at(1).send("POST", f"{links}/{link['id']}/reveal")["path"] == link["path"]
+
+
+@pytest.mark.parametrize("shared, below", [("/notes", "/plan"), ("/notes/plan", ""), ("", "/notes/plan")])
+def test_the_recipient_can_use_every_path_that_share_prints(ada, bob, plan, shared, below):
+    path = ada.run("share", ada.name + shared, bob).split()[-1]
+    listed = wait_for("bob sees the share", lambda: bob.run("share", "--with-me"))
+    assert bob.run("cat", path + below) == "first"
+    assert bob.run("cat", listed.split()[-3] + below) == "first"
+    assert bob.run("cat", bob.run("share", "accept", path).split()[-1] + below) == "first"
+
+
+def test_the_command_that_unshare_suggests_works_for_a_name_with_a_space(ada, bob, work):
+    ada.run(*ada.stderr(FAILED, "unshare", "team work/inner", bob).split(": holdfast ")[1].split())
+    assert ada.json("share", "--by-me") == []
