@@ -242,7 +242,10 @@ enum ClientCommand {
             display.end()
             signals.close()
         }
-        try await work()
+        do { try await work() } catch {
+            display.progress.aborted()
+            throw error
+        }
         display.warnIfNoFiles()
     }
 }

@@ -57,18 +57,20 @@ enum GetCommand {
                 status = try await ClientCommand.forEach(zip(sources, paths)) {
                     source async throws(FileClientError) in
                     let (text, path) = source
-                    guard let drives = client.drives, path.home != .bucket else {
-                        return try await client.get(
-                            path, into: destination, options: wanted, progress: progress,
+                    try await progress.countingSource { () async throws(FileClientError) in
+                        guard let drives = client.drives, path.home != .bucket else {
+                            return try await client.get(
+                                path, into: destination, options: wanted, progress: progress,
+                                report: display.report)
+                        }
+                        let item = try await DriveOperand(path, typedAs: text, drives)
+                        if target.changesOnRepeat(item.name, isFolder: item.file.isFolder) {
+                            display.resume(withContentsOf: text)
+                        }
+                        try await client.get(
+                            item, to: target, options: wanted, progress: progress,
                             report: display.report)
                     }
-                    let item = try await DriveOperand(path, typedAs: text, drives)
-                    if target.changesOnRepeat(item.name, isFolder: item.file.isFolder) {
-                        display.resume(withContentsOf: text)
-                    }
-                    try await client.get(
-                        item, to: target, options: wanted, progress: progress,
-                        report: display.report)
                 }
             }
             return status == ExitStatus.success ? display.exitStatus : status

@@ -7,7 +7,7 @@ import Synchronization
 /// otherwise as a line every few seconds.
 final class ProgressDisplay: Sendable {
     private let environment: RealEnvironment
-    private let progress: TransferProgress
+    let progress: TransferProgress
     private let isQuiet: Bool
     private let isTerminal = Terminal.isTerminal(.errors)
     private let state: Mutex<State>

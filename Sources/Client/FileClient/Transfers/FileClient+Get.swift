@@ -30,7 +30,7 @@ extension FileClient {
                         try await PartialDownload.createFolders(
                             PartialDownload.folders(of: name + "/"), in: directory, self.environment
                         )
-                        progress.finished()
+                        progress.excluded(bytes: object.sizeBytes)
                     }
                 }
             }

@@ -12,6 +12,8 @@ package final class TransferProgress: Sendable {
         package var isTotalKnown = false
         /// The number of sources that are still being listed.
         fileprivate var searchesLeft = 1
+        /// Whether an error has ended the whole transfer.
+        var isAborted = false
         package var filesDone = 0
         package var filesFailed = 0
         package var filesSkipped = 0
@@ -41,6 +43,33 @@ package final class TransferProgress: Sendable {
     }
 
     package var counts: Counts { self.state.withLock { $0 } }
+
+    /// Runs the transfer of one source. If that fails before any of its files does, such as for a
+    /// missing path, the source counts as one failed file.
+    ///
+    /// - Throws: The error of `work`.
+    package func countingSource(_ work: () async throws(FileClientError) -> Void)
+        async throws(FileClientError)
+    {
+        let before = self.counts
+        do throws(FileClientError) { try await work() } catch {
+            guard !error.isFatal else { throw error }
+            if self.counts.filesFailed == before.filesFailed {
+                self.found(files: 1, bytes: 0)
+                self.failed(bytes: 0)
+            }
+            if self.counts.searchesLeft == before.searchesLeft { self.foundAll() }
+            throw error
+        }
+    }
+
+    /// Records that an error has ended the transfer, which also fails the files that were waiting.
+    package func aborted() {
+        self.state.withLock {
+            $0.isAborted = true
+            $0.filesFailed = max($0.filesFailed, $0.files - $0.filesDone - $0.filesUnchanged)
+        }
+    }
 
     func found(files: Int, bytes: UInt64) {
         self.state.withLock {

@@ -90,7 +90,8 @@ package struct TransferText: Sendable {
         let keptInParts = counts.bytesKept - counts.bytesUnchanged
         if keptInParts > 0 { text += "; \(Self.size(keptInParts)) already at the destination" }
         if counts.filesUnchanged > 0 { text += "; \(counts.filesUnchanged) unchanged" }
-        if counts.filesFailed > 0 { text += "; \(counts.filesFailed) failed" }
+        let bound = counts.isAborted && !counts.isTotalKnown ? "at least " : ""
+        if counts.filesFailed > 0 { text += "; \(bound)\(counts.filesFailed) failed" }
         if counts.filesSkipped > 0 { text += "; \(counts.filesSkipped) skipped" }
         return text
     }

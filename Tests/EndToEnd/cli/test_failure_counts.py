@@ -1,0 +1,20 @@
+"""The summary of a transfer in which something fails."""
+
+from cli.shell import NOT_FOUND
+
+
+def test_get_counts_each_source_that_fails(ada, plan):
+    ada.run("mkdir", "notes/empty")
+    ada.put("blocked", "text")
+    (ada.home / "out/blocked").mkdir(parents=True)
+    *errors, summary = ada.stderr(NOT_FOUND, "get", "missing", "notes", "blocked", "out").splitlines()
+    assert len(errors) == 2
+    assert summary.startswith("downloaded 1 file,") and summary.endswith("; 2 failed")
+
+
+def test_a_transfer_that_stops_counts_the_files_that_it_never_began(new_shell):
+    user = new_shell("full", "--quota", "1000")
+    (user.home / "many").mkdir()
+    for number in range(100):
+        user.write(f"many/{number}", "x" * 2000)
+    assert "; 100 failed" in user.attempt("put", "many").stderr
