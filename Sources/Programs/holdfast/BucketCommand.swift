@@ -39,6 +39,14 @@ enum BucketCommand {
         }.unless(.alreadyExists) { call in
             try await BucketClient(call.drives()).buckets().contains { $0.name == call.operands[0] }
         },
+        Verb(
+            "delete", "BUCKET", help: "delete an empty bucket, and its unfinished uploads",
+            run: Self.delete
+        ).unless(.alreadyAbsent) { call in
+            try await BucketClient(call.drives()).buckets().allSatisfy {
+                $0.name != call.operands[0]
+            }
+        },
         Verb("public", "BUCKET", help: "let anyone download its objects, but not list them") {
             call in
             try await BucketClient(call.drives()).setPublic(true, call.operands[0])
@@ -76,6 +84,24 @@ enum BucketCommand {
             try await BucketClient(call.drives()).keys().allSatisfy { $0.id != call.operands[0] }
         },
     ]
+
+    private static func delete(_ call: Invocation) async throws {
+        let name = call.operands[0]
+        // With a key after the name, the same request would delete an object.
+        guard BucketName(name) != nil else {
+            throw CommandError.usage("invalid bucket name '\(name)'")
+        }
+        let drives = try await call.drives()
+        guard try await !drives.names().contains(name) else {
+            throw CommandError.usage("\(name) is a drive, not a bucket")
+        }
+        guard try await BucketClient(drives).deleteIfEmpty(name) else {
+            throw CommandError.failed(
+                "\(name) is not empty; to delete it permanently with all objects and versions, "
+                    + "run holdfast rm -r --versions /\(name)", code: .refused)
+        }
+        try OutputLine.report("deleted the bucket \(name)")
+    }
 
     private static func expire(_ call: Invocation) async throws {
         let (name, days) = (call.operands[0], Int(call.operands[1]))

@@ -2,7 +2,7 @@
 
 import json
 
-from cli.shell import DENIED, USAGE
+from cli.shell import DENIED, FAILED, NOT_FOUND, USAGE
 from s3.client import fetch
 from support.cluster import unique, wait_for
 
@@ -41,3 +41,20 @@ def test_a_bucket_is_managed_and_passes_to_a_new_owner(cluster, ada, bob):
     assert name in cluster.admin("user", "remove", ada.name, "--transfer-to", bob.name)
     assert [(line["name"], line["size"], line["expiry"]) for line in bob.json("bucket", "list")] == [(name, 5, [])]
     wait_for("the URL is revoked", lambda: fetch(url).status == 403)
+
+
+def test_only_an_empty_bucket_is_deleted_and_only_by_its_owner(ada, bob):
+    name = unique("app")
+    ada.allow_buckets()
+    ada.run("bucket", "create", name)
+    ada.put(f"{name}/a", "hello")
+    assert "is not empty" in ada.stderr(FAILED, "bucket", "delete", name, "--if-needed")
+    assert "invalid bucket name" in ada.stderr(USAGE, "bucket", "delete", f"{name}/a")
+    assert "is a drive" in ada.stderr(USAGE, "bucket", "delete", ada, "--if-needed")
+    assert ada.run("cat", f"{name}/a") == "hello"
+
+    ada.run("rm", f"{name}/a")
+    bob.stderr(DENIED, "bucket", "delete", name)
+    ada.run("bucket", "delete", name)
+    assert ada.json("bucket", "list") == []
+    ada.stderr(NOT_FOUND, "bucket", "delete", name)

@@ -59,6 +59,8 @@ bucket list | name
 bucket key create box | secret key>key
 bucket key list | id
 bucket key delete {key} | ok | already-absent
+bucket create spare | ok | already-exists
+bucket delete spare | ok | already-absent
 key create ada --id HFOPADA1 | secret | already-exists
 key disable HFOPADA1 | ok
 key enable HFOPADA1 | ok

@@ -24,6 +24,21 @@ package struct BucketClient {
         _ = try await self.api.send(.post, ["buckets"], ["name": .text(name)], about: name)
     }
 
+    /// Deletes a bucket, or returns `false` if it has objects, versions or delete markers.
+    ///
+    /// - Throws: `.refused` if there is no such bucket, or the user may not delete it.
+    package func deleteIfEmpty(_ name: String) async throws(FileClientError) -> Bool {
+        do throws(FileClientError) {
+            try await ObjectClient(edges: self.api.edges).remove(RemotePath(bucket: name))
+            return true
+        } catch {
+            if case .refused(let refusal, _) = error, refusal.code == "BucketNotEmpty" {
+                return false
+            }
+            throw error
+        }
+    }
+
     package func setPublic(_ isPublic: Bool, _ name: String) async throws(FileClientError) {
         _ = try await self.api.send(
             .put, ["buckets", name, "access"], ["public": .bool(isPublic)], about: name)
