@@ -221,7 +221,7 @@ let table = """
         SyncPlan
 
     Sources/Programs/Export: Backup Catalog ChunkProtocol ChunkStore Consensus Cryptography
-        IORuntime MetaNode ObjectAccess OrderedStorage Placement Primitives Wire
+        IORuntime MetaNode OrderedStorage Placement Primitives Wire
     Sources/Programs/Node: ACME Backup CacheNode CachePolicy Catalog ChunkProtocol ChunkStore
         ClusterClient Consensus Cryptography DriveAccess EdgeNode Formats Gateway HTTPSyntax
         HTTPTransport Health IORuntime Mail MetaNode ObjectAccess OrderedStorage PeerTransport

@@ -3,7 +3,6 @@ import ChunkProtocol
 import Cryptography
 import FileClient
 import IORuntime
-import ObjectAccess
 import OrderedStorage
 import Primitives
 import Wire
@@ -159,13 +158,10 @@ package struct BackupVerification: Sendable {
         let chunk = try await reader.chunk(name, checksum: reference.chunk.checksum)
         guard let key = reference.key else { return }
         let isAuthentic = await reader.blobs.repository.environment.blocking(.compute) {
-            guard let layout = SealedLayout(plainBytes: Int(reference.chunk.plainLength)),
-                layout.frameCount == chunk.frames.count
-            else { return false }
-            let codec = FrameCodec(chunk: name, bucketKey: key)
-            return chunk.frames.slices(of: chunk.bytes).enumerated().allSatisfy {
-                codec.open($0.offset, $0.element, layout) != nil
-            }
+            var decryptor = ChunkDecryptor(reference.chunk, key: key)
+            decryptor?.add(StoredCopy(name, frames: chunk.frames, body: chunk.bytes)) { _, _ in }
+            return decryptor?.missingBytes == 0
+                && decryptor?.layout.frameCount == chunk.frames.count
         }
         guard isAuthentic else {
             throw .damaged("chunk \(name) of \(reference.bucket) was corrupt when it was copied")

@@ -128,7 +128,7 @@ package struct FileExport: Sendable {
             let reason = "cannot decrypt its key: \(error)"
             return self.report(.unreadable(walk.root.text, reason: reason))
         }
-        let content = FileDecryptor(bucket.name, key: key, in: CatalogView(state), for: self)
+        let content = FileDecryptor(bucket.name, key: key, in: state, for: self)
         while !walk.isFinished {
             let page: [FileWalk.Entry]
             (page, walk) = await self.environment.blocking(.disk) { [walk] in

@@ -69,19 +69,11 @@ extension RowSource {
         return (drive.text + path, isPresent)
     }
 
-    /// Returns a manifest's root, if it exists, and the chunks of all its parts in order.
-    func content(
-        _ id: ManifestID, in bucket: BucketName, isNested: Bool = false
-    ) async throws(BackupError) -> (root: Manifest?, chunks: [ChunkReference]) {
-        var (root, chunks): (Manifest?, [ChunkReference]) = (nil, [])
-        for (_, _, row) in try await self.all(FileRows.manifest(id, in: bucket)) {
-            guard row.follow(&root) else { continue }
-            chunks += row.chunks
-            if let inner = row.nested, !isNested {
-                chunks += try await self.content(inner, in: bucket, isNested: true).chunks
-            }
+    func content(_ id: ManifestID, in bucket: BucketName) async throws(BackupError) -> StoredContent
+    {
+        try await StoredContent.read(id) { id throws(BackupError) in
+            try await self.all(FileRows.manifest(id, in: bucket)).map { $0.row }
         }
-        return (root, chunks)
     }
 }
 

@@ -25,7 +25,9 @@ package struct FolderRestore: Sendable {
             guard let drive = words.first.flatMap({ BucketName($0) }),
                 names.count == words.count - 1, names.count <= CatalogLimits.itemDepth
             else { return nil }
-            (self.text, self.drive, self.names) = (words.joined(separator: "/"), drive, names)
+            self.text = words.joined(separator: "/")
+            self.drive = drive
+            self.names = names
         }
     }
 
@@ -58,7 +60,9 @@ package struct FolderRestore: Sendable {
                 "backup \(reader.backup.name) has no such drive or path. "
                     + "For a bucket, use `holdfast export --only`")
         }
-        (self.saved, self.source, self.top) = (saved, source, top)
+        self.saved = saved
+        self.source = source
+        self.top = top
         self.key = try reader.backup.masterKeys.key(of: bucket)
         self.target = RestoreTarget(cluster, from: reader.backup, environment)
     }
@@ -151,7 +155,8 @@ package struct FolderRestore: Sendable {
             return earlier.number
         }
         var upload = DriveAccess.Upload(to: path, in: bucket.name, by: target.subject(in: bucket))
-        (upload.attributes, upload.details) = (file.head.attributes, file.details)
+        upload.attributes = file.head.attributes
+        upload.details = file.details
         upload.details.modifiedNanoseconds =
             file.details.modifiedNanoseconds ?? file.head.modified.milliseconds &* 1_000_000
         upload.declared.sizeBytes = file.head.size
@@ -172,30 +177,22 @@ private final class SavedBody: BodySource {
     init(_ head: ObjectHead, in drive: BucketName, _ saved: SavedRows, key: SymmetricKey)
         async throws
     {
-        let (root, chunks) = try await saved.content(head.manifest, in: drive)
-        (self.reader, self.key, self.chunks) = (saved.reader, key, chunks[...])
-        if case .inline(let name, let sealed) = root, head.size > 0 {
-            let codec = FrameCodec(chunk: name, bucketKey: key)
-            self.plain = codec.openWhole(sealed, plainBytes: Int(clamping: head.size))?[...] ?? []
-        }
-        guard chunks.reduce(self.plain.count, { $0 + Int($1.plainLength) }) == head.size else {
-            throw BackupError.damaged("its manifest is missing or corrupt")
-        }
+        let content = try await saved.content(head.manifest, in: drive)
+        self.reader = saved.reader
+        self.key = key
+        self.chunks = content.chunks[...]
+        self.plain = try content.open(sizeBytes: head.size, key: key)[...]
     }
 
     func next(upTo limit: Int) async throws -> [UInt8] {
-        if self.plain.isEmpty, let chunk = self.chunks.popFirst(),
-            let layout = SealedLayout(plainBytes: Int(chunk.plainLength))
-        {
+        if self.plain.isEmpty, let chunk = self.chunks.popFirst() {
             let blob = try await self.reader.chunk(chunk.name, checksum: chunk.checksum)
-            let frames = blob.frames.slices(of: blob.bytes)
-            let codec = FrameCodec(chunk: chunk.name, bucketKey: self.key)
+            let copy = StoredCopy(chunk.name, frames: blob.frames, body: blob.bytes)
+            var decryptor = ChunkDecryptor(chunk, key: self.key)
             self.plain = []
-            for index in 0..<layout.frameCount {
-                guard let frame = codec.open(index, frames.dropFirst(index).first, layout) else {
-                    throw BackupError.damaged("chunk \(chunk.name) fails authentication")
-                }
-                self.plain += frame
+            decryptor?.add(copy) { frame, _ in self.plain += frame }
+            guard decryptor?.missingBytes == 0 else {
+                throw BackupError.damaged("chunk \(chunk.name) fails authentication")
             }
         }
         defer { self.plain = self.plain.dropFirst(limit) }
@@ -205,25 +202,12 @@ private final class SavedBody: BodySource {
 
 extension MasterKeyRing {
     /// Unwraps the key with which a bucket's content is encrypted.
+    ///
+    /// - Throws: `UnwrapError` if the ring lacks the master key, or the wrapped key is damaged.
     package func key(of bucket: Bucket) throws(UnwrapError) -> SymmetricKey {
         let context = MetaSecrets.Context.bucket(bucket.name)
         let bytes = try self.unwrap(bucket.wrappedKey, context: context)
         guard let key = SymmetricKey(bytes: bytes) else { throw .damaged }
         return key
-    }
-}
-
-extension FrameCodec {
-    /// Returns the plaintext of a frame, or `nil` if it is absent or not authentic.
-    package func open(_ index: Int, _ frame: ArraySlice<UInt8>?, _ layout: SealedLayout) -> [UInt8]?
-    {
-        guard let frame else { return nil }
-        var plain = [UInt8](repeating: 0, count: layout.plainRange(ofFrame: index).count)
-        let isAuthentic = frame.withUnsafeBytes { sealed in
-            plain.withUnsafeMutableBytes {
-                self.open(sealed, number: index, isLast: index == layout.frameCount - 1, into: $0)
-            }
-        }
-        return isAuthentic ? plain : nil
     }
 }
