@@ -216,7 +216,7 @@ let table = """
         OrderedStorage PeerTransport Placement Primitives Signing Telemetry Wire
     Sources/Client/FileClient: APIDocuments Compression Cryptography Delta Formats HTTPSyntax
         HTTPTransport Health IORuntime Primitives Signing Telemetry
-    Sources/Client/Settings: FileClient HTTPTransport IORuntime Primitives Telemetry
+    Sources/Client/Settings: FileClient Formats HTTPTransport IORuntime Primitives Telemetry
     Sources/Client/SyncAgent: Cryptography FileClient Formats IORuntime OrderedStorage Primitives
         SyncPlan
 

@@ -23,6 +23,7 @@ enum RewindCommand {
             Without --yes, show what would change and what can't be restored.
 
               --to TIME          a time from that list, '2026-12-24 18:00' (UTC),
+                                 yesterday (at 00:00), 'yesterday 18:00',
                                  2026-12-24T18:00:00+01:00, or an age such as 90m or 2d
               --yes              rewind. It continues on the server if you interrupt it
 
@@ -32,11 +33,14 @@ enum RewindCommand {
         parser: ClientCommand.parser(
             flags: ["yes"], values: ["to"], operands: 0...1, operandName: "PATH"),
         run: { options, environment in
-            var time: String?
-            if let text = options.value("to") {
-                time = try RewindCommand.time(text, now: environment.wallClock)
-            } else if options.flag("yes") {
+            let time = try options.pastTime("to", now: environment.wallClock).map {
+                ISOTime.text($0)
+            }
+            if time == nil, options.flag("yes") {
                 throw CommandError.option("yes", requires: "--to")
+            }
+            if let time, let text = options.value("to"), text != time {
+                ErrorLine.note("'\(text)' is \(time)")
             }
             let drives = try await ClientCommand.drives(options, environment, for: "rewind")
             let folder = try await drives.file(named: options.operands.first ?? ".")
@@ -54,19 +58,6 @@ enum RewindCommand {
             }
             return ExitStatus.success
         })
-
-    private static func time(_ text: String, now: Timestamp) throws -> String {
-        if let seconds = DurationText.parse(text) {
-            return ISOTime.text(now + .seconds(-min(seconds, Int64(Int32.max))))
-        }
-        let time = String(text.map { $0 == " " ? "T" : $0 })
-        let forms = ["", "Z", ":00Z", "T00:00:00Z"].map { time + $0 }
-        guard let valid = forms.first(where: { ISOTime.nanoseconds(of: $0) != nil }) else {
-            throw CommandError.usage(
-                "invalid time '\(text)'; expected '2026-12-24 18:00' or an age such as 2h")
-        }
-        return valid
-    }
 
     private static func listActivity(_ client: RewindClient) async throws(FileClientError) {
         let rows = try await client.activity().activity.map { burst in

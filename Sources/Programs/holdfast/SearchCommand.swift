@@ -1,5 +1,6 @@
 import APIDocuments
 import FileClient
+import Formats
 import IORuntime
 import Primitives
 import Settings
@@ -18,8 +19,8 @@ enum SearchCommand {
               --in PATH          search only this folder
               --type LIST        file, folder, image, video, audio, pdf, document,
                                  spreadsheet, presentation, archive or other
-              --after DATE, --before DATE
-                                 last changed: 2026-01-31 (UTC), or a time in RFC 3339
+              --after TIME, --before TIME
+                                 last changed: 2026-01-31 (UTC), 'yesterday 18:00' or 2d
               -l, --long         also print the time (UTC), the size, and the name of a
                                  shared item whose path is an ID
               --json             print one JSON object per line, with the fields id, path,
@@ -38,8 +39,10 @@ enum SearchCommand {
             }
             if let types = options.value("type") { query.append(("type", types)) }
             for name in ["after", "before"] {
-                guard let time = options.value(name) else { continue }
-                query.append((name, time.containsByte(":") ? time : time + "T00:00:00Z"))
+                guard let time = try options.pastTime(name, now: environment.wallClock) else {
+                    continue
+                }
+                query.append((name, ISOTime.text(time)))
             }
             guard !query.isEmpty else { throw CommandError.usage("missing argument WORD") }
             let drives = try await ClientCommand.drives(options, environment, for: "search")

@@ -1,5 +1,6 @@
 """`holdfast rewind`, and how synced folders follow it."""
 
+import datetime
 import shlex
 
 from cli.shell import FAILED, USAGE
@@ -53,6 +54,22 @@ def test_a_synced_folder_that_is_encrypted_warns_with_the_time_before(laptop):
 
 
 def test_a_time_that_is_invalid_or_too_early_is_refused(ada):
-    assert "invalid time" in ada.stderr(USAGE, "rewind", "--to", "yesterday")
+    assert "invalid time" in ada.stderr(USAGE, "rewind", "--to", "yesterday 25:00")
     for time in ["31d", "2020-01-01 12:00"]:
         assert "are still kept" in ada.stderr(FAILED, "rewind", "--to", time)
+
+
+def test_commands_understand_the_same_times(ada, plan):
+    def yesterday():
+        return datetime.datetime.now(datetime.UTC).date() - datetime.timedelta(days=1)
+
+    for text, time in ("yesterday", "00:00"), ("Yesterday 9:30", "09:30"), ("1 day ago", ""), ("24h", ""):
+        # The drive is younger than that, so the server has nothing to return to.
+        before, note, after = yesterday(), ada.stderr(FAILED, "rewind", "--to", text), yesterday()
+        assert f"{before}T{time}" in note or f"{after}T{time}" in note
+        assert ada.run("search", "plan", "--before", text) == ""
+        assert plan in ada.run("search", "plan", "--after", text)
+    for text in "tomorrow", "tomorrow 18:00", "2 weeks":
+        ada.run("link", plan, "--expires", text)
+    for text in "yesterday", "2 weeks ago":
+        ada.stderr(USAGE, "link", plan, "--expires", text)

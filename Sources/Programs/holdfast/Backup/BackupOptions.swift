@@ -48,11 +48,9 @@ enum BackupOptions {
             throw CommandError.usage("missing option '--\(option)'")
         }
         let asOf = options.declares("as-of") ? options.value("as-of") : nil
-        let time = try asOf.map { text in
-            guard let time = BackupRecord.parseTime(text) else {
-                throw CommandError.usage("--as-of: expected a time such as 2026-12-27T10:00:00Z")
-            }
-            return time
+        // The time may be copied from a backup's name, which has no separators.
+        let time = try asOf.flatMap {
+            try BackupRecord.parseTime($0) ?? options.pastTime("as-of", now: environment.wallClock)
         }
         do throws(BackupError) {
             return try await RepositoryLocation(text, variables: variables).storage(
