@@ -223,3 +223,18 @@ def test_a_folder_downloads_as_a_zip_archive(ada):
     assert download.suggested_filename == "trip.zip"
     with zipfile.ZipFile(download.path()) as archive:
         assert {path: archive.read(path) for path in archive.namelist() if not path.endswith("/")} == TRIP
+
+
+def test_enter_and_escape_in_an_input_method_leave_the_name_open(ada):
+    ada.open("trip")
+    ada.select("plan.txt")
+    ada.key("F2")
+    field = ada.field("New name for plan.txt")
+    field.fill("けい")
+    for key in "Enter", "Escape":
+        for composition in {"isComposing": True}, {"keyCode": 229}:
+            field.dispatch_event("keydown", {"key": key, **composition})
+            expect(field).to_be_editable()
+    field.fill("計画.txt")
+    ada.key("Enter")
+    expect(ada.link("計画.txt")).to_be_visible()

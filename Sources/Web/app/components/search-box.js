@@ -57,7 +57,7 @@ export class SearchBox {
     }
 
     #handleKey(event) {
-        if (!["Escape", "ArrowDown", "Enter"].includes(event.key) || event.isComposing) return;
+        if (!["Escape", "ArrowDown", "Enter"].includes(event.key)) return;
         event.preventDefault();
         if (event.key === "Enter" && this.#view.submitSearch) return this.#view.submitSearch();
         if (event.key === "Enter" && this.text.trim() !== "") return navigate(linkTo("search", this.text.trim()));

@@ -97,7 +97,6 @@ class Editor {
     }
 
     #handleKey(event) {
-        if (event.isComposing) return;
         if (event.key === "Escape") this.#close();
         else if (event.key === "s" && (event.ctrlKey || event.metaKey)) this.#save();
         else return;

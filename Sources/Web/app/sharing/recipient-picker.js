@@ -77,7 +77,6 @@ export function recipientPicker({label, name = "recipient", teams = true, exclud
     }
 
     function onKey(event) {
-        if (event.isComposing) return;
         if (event.key === "ArrowDown" && list.hidden) suggest();
         else if (list.hidden) return;
         else if (event.key === "ArrowDown") activate((active + 1) % entries.length);
