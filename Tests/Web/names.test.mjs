@@ -31,3 +31,11 @@ test("a long name keeps its ending, and is never split within a character", () =
     assert.deepEqual(splitEnding("Our family 👨‍👩‍👧.png"), ["Our family 👨‍👩‍👧", ".png"]);
     for (const name of ["plan.txt", "تقرير الميزانية السنوية"]) assert.deepEqual(splitEnding(name), [name]);
 });
+
+test("right-to-left text stays in one piece with its numbers", () => {
+    for (const stem of ["דוח שנתי לשנת 2024", "חשבונית מספר 123456789", "تقرير الميزانية (2)", "Scan of חוזה 12-2024"]) {
+        assert.deepEqual(splitEnding(`${stem}.pdf`), [stem, ".pdf"]);
+        assert.deepEqual(splitEnding(stem), [stem]);
+    }
+    assert.deepEqual(splitEnding("סיכום פגישה 1.2.2024"), ["סיכום פגישה 1.2.2024"]);
+});

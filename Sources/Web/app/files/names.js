@@ -11,8 +11,13 @@ export function splitName(name) {
     return dot > 0 ? [name.slice(0, dot), name.slice(dot)] : [name, ""];
 }
 
+/** The Unicode blocks of right-to-left scripts. */
+const rightToLeft = /[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]/u;
+
 /** Splits off the ending that stays visible when a long name is cut. It is ASCII, so no character or ligature breaks. */
 export function splitEnding(name) {
+    // Digits and brackets after right-to-left text belong on its left, but the ending is shown on the right.
+    if (rightToLeft.test(name)) return name.match(/^(.+)(\.\d?[a-z][a-z\d]{0,6})$/i)?.slice(1) ?? [name];
     return name.match(/^(.{8,}?)([!-~][ -~]{2,7})$/)?.slice(1) ?? [name];
 }
 
