@@ -45,15 +45,14 @@ def node(tmp_path_factory):
 def test_branding_appears_on_sign_in_and_public_pages(node, sign_in, visit):
     owner, user = node.add_user("--administrator"), node.add_user()
     admin = sign_in(owner)
-    admin.go("Admin console")
-    admin.press("Branding")
+    admin.go("Admin console", "Settings", "Branding")
     admin.field("Organization name").fill("<Fern> & Hill")
     admin.field("Color").fill("#f9ff00")
     admin.choose(admin.button("Choose logo"), {"name": "logo.svg", "mimeType": "image/svg+xml", "buffer": LOGO})
     folder = user.send("POST", "folders", {"path": f"{user.name}/plans"}, status=201)
     link = user.send("POST", f"files/{folder['id']}/links", {}, status=201)
     admin.press("Save")
-    expect(admin.page.get_by_role("dialog")).to_have_count(0)
+    expect(admin.text("now show your branding")).to_be_visible()
     for path, scheme in (("/ui/", "light"), (link["path"], "dark")):
         guest = visit(owner.url + path, device={**PHONE, "color_scheme": scheme})
         expect(guest.text("<Fern> & Hill")).to_be_visible()

@@ -26,7 +26,22 @@ def test_a_test_saves_what_the_form_shows_and_says_what_is_wrong(tmp_path, sign_
         admin.field("SMTP server").fill("127.0.0.1")
         admin.press("Save")
         expect(admin.text("Enter “Password” again")).to_be_visible()
+        admin.text("Advanced").click()
         admin.open("Outbound connections")
         expect(admin.text("Only the operator can change this")).to_be_visible()
         expect(admin.button("Save")).to_have_count(0)
         admin.context.close()
+
+
+def test_rare_sections_are_under_advanced(admin):
+    admin.go("Admin console", "Settings")
+    expect(admin.link("Email")).to_be_visible()
+    titles = "Webhooks", "Object lock", "Bucket events", "Outbound connections"
+    for title in titles:
+        assert admin.link(title).is_hidden()
+    admin.text("Advanced", exact=True).click()
+    for title in titles:
+        admin.open(title)
+        expect(admin.link(title)).to_have_attribute("aria-current", "page")
+    admin.open("Branding")
+    expect(admin.field("Organization name")).to_be_visible()

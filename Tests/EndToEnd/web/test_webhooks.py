@@ -15,6 +15,7 @@ def test_a_webhook_is_added_tested_enabled_and_revoked(tmp_path, visit):
         user = cluster.add_user("--administrator")
         ada = visit(cluster.url()).sign_in(user)
         ada.go("Settings")
+        ada.text("Advanced").click()
         ada.press("Add webhook")
         ada.press_in_dialog("Next")
         ada.field("URL").fill(receiver.url)
@@ -37,7 +38,9 @@ def test_a_webhook_is_added_tested_enabled_and_revoked(tmp_path, visit):
         ada.press(f"Enable the webhook to {receiver.address}")
         expect(ada.text("· Active")).to_be_visible()
 
-        ada.go("Admin console", "Settings", "Webhooks")
+        ada.go("Admin console", "Settings", "Email")
+        ada.text("Advanced").click()
+        ada.open("Webhooks")
         expect(ada.text("Users have 1 webhook.")).to_be_visible()
         ada.press(f"Delete the webhook to {receiver.address}")
         ada.press_in_dialog("Delete webhook")

@@ -1,18 +1,16 @@
-// The dialog in which administrators set the organization's name, logo and colour.
+// The form in which administrators set the organization's name, logo and colour.
 
 import {branding, setBranding} from "../api/accounts.js";
-import {showFormDialog} from "../components/dialog.js";
-import {field} from "../components/form.js";
-import {showError, toast} from "../components/toasts.js";
+import {createForm, field} from "../components/form.js";
+import {toast} from "../components/toasts.js";
 import {button, element} from "../core/dom.js";
 
 const defaultColor = "#0b6e6a";
 /** The server's limit, in Base64. */
 const maxLogoLength = 128 << 10;
 
-export async function changeBranding() {
-    const saved = await branding().catch(error => void showError(error, "Couldn’t load the branding"));
-    if (!saved) return;
+export async function brandingCard() {
+    const saved = await branding();
     const preview = element("canvas", {class: "brand-logo", role: "img", "aria-label": "Current logo", hidden: true});
     const problem = element("small", {class: "problem", role: "alert"});
     const remove = button("Remove", () => choose(null));
@@ -28,8 +26,8 @@ export async function changeBranding() {
         logo.then(text => { preview.hidden = remove.hidden = !text; });
     };
     choose(saved.logo && new Blob([Uint8Array.from(atob(saved.logo), letter => letter.charCodeAt(0))]));
-    await showFormDialog({
-        title: "Branding", action: "Save",
+    const form = createForm({
+        action: "Save",
         content: [
             field("Organization name", "name", {value: saved.name, placeholder: "Holdfast", maxlength: 60,
                 hint: "Shown on the sign-in page, invitations, links and file requests."}),
@@ -37,10 +35,11 @@ export async function changeBranding() {
             field("Color", "color", {type: "color", value: saved.color || defaultColor,
                 hint: "A light color is darkened, so that white text stays legible on it."}),
         ],
-        save: async ({name, color}) =>
+        send: async ({name, color}) =>
             setBranding({name: name.trim(), color: color === defaultColor ? "" : color, logo: await logo})
                 .then(() => toast("Saved. The sign-in page and links now show your branding")),
     });
+    return element("section", {class: "card"}, element("h2", {}, "Branding"), form);
 }
 
 /** Draws any image on a canvas, and returns it as a small PNG in Base64. That drops scripts and metadata. */

@@ -14,19 +14,20 @@ import {pickFolder} from "../files/folder-picker.js";
 const titles = {active: "Active", retrying: "Retrying", suspended: "Suspended", disabled: "Disabled"};
 
 export class WebhookCard {
-    element = element("section", {class: "card webhooks"});
+    element = element("section", {class: "webhooks"});
     #path;
     #isOwn;
 
     constructor({ofAllUsers = false} = {}) {
         this.#isOwn = !ofAllUsers;
+        this.element.classList.toggle("card", ofAllUsers);
         this.#path = ofAllUsers ? "cluster/webhooks" : "webhooks";
     }
 
     async load() {
         const {webhooks} = await send("GET", this.#path);
         this.element.replaceChildren(
-            element("div", {class: "card-head"}, element("h2", {}, this.#isOwn ? "Webhooks" : "All webhooks"),
+            element("div", {class: "card-head"}, this.#isOwn ? element("h3", {}, "Webhooks") : element("h2", {}, "All webhooks"),
                 this.#isOwn && button("Add webhook", () => this.#create(), {icon: "plus"})),
             element("p", {class: "hint"}, this.#isOwn ? "A webhook tells another app about the changes in a folder."
                 : `Users have ${format.count(webhooks.length, "webhook")}.`),

@@ -47,12 +47,12 @@ export class AccountView {
             element("header", {class: "top"}, element("h1", {}, "Settings")),
             element("div", {class: "cards"},
                 this.#profile, this.#storage, this.#uploads, this.#mail.element, this.#signOn.element,
-                this.#twoFactor.element, this.#sessions, this.#webhooks.element,
+                this.#twoFactor.element, this.#sessions,
                 element("details", {class: "card"}, element("summary", {}, "Advanced"),
                     element("section", {},
                         element("h3", {}, element("a", {href: linkTo("buckets")}, "Buckets")),
                         element("p", {class: "hint"}, "S3 storage for your apps and backups.")),
-                    this.#keys.element)));
+                    this.#keys.element, this.#webhooks.element)));
         this.#showUser();
         this.showUsage(user.drive);
     }
@@ -67,6 +67,14 @@ export class AccountView {
         this.showUsage(user.drive);
         await Promise.all([this.#loadSessions(), this.#loadUploads(), this.#keys.load(), this.#twoFactor.load(),
             this.#webhooks.load(), this.#mail.load(user), this.#signOn.load(user)]);
+        if (action === "webhooks") this.#revealWebhooks();
+    }
+
+    #revealWebhooks() {
+        const advanced = this.#webhooks.element.closest("details");
+        if (advanced.open) return;
+        advanced.open = true;
+        this.#webhooks.element.scrollIntoView();
     }
 
     #showUser() {

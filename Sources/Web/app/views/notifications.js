@@ -31,7 +31,7 @@ const kinds = {
     suspended: {icon: "block", text: () => "Your devices, keys and links were suspended until you signed in again"},
     massChange: {icon: "rewind", text: ({notification}) => element("b", {}, damageOf(notification))},
     webhookDisabled: {icon: "warning", text: ({notification}) =>
-        ["Your ", element("a", {href: linkTo("account")}, "webhook"), ` to ${notification.name} was disabled`]},
+        ["Your ", element("a", {href: linkTo("account", "webhooks")}, "webhook"), ` to ${notification.name} was disabled`]},
     webhookDeleted: {icon: "warning", text: ({notification}) =>
         `Your webhook to ${notification.name} lost access to its folder, and was deleted`},
 };

@@ -1,5 +1,6 @@
 // The cluster's configuration, for administrators. The server describes the sections and their fields.
 
+import {brandingCard} from "../accounts/branding.js";
 import {webhookPanel} from "../accounts/webhooks.js";
 import {send} from "../api/client.js";
 import {checkbox, createForm, select} from "../components/form.js";
@@ -13,6 +14,11 @@ const PANELS = {
     webhooks: webhookPanel,
 };
 
+/** The sections that few organizations need. */
+const ADVANCED = ["webhooks", "object_lock", "bucket_events", "network"];
+/** Branding has its own endpoint, so the server doesn't list it. */
+const BRANDING = {name: "branding", title: "Branding"};
+
 export class SettingsView {
     element;
     #context;
@@ -25,13 +31,14 @@ export class SettingsView {
     }
 
     async open([name]) {
-        const {sections} = await send("GET", "config");
+        const [config, branding] = await Promise.all([send("GET", "config"), name === BRANDING.name && brandingCard()]);
+        const sections = [...config.sections, BRANDING];
         const section = sections.find(other => other.name === name) ?? sections[0];
         // A refresh must not discard what has been typed.
         if (this.#shown === section.name) return;
         this.#shown = section.name;
-        const links = element("nav", {class: "sections", "aria-label": "Sections"}, sections.map(({name, title}) =>
-            element("a", {href: linkTo("settings", name), "aria-current": name === section.name ? "page" : null}, title)));
+        const links = navigation(sections, section);
+        if (branding) return this.#cards.replaceChildren(links, branding);
         const edited = () => tester?.dispatchEvent(new Event("edited"));
         const card = element("section", {class: "card", oninput: edited});
         const tester = section.test_help && testCard(section, () => card.querySelector("form"));
@@ -44,6 +51,14 @@ export class SettingsView {
         show(section);
         this.#cards.replaceChildren(links, card, tester ?? "", panel);
     }
+}
+
+function navigation(sections, current) {
+    const isAdvanced = ({name}) => ADVANCED.includes(name);
+    const links = listed => element("div", {class: "sections"}, listed.map(({name, title}) =>
+        element("a", {href: linkTo("settings", name), "aria-current": name === current.name ? "page" : null}, title)));
+    return element("nav", {"aria-label": "Sections"}, links(sections.filter(section => !isAdvanced(section))),
+        element("details", {open: isAdvanced(current)}, element("summary", {}, "Advanced"), links(sections.filter(isAdvanced))));
 }
 
 /** The form has `changes()`, and `save()`, which returns whether the server accepted them. */

@@ -1,6 +1,5 @@
 // The list of users, for administrators.
 
-import {changeBranding} from "../accounts/branding.js";
 import {showUserImport} from "../accounts/user-import.js";
 import * as actions from "../accounts/users.js";
 import {allUsers} from "../api/accounts.js";
@@ -49,7 +48,7 @@ export class UsersView {
         this.element = element("div", {class: "view users"},
             element("header", {class: "top"},
                 tabs("users"),
-                element("div", {class: "tools"}, button("Branding", changeBranding, {icon: "image"}), settings,
+                element("div", {class: "tools"}, settings,
                     button("Import", () => this.#run(showUserImport()), {icon: "upload"}), add)),
             this.#grid.element);
     }
