@@ -211,21 +211,21 @@ let table = """
     Sources/Edge/WebUI: Catalog ClusterClient Compression Cryptography DriveAccess Formats Gateway
         HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives WebApp
 
-    Sources/Client/Backup: Catalog ChunkProtocol ClusterClient Compression Cryptography DriveAccess
-        FileClient Formats HTTPSyntax HTTPTransport Health IORuntime MetaNode ObjectAccess
-        OrderedStorage PeerTransport Placement Primitives Signing Telemetry Wire
     Sources/Client/FileClient: APIDocuments Compression Cryptography Delta Formats HTTPSyntax
         HTTPTransport Health IORuntime Primitives Signing Telemetry
-    Sources/Client/Settings: FileClient Formats HTTPTransport IORuntime Primitives Telemetry
     Sources/Client/SyncAgent: Cryptography FileClient Formats IORuntime OrderedStorage Primitives
         SyncPlan
 
+    Sources/Programs/Backup: Catalog ChunkProtocol ClusterClient Compression Cryptography
+        DriveAccess FileClient Formats HTTPSyntax HTTPTransport Health IORuntime MetaNode
+        ObjectAccess OrderedStorage PeerTransport Placement Primitives Signing Telemetry Wire
     Sources/Programs/Export: Backup Catalog ChunkProtocol ChunkStore Consensus Cryptography
         IORuntime MetaNode OrderedStorage Placement Primitives Wire
     Sources/Programs/Node: ACME Backup CacheNode CachePolicy Catalog ChunkProtocol ChunkStore
         ClusterClient Consensus Cryptography DriveAccess EdgeNode Formats Gateway HTTPSyntax
         HTTPTransport Health IORuntime Mail MetaNode ObjectAccess OrderedStorage PeerTransport
         Placement Primitives Settings Signing StoreNode Telemetry Wire
+    Sources/Programs/Settings: FileClient Formats HTTPTransport IORuntime Primitives Telemetry
     Sources/Programs/holdfast: APIDocuments Backup CThumbnail Catalog ChunkStore ClusterClient
         Cryptography CurlMail DriveAccess EdgeNode Export FileClient Formats Gateway HTTPTransport
         Health IORuntime Node OrderedStorage Placement Primitives RocksStore Settings Signing
@@ -324,12 +324,11 @@ let table = """
         ObjectAccess Primitives SignedURLs Signing SimulatedRuntime
     Tests/Edge/WebDAVTests: Catalog ClusterClient DriveAccess Formats HTTPSyntax Node Primitives
         SimulatedAPI SimulatedRuntime Simulation StoreNode Telemetry TestSupport WebDAV
-    Tests/Client/BackupTests: Backup Catalog ChunkProtocol ChunkStore ClusterClient Cryptography
-        Health IORuntime MetaNode Node OrderedStorage Placement Primitives SimulatedAPI
-        SimulatedRuntime Simulation StoreNode Telemetry TestSupport Wire
     Tests/Client/FileClientTests: APIDocuments Backup Cryptography FileClient Formats HTTPSyntax
         HTTPTransport Health IORuntime Primitives Signing SimulatedRuntime Telemetry
-    Tests/Client/SettingsTests: FileClient IORuntime Primitives Settings SimulatedRuntime Telemetry
+    Tests/Programs/BackupTests: Backup Catalog ChunkProtocol ChunkStore ClusterClient Cryptography
+        Health IORuntime MetaNode Node OrderedStorage Placement Primitives SimulatedAPI
+        SimulatedRuntime Simulation StoreNode Telemetry TestSupport Wire
     Tests/Programs/ClusterTests: APITesting ChaosKit FileClient HTTPSyntax HTTPTransport Health
         IORuntime Linearizability Primitives TestSupport holdfast
     Tests/Programs/ExportTests: Catalog ChunkStore ClusterClient Consensus Cryptography Export
@@ -338,6 +337,8 @@ let table = """
     Tests/Programs/NodeTests: Catalog ClusterClient Cryptography EdgeNode Gateway HTTPTransport
         IORuntime MetaNode Node ObjectAccess PeerTransport Placement Primitives Settings Signing
         SimulatedRuntime Simulation StoreNode Telemetry TestSupport
+    Tests/Programs/SettingsTests: FileClient IORuntime Primitives Settings SimulatedRuntime
+        Telemetry
     Tests/Testing/SimulatedRuntimeTests: Cryptography IORuntime OrderedStorage Primitives
         SimulatedRuntime StoreContract
     Tests/Testing/SimulationTests: CacheNode Catalog CatalogSupport ChunkProtocol ChunkStore
