@@ -59,8 +59,8 @@ package struct UserDrives: Sendable {
         if entries.contains(where: { $0.notification.kind == .shared }) {
             for share in try await self.shares() { states[share.notice.item] = share.state }
         }
-        // An item in the trash can't be accepted, so it isn't offered. If its group doesn't respond,
-        // the notification stays.
+        // An item in the trash can't be accepted, so it isn't offered. If its group doesn't
+        // respond, the notification stays.
         let offered = entries.map(\.notification.item).filter { states[$0] == .pending }
         let deadline = min(self.deadline, self.access.environment.now + Self.offerTimeout)
         let results = await offered.concurrentResults(limit: DriveAccess.maxCalls) { item in
