@@ -293,7 +293,7 @@ class Outages:
         self.cluster.node_options = ("--public-url", self.cluster.url())
         restart(self.cluster, 1, 2, 3)
         self.cleanup.enter_context(MailServer(self.cluster.directory / "smtp")).serve(self.cluster)
-        user = self.cluster.add_user()
+        user = self.cluster.add_user("--administrator")
         link = f"files/{user.name}:1/links/" + user.send("POST", f"files/{user.name}:1/links", {}, status=201)["id"]
         user.send("POST", f"{link}/mail", {"to": [f"unknown@{name}.example" for name in "abc"]}, status=204)
 
