@@ -11,7 +11,7 @@ import Wire
     private static let added: [UInt16: [String]] = [
         ClusterVersion.bucketTags.rawValue: ["command 116 ", "query 115 ", "row 72"],
         ClusterVersion.secondRelease.rawValue: [
-            "grantee 4 ", "encrypted-url ",
+            "grantee 4 ", "encrypted-url ", "unknown-age 101 ",
             "command 85 ", "command 86 ", "row 183",
             "command 147 ", "command 228 ", "command 237 ", "command 238 ", "command 239 ",
             "command 243 ", "command 244 ", "query 243 ", "query 244 ", "row 180", "row 181",
@@ -34,6 +34,10 @@ import Wire
         formats.append(
             Self.format("grantee", AnyQuery(BucketsQuery(owner: nil, grantee: alice)).encoded))
         formats += WebhookTests.encryptedSamples.map { Self.format("encrypted-url", $0.encoded) }
+        let signIn = CreateIdentitySession(
+            user: ada, identity: UsersTests.token(5), token: UsersTests.token(6),
+            lifetimeSeconds: 60, options: SessionOptions(), isAgeUnknown: true)
+        formats.append(Self.format("unknown-age", AnyCommand(signIn).encoded))
         formats += RowSchema.firstBytes.map { "row \($0)" }
         let added = Self.added.mapValues { starts in
             formats.filter { format in starts.contains { format.hasPrefix($0) } }

@@ -44,7 +44,7 @@ extension ConfigSection {
                 $0.splitBytes(separator: " ").contains("openid") ? nil : "a list that has openid"
             }),
         ConfigField(
-            "trust_max_age", .flag, label: "Allow sign-ins without auth_time",
+            "trust_max_age", .flag, label: "Trust sign-ins without auth_time",
             help: "For a provider that doesn't say when users signed in. Whoever has a browser "
                 + "that is signed in there can then skip a new sign-in, and avoid suspension.",
             defaultValue: "off"),

@@ -21,6 +21,9 @@ import Wire
     public var rights: MappedRights?
     /// What the provider adds to the user's profile.
     public var profile = UserChanges()
+    /// Whether the sign-in may stem from an old session at the provider, and so neither postpones
+    /// nor ends a suspension. It needs `ClusterVersion.secondRelease`.
+    public var isAgeUnknown: Bool = false
 
     public typealias Outcome = CreateUserSession.Outcome
 
@@ -28,7 +31,8 @@ import Wire
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let before = try entry.view.users.user(self.user), !before.isDisabled,
-            var identity = before.identity, identity.id == self.identity
+            var identity = before.identity, identity.id == self.identity,
+            !(identity.isSuspended && self.isAgeUnknown)
         else { return .signInRefused }
         let sessions = try entry.view.users.sessions(of: self.user)
         let existing = sessions.first { $0.token == self.token }
@@ -48,11 +52,14 @@ import Wire
         session.authenticated = min(self.authenticated ?? Timestamp(milliseconds: 0), entry.now)
         session.providerSession = self.providerSession
         try entry.set(key, to: session)
-        identity.signedIn = entry.now
         if self.rights != nil { identity.groupsConfirmed = entry.now }
-        identity.clearWarning()
+        if !self.isAgeUnknown {
+            identity.signedIn = entry.now
+            identity.clearWarning()
+        }
         var user = before
-        (user.identity, user.lastSignIn) = (identity, entry.now)
+        user.identity = identity
+        user.lastSignIn = entry.now
         self.profile.apply(to: &user)
         if let rights { user.map(rights) }
         try entry.set(user)
