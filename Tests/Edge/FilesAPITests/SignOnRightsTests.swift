@@ -61,6 +61,11 @@ import Testing
         try await ada.wait(.seconds(42))
     }
 
+    private static func isAdministratorWarned(_ ada: APIClient) throws -> Bool? {
+        HealthMonitor(try ada.testbed.node(0).cluster).latest?.problems.map(\.check)
+            .contains(.signOnFailing)
+    }
+
     private static func kinds(_ client: APIClient) async throws -> [String] {
         try await client.get("me/notifications").rows("notifications", "kind").filter {
             $0 != "addedToTeam" && $0 != "configChanged"
@@ -170,11 +175,22 @@ import Testing
         }
     }
 
-    @Test(arguments: [JSONValue.null, 0, "now"])
-    func `a sign-in of unknown age doesn't postpone a suspension`(time: JSONValue) throws {
-        try Self.run { _, provider in
+    @Test func `a sign-in of unknown age works, but doesn't postpone or end a suspension`() throws {
+        try Self.run { ada, provider in
+            let timeless = Self.zoe.with(["auth_time": .null])
             try await provider.signIn(Self.zoe)
-            try await provider.attempt(Self.zoe.with(["auth_time": time])).refuses("auth_time")
+            try await Self.pass(hours: 5 * 24, ada)
+            expectEqual(try Self.isAdministratorWarned(ada), false)
+            try await provider.signIn(timeless).put("zoe/a", "a")
+            try await Self.pass(hours: 2 * 24, ada)
+            expectEqual(try Self.isAdministratorWarned(ada), true)
+            try await provider.signIn(Self.zoe.with(["auth_time": 0]))
+            try await Self.pass(hours: 49, ada)
+            try await provider.attempt(timeless).refuses("trust_max_age")
+            expectEqual(try await Self.rights(ada), ["suspended"])
+            try await ada.testbed.configure(.signOn, ["trust_max_age": "on"])
+            try await provider.signIn(timeless)
+            expectEqual(try await Self.rights(ada), [])
         }
     }
 
@@ -213,20 +229,17 @@ import Testing
 
     @Test func `an outage of the provider is a health check, and suspends nobody`() throws {
         try Self.run { ada, provider in
-            func checks() throws -> [HealthCheck]? {
-                HealthMonitor(try ada.testbed.node(0).cluster).latest?.problems.map(\.check)
-            }
             let zoe = try await provider.signIn(Self.zoe.with(["groups": ["leads"]]))
             try await Self.pass(hours: 7 * 24, ada)
             provider.state.withLock { $0.isDown = true }
             try await Self.pass(hours: 1, ada)
             try await Self.pass(hours: 10 * 24, ada)
-            expectEqual(try checks()?.contains(.signOnFailing), true)
+            expectEqual(try Self.isAdministratorWarned(ada), true)
             try await zoe.anonymous.expect(502, "POST sso/sign-ins", [:])
             provider.state.withLock { $0.isDown = false }
             try await Self.pass(hours: 0, ada)
             try await Self.pass(hours: 24, ada)
-            expectEqual(try checks()?.contains(.signOnFailing), false)
+            expectEqual(try Self.isAdministratorWarned(ada), false)
             expectEqual(try await Self.rights(ada), ["crew manager"])
             try await Self.pass(hours: 24, ada)
             expectEqual(try await Self.rights(ada), ["suspended"])

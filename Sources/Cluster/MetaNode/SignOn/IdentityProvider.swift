@@ -84,6 +84,8 @@ struct IdentityProvider: Sendable {
         try self.init(config, on: meta, deadline: deadline)
     }
 
+    var trustsMaxAge: Bool { self.settings.values.flag("trust_max_age") }
+
     var recipient: SignedToken.Recipient {
         .init(
             issuer: self.settings.issuer, clientID: self.settings.clientID,

@@ -14,7 +14,9 @@ struct IdentityReview: LeaderDuty {
     /// The user after whom the next step continues, or `nil` to start over.
     private var last: UserName?
     private var hasFoundUsers = false
-    private var probed: (time: Timestamp, isUp: Bool)?
+    private var probed: (time: Timestamp, problem: String?)?
+    /// The first warning about a user since the review last started over.
+    private var warning: String?
 
     private static let pause: Duration = .seconds(30)
     private static let busyPause: Duration = .milliseconds(50)
@@ -35,14 +37,17 @@ struct IdentityReview: LeaderDuty {
         guard let (page, clock) = found else { return nil }
         let users = page.items.filter { $0.identity?.isSuspended == false && !$0.isRemoved }
         if self.last == nil {
-            // A group without such users no longer probes.
-            if !self.hasFoundUsers { self.report(nil) }
             self.hasFoundUsers = false
+            self.warning = nil
         }
         self.last = page.next
         self.hasFoundUsers = self.hasFoundUsers || !users.isEmpty
         do {
             if !users.isEmpty { try await self.review(users, by: clock) }
+            if page.next == nil {
+                // A group without such users no longer probes.
+                self.report(self.hasFoundUsers ? self.probed?.problem ?? self.warning : nil)
+            }
         } catch SignOnError.notConfigured {
             self.report(nil)
         } catch {
@@ -66,15 +71,30 @@ struct IdentityReview: LeaderDuty {
         }
         // Nothing happens to a user on the strength of an old probe.
         let isFresh = self.probed.map {
-            $0.isUp && (.zero..<Self.probePause).contains(clock.age(of: $0.time))
+            $0.problem == nil && (.zero..<Self.probePause).contains(clock.age(of: $0.time))
         }
         if isFresh != true || isDue {
             var problem: String?
             do { try await provider.probe() } catch { problem = "\(error)" }
-            self.probed = (clock.time, problem == nil)
-            self.report(problem)
+            self.probed = (clock.time, problem)
+            if problem != nil { self.report(problem) }
         }
-        await self.change(users, maxAge: maxAge, isUp: self.probed?.isUp == true, by: clock)
+        for user in users where self.warning == nil {
+            self.warning = Self.describeRisk(to: user, at: provider)
+        }
+        await self.change(users, maxAge: maxAge, isUp: self.probed?.problem == nil, by: clock)
+    }
+
+    /// Returns what a user will lose although they sign in, unless an administrator acts.
+    private static func describeRisk(to user: User, at provider: IdentityProvider) -> String? {
+        guard let identity = user.identity, !user.isDisabled else { return nil }
+        if let last = user.lastSignIn, last > identity.signedIn, !identity.keepsPassword,
+            !provider.trustsMaxAge
+        {
+            return "\(user.name) will be suspended, because their sign-in had no auth_time. "
+                + "If the provider can't send it, set trust_max_age=on"
+        }
+        return nil
     }
 
     /// Proposes the reviews that change a user.

@@ -45,6 +45,8 @@ struct ProviderSignIn {
         guard let user = try await self.find(UserQuery(name)), !user.isDisabled else {
             throw SignOnError.disabled
         }
+        let isAgeUnknown = try await self.isAgeUnknown()
+        if isAgeUnknown, !user.isActive { throw OpenIDError.staleSignIn }
         let random = self.environment.randomBytes(BearerToken.randomBytes)
         var secret = BearerToken(.session, in: name.slot, random: random).text
         var (token, lifetime) = (TokenHash(of: secret), lifetimeSeconds)
@@ -55,8 +57,9 @@ struct ProviderSignIn {
         case .browser, .invitation: break
         case .session(let existing):
             (token, secret, options.purpose) = (TokenHash(of: existing), "", .reauthentication)
-            // The time is missing only with `trust_max_age`.
-            authenticated = authenticated ?? self.provider.meta.clock.time
+            if authenticated == nil, self.provider.trustsMaxAge {
+                authenticated = self.provider.meta.clock.time
+            }
         case .app: options.scope = .allFiles
         case .pendingApp(let login):
             (token, secret, lifetime) = (login, "", LoginApproval.lifetimeSeconds)
@@ -66,10 +69,28 @@ struct ProviderSignIn {
             user: name, identity: self.id, token: token, lifetimeSeconds: lifetime,
             options: options, authenticated: authenticated,
             providerSession: self.record.session, rights: try await self.listInTeams(user),
-            profile: try await self.profile(of: user))
+            profile: try await self.profile(of: user), isAgeUnknown: isAgeUnknown)
         guard try await self.submit(create) == .signedIn else { throw SignOnError.disabled }
         await Self.unlist(user, on: self.provider.meta, deadline: self.deadline)
+        if options.purpose == .reauthentication, authenticated == nil,
+            self.flow.route == nil || isAgeUnknown && user.identity?.warned != nil
+        {
+            // The user wants to take a sensitive action or to postpone their suspension, and must
+            // learn why they can't.
+            throw OpenIDError.staleSignIn
+        }
         return .signedIn(name, token: secret)
+    }
+
+    /// Returns whether the sign-in must not postpone a suspension. Without `auth_time`, the user
+    /// may have removed `max_age` from the URL, to reuse an old session at the provider.
+    private func isAgeUnknown() async throws -> Bool {
+        guard self.claims.authenticated == nil, !self.provider.trustsMaxAge else { return false }
+        if try await self.cluster.hasReached(.secondRelease, by: self.deadline) { return true }
+        self.provider.meta.logger.warning(
+            "after the upgrade, a sign-in without auth_time won't postpone a suspension",
+            ["setting": "trust_max_age"])
+        return false
     }
 
     private func find<Q: Query>(_ query: Q) async throws -> Q.Answer? {

@@ -111,11 +111,6 @@ final class SignOnCalls: Sendable {
         var claims = try await provider.verify(tokens["id_token"]?.text ?? "").identity(
             for: provider.recipient, nonce: flow.hash("nonce"),
             maxAgeSeconds: Self.maxAgeSeconds(of: flow, provider) + elapsed)
-        // `max_age` makes `auth_time` mandatory (OpenID Connect Core §3.1.2.1). Without it, the
-        // user may have removed `max_age` from the URL, to postpone their suspension.
-        guard claims.authenticated != nil || provider.settings.values.flag("trust_max_age") else {
-            throw OpenIDError.staleSignIn
-        }
         if let userInfo = await provider.userInfo(accessToken: tokens["access_token"]?.text) {
             try claims.add(userInfo: userInfo)
         }
