@@ -111,6 +111,23 @@ import Testing
         }
     }
 
+    @Test func `groups in one string keep existing roles for a while, with a warning`() throws {
+        try Self.run { ada, provider in
+            let joined = Self.zoe.with(["groups": "staff, leads"])
+            try await provider.signIn(Self.zoe.with(["groups": ["leads"]]))
+            try await provider.signIn(joined)
+            try await Self.pass(hours: 5 * 24, ada)
+            expectEqual(try Self.isAdministratorWarned(ada), true)
+            try await provider.signIn(joined)
+            expectEqual(try await Self.rights(ada), ["crew manager"])
+            try await Self.pass(hours: 4 * 24, ada)
+            expectEqual(try await Self.rights(ada), [])
+            try await provider.signIn(Self.zoe.with(["groups": ["leads"]]))
+            try await provider.signIn(Self.zoe.with(["groups": "staff,x"]))
+            expectEqual(try await Self.rights(ada), [])
+        }
+    }
+
     @Test func `a manager is notified once of a member whom a rule adds`() throws {
         try Self.run { ada, provider in
             try await ada.expect(204, "PUT teams/crew/members/ada", ["role": "manager"])

@@ -94,7 +94,10 @@ struct IdentityReview: LeaderDuty {
             return "\(user.name) will be suspended, because their sign-in had no auth_time. "
                 + "If the provider can't send it, set trust_max_age=on"
         }
-        return nil
+        let hasRoles = identity.grantsAdministrator || !identity.teams.isEmpty
+        guard hasRoles, identity.groupsConfirmed < identity.signedIn else { return nil }
+        return "\(user.name) will lose their roles, because their sign-in had no array of groups. "
+            + "Check groups_claim"
     }
 
     /// Proposes the reviews that change a user.

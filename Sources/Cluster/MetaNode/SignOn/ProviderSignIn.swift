@@ -219,10 +219,29 @@ struct ProviderSignIn {
 
     // MARK: Teams
 
+    /// Returns what the user's groups give, or `nil` to leave their rights until they lapse.
+    ///
+    /// A single name with commas may be a list, or a group that somebody named `x,admins`. So its
+    /// parts grant nothing, but if they explain the user's rights, those aren't removed at once.
+    private func mappedRights(of user: User) -> MappedRights? {
+        guard let groups = self.groups else { return nil }
+        let rights = self.provider.settings.rights(of: groups)
+        guard groups.count == 1 else { return rights }
+        let parts = groups[0].splitBytes(separator: ",").map { String($0.drop { $0 == " " }) }
+        let asList = self.provider.settings.rights(of: groups + parts)
+        var listed = user
+        listed.map(asList)
+        let keepsTeams = user.teams.allSatisfy { held in
+            listed.teams.contains { $0.team == held.team && $0.role >= held.role }
+        }
+        let keepsAll = keepsTeams && (listed.isAdministrator || !user.isAdministrator)
+        return asList != rights && keepsAll ? nil : rights
+    }
+
     /// Lists and announces the user in the teams that they are about to join, and returns their
     /// rights. A team that is missing or full doesn't fail the sign-in.
     private func listInTeams(_ user: User) async throws -> MappedRights? {
-        guard var rights = self.groups.map(self.provider.settings.rights) else { return nil }
+        guard var rights = self.mappedRights(of: user) else { return nil }
         var mapped = user
         mapped.map(rights)
         // A team beyond the user's limit must not take the place of one that fails below.
