@@ -42,9 +42,11 @@ import Primitives
             for change in changes { try await self.apply(change, to: bucket) }
             return
         }
+        // The log is newest first, but keeps the order of one command's entries.
+        let summaries = changes.reversed().map(\.summary)
         try await self.handle(bucket).configure(
             first, then: Array(changes.dropFirst()), ownedBy: bucket.owner, basis: bucket.settings,
-            audit: self.entries(changes.map(\.summary), in: bucket.name, ownedBy: bucket.owner))
+            audit: self.entries(summaries, in: bucket.name, ownedBy: bucket.owner))
         self.exchange.dropLeases(in: bucket.name)
     }
 

@@ -1,3 +1,4 @@
+import Catalog
 import Formats
 import IORuntime
 import Primitives
@@ -27,6 +28,25 @@ import Testing
             try await ada.wait(.seconds(3))
             expectTrue(try await ada.expect(200, "GET /app?versioning").text.contains("Enabled"))
             expectEqual(try await ada.auditLog("ada").count { $0 == "bucketChanged ada app" }, 1)
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `the newest entry of a published bucket says that it is public`(isUpgraded: Bool) throws {
+        var settings = SimulatedClusterSettings()
+        settings.nodeCount = 3
+        if !isUpgraded { settings.release = .bucketTags }
+        settings.buckets += ["ben", "app"].compactMap { BucketName($0) }
+        try Testbed(settings).run { testbed in
+            let ben = try await APIClient(testbed, "ben")
+            try await ben.expect(204, "POST buckets", ["name": "app"])
+            try await ben.expect(204, "PUT buckets/app/access", ["public": true])
+            try await ben.eventually {
+                try await ben.auditLog("ben").count { $0 == "bucketChanged ben app" } == 2
+            }
+            expectEqual(
+                try await ben.get("audit").string("entries.0.description"),
+                "Changed the bucket “app”: public policy")
         }
     }
 
