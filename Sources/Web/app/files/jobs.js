@@ -48,6 +48,9 @@ export async function showRunningJobs() {
     for (const job of jobs.filter(({status}) => status === "running")) {
         waitForJob(job).then(
             () => toast(`${verbs[job.kind].finished} “${job.name}”`),
-            error => showError(error, `Couldn’t ${job.kind} “${job.name}”`));
+            error => {
+                // A quick job that another client has waited for leaves no record.
+                if (error.status !== 404) showError(error, `Couldn’t ${job.kind} “${job.name}”`);
+            });
     }
 }
