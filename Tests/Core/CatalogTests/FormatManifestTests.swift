@@ -16,6 +16,7 @@ import Wire
             "command 147 ", "command 228 ", "command 237 ", "command 238 ", "command 239 ",
             "command 243 ", "command 244 ", "query 243 ", "query 244 ", "row 180", "row 181",
             "row 182", "command 157 ", "user-lock 200 ", "folder-mode 92 ",
+            "audited ", "settings-changed ", "awaited-job ", "owner-only-item ",
         ],
     ]
 
@@ -23,11 +24,30 @@ import Wire
         "\(kind) \(sample[0]) \(String(StableHash.of(sample), radix: 16))"
     }
 
+    /// Samples of fields and cases that older formats have gained.
+    private static func extendedFormats() throws -> [String] {
+        let refusal = CommandResult(ConfigureBucket.Outcome.bucketRefused(.settingsChanged))
+        let job = RecordJob(
+            DriveSamples.job(of: ada, 5), known: Timestamp(milliseconds: 0), isAwaited: true)
+        let world = try DriveWorld()
+        try world.change(world.makeFolder(path("f")))
+        _ = try world.group.send(DriveSamples.folderMode)
+        let folder = unwrap(try world.item(path("f")))
+        expectTrue(folder.isOwnerOnly)
+        let audited = QueuedAuditTests.carriers.map { Self.format("audited", $0.encoded) }
+        return audited + [
+            Self.format("settings-changed", Array(refusal.bytes)),
+            Self.format("awaited-job", AnyCommand(job).encoded),
+            Self.format("owner-only-item", folder.encoded),
+        ]
+    }
+
     @Test func `a catalog format changes only with a new cluster version`() throws {
         let results = try CatalogFormatTests.results + DriveSamples.results()
         var formats = try CatalogFormatTests.operations().map { Self.format("command", $0.encoded) }
         formats.append(Self.format("user-lock", DriveSamples.userLock.encoded))
         formats.append(Self.format("folder-mode", DriveSamples.folderMode.encoded))
+        formats += try Self.extendedFormats()
         formats += results.map { Self.format("result", Array($0.bytes)) }
         formats += CatalogFormatTests.queries.map { Self.format("query", $0.encoded) }
         formats += try CatalogFormatTests.answers().map { Self.format("answer", $0.encoded) }

@@ -8,10 +8,29 @@ import Testing
         bucket: photos, drive: ada.drive, position: 9, ordinal: 1,
         event: DriveSamples.auditEntry(by: ada))
 
+    /// The older commands that have gained fields for auditing and preconditions.
+    static var carriers: [AnyCommand] {
+        let event = Self.sample.event
+        let commands: [any Command] = [
+            CreateBucket(name: photos, owner: alice, wrappedKey: [1], audit: [event]),
+            ConfigureBucket(
+                photos, .acl(isPublic: true), audit: [event], basis: BucketSettings().digest,
+                furtherChanges: [.versioning(isEnabled: true)]),
+            ChangeObject(
+                bucket: photos, key: key("a"), version: VersionID(rawValue: 9), .legalHold(true),
+                audit: event),
+            DeleteVersion(
+                bucket: photos, key: key("a"), version: .null, bypassesGovernance: true,
+                audit: event),
+        ]
+        return commands.map(AnyCommand.init)
+    }
+
     private let world: DriveWorld
 
     init() throws {
         self.world = try DriveWorld()
+        try self.world.group.own([photos.slot])
         try self.world.group.send(create(photos, owner: ada.owner))
     }
 
