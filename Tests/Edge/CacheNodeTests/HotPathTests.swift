@@ -114,7 +114,11 @@ import Testing
             #expect(try await file.client.request("GET \(file.url)").status.rawValue / 100 == 4)
             try await branch.ben.wait(.seconds(11))
             let entries = try await branch.ben.get("audit?drive=ben").list("entries")
-            expectEqual(entries.filter { $0["action"] == "read" }.map { $0.value("count") }, [4])
+            // The reads of the first second have an entry of their own.
+            let counts = entries.filter { $0["action"] == "read" }
+                .compactMap { $0.value("count").integer(as: Int.self) }
+            expectEqual(counts.reduce(0, +), 4)
+            expectTrue(counts.count <= (atCache ? 1 : 2))
         }
     }
 
