@@ -44,7 +44,7 @@ extension ClusterOperator {
         guard found.census.isComplete || !self.cluster.isRestoring else {
             throw .busy(
                 "the chunks on node \(node) can't be counted during a restore; finish `holdfast "
-                    + "backup restore` first, which doesn't need the removal")
+                    + "backup restore` first, and add a store if too few are left for it")
         }
         while found.chunks.isUnknown || found.quorumRisk != nil,
             await self.awaitNextPoll(before: end)

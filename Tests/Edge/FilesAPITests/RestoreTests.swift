@@ -209,6 +209,26 @@ import Testing
         }
     }
 
+    @Test(.long) func `a restore that has too few stores left finishes with a new one`() throws {
+        let store = try Self.backUpFiles(count: 80)
+        try Self.cluster(nodes: 4, seed: 2) { testbed in
+            let first = try await store.restore(into: testbed, failsAfterFirstBatch: true)
+            expectEqual(first, .failure(.storage("unplugged")))
+            // Lost stores count until their removal, so each write still needs three copies.
+            let cluster = testbed.cluster
+            for machine in [testbed[2], testbed[3]] { cluster.lose(machine) }
+            try await testbed.simulator.loop.sleep(for: .seconds(5))
+            try await cluster.addNode(.store, zone: "c", by: cluster.makeOperator())
+            try await testbed.simulator.loop.sleep(for: .seconds(20))
+
+            _ = try await store.restore(into: testbed).get()
+            let ben = try await APIClient(testbed, "ben", token: "").signIn()
+            for number in 0..<80 {
+                expectEqual(try await ben.get("content/ben/\(number)").body, Self.body(number))
+            }
+        }
+    }
+
     @Test func `the configuration's secrets are restored under the new master key`() throws {
         let store = BackupStore()
         try Self.cluster(nodes: 1, seed: 1) { testbed in
