@@ -47,10 +47,14 @@ struct DeliveryPolicy {
     let retryPauses: ClosedRange<Duration>
     /// Whether to begin at a random item, so that one that is always due can't starve the others.
     var rotates = false
+    /// Whether time alone can make an item due. If not, an empty queue is read again only after the
+    /// group has applied another entry.
+    var dependsOnTime = false
 }
 
 struct DeliveryPage<Item: Sendable>: Sendable {
     var items: [Item] = []
+    /// Whether the queue may have other pages.
     var hasMore = false
     /// The shortest pause before the next page is read.
     var pause: Duration = .milliseconds(100)
@@ -92,6 +96,8 @@ struct DeliveryLoop<Queue: DeliveryQueue>: LeaderDuty {
     private var queue: Queue
     private var slots: [String: DeliverySlots<Queue.ID, String>] = [:]
     private let failures = Failures()
+    /// The applied index at which the whole queue was found empty.
+    private var emptyAt: LogIndex?
 
     init(_ lead: LeaderContext) {
         self.lead = lead
@@ -103,6 +109,8 @@ struct DeliveryLoop<Queue: DeliveryQueue>: LeaderDuty {
     func end() async { self.queue.end() }
 
     mutating func step() async throws(StoreError) -> Duration? {
+        let applied = self.lead.state?.feed.through
+        guard Queue.policy.dependsOnTime || applied != self.emptyAt else { return nil }
         // Before the page is read, or an item that finishes meanwhile would be delivered again.
         let running = Set(self.slots.values.flatMap { $0.running })
         let now = self.lead.now
@@ -111,6 +119,11 @@ struct DeliveryLoop<Queue: DeliveryQueue>: LeaderDuty {
             return all
         }
         let page = try await self.queue.nextPage(errors: failures.mapValues { $0.error })
+        if page.items.isEmpty, !page.hasMore {
+            self.emptyAt = applied
+            // Someone else has removed the messages that failed. Their errors would slow the scan.
+            if !Queue.policy.dependsOnTime { self.failures.byID.withLock { $0 = [:] } }
+        }
         var ready: [String: [Queue.Item]] = [:]
         for item in page.items {
             let (id, _, target) = self.queue.key(of: item)

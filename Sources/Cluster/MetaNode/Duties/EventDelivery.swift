@@ -12,7 +12,7 @@ struct EventDelivery: DeliveryQueue {
     static let name = "bucket events"
     static let policy = DeliveryPolicy(
         capacity: 4, reserve: 4, maxPerHolder: 4, retryPauses: .seconds(1) ... .seconds(60),
-        rotates: true)
+        rotates: true, dependsOnTime: true)
     private static let queuesPerStep = 1_024
     private static let requestsPerQueue = 8
     /// After this long, a queue begins no more requests, and gives up its slot.

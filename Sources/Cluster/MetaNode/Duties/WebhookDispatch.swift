@@ -36,7 +36,7 @@ struct WebhookDispatch: DeliveryQueue {
                 try AdvanceWebhook.due(after: last, limit: Self.webhooksPerStep, in: view)
             } ?? []
         self.last = due.count == Self.webhooksPerStep ? due.last : nil
-        return DeliveryPage(items: due, hasMore: self.last != nil)
+        return DeliveryPage(items: due, hasMore: last != nil || self.last != nil)
     }
 
     func key(of webhook: Item) -> (id: WebhookID, holder: String, target: String) {

@@ -14,7 +14,8 @@ struct MailDelivery: DeliveryQueue {
     static let name = "mail delivery"
     /// The slots are connections to the mail server. Each user has one at a time.
     static let policy = DeliveryPolicy(
-        capacity: 4, reserve: 0, maxPerHolder: 1, retryPauses: .seconds(5) ... .seconds(300))
+        capacity: 4, reserve: 0, maxPerHolder: 1, retryPauses: .seconds(5) ... .seconds(300),
+        dependsOnTime: true)
     private let lead: LeaderContext
     private let drops = Drops()
     /// How long notifications wait to be read, and when that setting was read.
