@@ -1,15 +1,28 @@
+import Catalog
 import ChunkProtocol
 import OrderedStorage
 import Primitives
+import Synchronization
 import Wire
 
 /// Reads the rows and chunks of one backup. Several tasks may use it at once.
 ///
 /// Calls throw `BackupError.damaged` if something is missing or not authentic, and `.storage` if
 /// the storage fails.
-package struct BackupReader: Sendable {
+package final class BackupReader: RowSource, Sendable {
+    private static let maxCachedPages = 32
+
     package let backup: BackupRecord
     let blobs: BlobIndex
+    let owners: [(slots: SlotRange, group: GroupID)]
+    private let lists = Mutex<[GroupID: [Family: [BackupPage]]]>([:])
+    private let cache = Mutex<[(digest: BlobID, rows: [KeyValue])]>([])
+
+    init(backup: BackupRecord, blobs: BlobIndex) {
+        self.backup = backup
+        self.blobs = blobs
+        self.owners = backup.groups.flatMap { group in group.slots.map { ($0, group.id) } }
+    }
 
     /// Returns a reader of another backup in the repository, which shares this one's index.
     package func reading(_ other: BackupRecord) -> BackupReader {
@@ -21,12 +34,57 @@ package struct BackupReader: Sendable {
         try await self.blobs.missing(among: [BlobID(name, checksum: checksum)]).isEmpty
     }
 
-    /// Returns a cursor over a group's rows in one of the `CatalogFamilies`.
-    package func rows(
-        of group: BackupRecord.Group, in family: Family, _ range: KeyRange = .all
-    ) async throws(BackupError) -> RowCursor {
-        let pages = try await self.blobs.pages(of: group, in: family)
-        return RowCursor(blobs: self.blobs, range: range, pages: pages.covering(range))
+    /// Visits all of a group's rows in one family, in key order and at most about 2 MiB at a time.
+    /// An unreadable page is visited as a failure, so that the caller can continue after it.
+    ///
+    /// - Throws: The error of `visit`.
+    package func scan<Failure: Error>(
+        _ family: Family, of group: BackupRecord.Group, checksDigests: Bool = false,
+        _ visit: (Result<[KeyValue], BackupError>) async throws(Failure) -> Void
+    ) async throws(Failure) {
+        let pages: [BackupPage]
+        do throws(BackupError) { pages = try await self.blobs.pages(of: group, in: family) } catch {
+            return try await visit(.failure(error))
+        }
+        for page in pages {
+            var result: Result<[KeyValue], BackupError>
+            do throws(BackupError) { result = .success(try await self.blobs.rows(of: page)) } catch
+            {
+                result = .failure(error)
+            }
+            if checksDigests, case .success(let rows) = result {
+                let whole = Listed(RowChange.between([], and: rows)).encoded
+                if BlobID(hashing: whole, key: self.blobs.repository.key) != page.digest {
+                    result = .failure(
+                        .damaged("the layers of \(page.digest) don't add up to its rows"))
+                }
+            }
+            try await visit(result)
+        }
+    }
+
+    func page(
+        _ keys: KeyRange, in family: Family, of id: GroupID
+    ) async throws(BackupError) -> [KeyValue] {
+        var list = self.lists.withLock { $0[id]?[family] }
+        if list == nil, let group = self.backup.groups.first(where: { $0.id == id }) {
+            list = try await self.blobs.pages(of: group, in: family)
+            self.lists.withLock { $0[id, default: [:]][family] = list }
+        }
+        for page in (list ?? []).covering(keys) {
+            let rows = try await self.cachedRows(of: page).filter { keys.contains($0.key) }
+            if !rows.isEmpty { return rows }
+        }
+        return []
+    }
+
+    private func cachedRows(of page: BackupPage) async throws(BackupError) -> [KeyValue] {
+        if let known = self.cache.withLock({ $0.first { $0.digest == page.digest } }) {
+            return known.rows
+        }
+        let rows = try await self.blobs.rows(of: page)
+        self.cache.withLock { $0 = [(page.digest, rows)] + $0.prefix(Self.maxCachedPages - 1) }
+        return rows
     }
 
     /// Returns a chunk as the stores had it. The backup has the chunks whose rows are `referenced`.
@@ -36,20 +94,6 @@ package struct BackupReader: Sendable {
             throw .damaged("chunk \(name) doesn't match its checksum")
         }
         return chunk
-    }
-}
-
-/// Reads rows in key order, a page at a time.
-package struct RowCursor: Sendable {
-    let blobs: BlobIndex
-    let range: KeyRange
-    var pages: ArraySlice<BackupPage>
-
-    /// Returns the next rows, at most about 2 MiB and possibly none, or `nil` at the end. After an
-    /// error, the next call continues with the following page.
-    package mutating func next() async throws(BackupError) -> [KeyValue]? {
-        guard let page = self.pages.popFirst() else { return nil }
-        return try await self.blobs.rows(of: page).filter { self.range.contains($0.key) }
     }
 }
 

@@ -45,11 +45,7 @@ package struct BackupVerification: Sendable {
         for group in reader.backup.groups {
             (self.buckets, self.chunks) = ([:], [])
             // Buckets are in an earlier family than their manifests.
-            for family in CatalogFamilies.all {
-                do throws(BackupError) { try await self.verify(family, of: group) } catch {
-                    try self.note(error)
-                }
-            }
+            for family in CatalogFamilies.all { try await self.verify(family, of: group) }
         }
         // These matter only if they may have what the backup lacks.
         for path in reader.blobs.survey.unreadable where self.problemCount > 0 {
@@ -87,14 +83,10 @@ package struct BackupVerification: Sendable {
     private mutating func verify(
         _ family: Family, of group: BackupRecord.Group
     ) async throws(BackupError) {
-        let blobs = self.reader.blobs
-        for page in try await blobs.pages(of: group, in: family) {
+        let reader = self.reader
+        try await reader.scan(family, of: group, checksDigests: true) { page throws(BackupError) in
             do throws(BackupError) {
-                let rows = try await blobs.rows(of: page)
-                let whole = Listed(RowChange.between([], and: rows)).encoded
-                guard BlobID(hashing: whole, key: blobs.repository.key) == page.digest else {
-                    throw .damaged("the layers of \(page.digest) don't add up to its rows")
-                }
+                let rows = try page.get()
                 self.rowCount += rows.count
                 if family == CatalogFamilies.rows { try self.openBuckets(in: rows) }
                 if family == CatalogFamilies.manifests { try await self.verify(rows, of: group) }

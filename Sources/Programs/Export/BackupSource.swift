@@ -6,8 +6,8 @@ import OrderedStorage
 import Primitives
 import Synchronization
 
-/// One backup. Its rows are copied to temporary stores, because an export reads them in no
-/// particular order.
+/// Presents a `BackupReader` like stopped nodes. The rows are copied to temporary stores, because
+/// an export looks them up in no particular order, and would fetch a page for each file.
 final class BackupSource: ExportSource {
     let groups: [GroupID: any OrderedReader]
     private let reader: BackupReader
@@ -41,21 +41,14 @@ final class BackupSource: ExportSource {
         _ family: Family, of group: BackupRecord.Group, into store: any OrderedStore,
         _ environment: any Environment
     ) async throws(ExportError) {
-        let what = "some rows of group \(group.id)"
-        var cursor: RowCursor
-        do throws(BackupError) { cursor = try await self.reader.rows(of: group, in: family) } catch
-        {
-            return try self.skip(what, after: error)
-        }
-        while true {
+        try await self.reader.scan(family, of: group) { page throws(ExportError) in
             self.report(.reading("the rows of group \(group.id)"))
             var batch = WriteBatch()
             do throws(BackupError) {
-                guard let rows = try await cursor.next() else { return }
+                for row in try page.get() { batch.put(family, row.key, row.value) }
                 self.consecutiveFailures.store(0, ordering: .relaxed)
-                for row in rows { batch.put(family, row.key, row.value) }
-            } catch { try self.skip(what, after: error) }
-            guard !batch.isEmpty else { continue }
+            } catch { try self.skip("some rows of group \(group.id)", after: error) }
+            guard !batch.isEmpty else { return }
             do throws(StoreError) {
                 try await environment.blocking(.disk) { [batch] () throws(StoreError) in
                     try store.write(batch, .unlogged)

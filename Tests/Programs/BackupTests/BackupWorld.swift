@@ -149,8 +149,9 @@ struct BackupWorld: Sendable {
             try #require(owners.count == 1)
             var rows: [KeyValue] = []
             for family in [CatalogFamilies.heads, CatalogFamilies.manifests] {
-                var cursor = try await reader.rows(of: owners[0], in: family)
-                while let page = try await cursor.next() { rows += page }
+                try await reader.scan(family, of: owners[0]) { page throws(BackupError) in
+                    rows += try page.get()
+                }
             }
             return rows
         }

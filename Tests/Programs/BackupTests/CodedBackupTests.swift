@@ -79,10 +79,10 @@ import Wire
             let reader = try await world.repository().reader()
             var rows: [ChunkRow] = []
             for group in reader.backup.groups {
-                var cursor = try await reader.rows(
-                    of: group, in: CatalogFamilies.rows, BackupRows.chunks)
-                while let page = try await cursor.next() {
-                    rows += try page.map { try ChunkRow(decoding: $0.value) }
+                try await reader.scan(CatalogFamilies.rows, of: group) { page throws(any Error) in
+                    for row in try page.get() where BackupRows.chunks.contains(row.key) {
+                        rows.append(try ChunkRow(decoding: row.value))
+                    }
                 }
             }
             return rows

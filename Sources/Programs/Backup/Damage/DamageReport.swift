@@ -93,10 +93,9 @@ package struct DamageReport: Sendable {
                 guard let reader = first?.reading(try await repository.backup(named: name)) else {
                     continue
                 }
-                let saved = SavedRows(reader)
                 for index in wanted {
                     let (file, known) = self.files[index]
-                    let copy = try await Self.copy(of: file, in: saved)
+                    let copy = try await Self.copy(of: file, in: reader)
                     if known == nil || copy?.path != nil { self.files[index].copy = copy }
                 }
             } catch {
@@ -120,22 +119,22 @@ package struct DamageReport: Sendable {
     }
 
     private static func copy(
-        of file: DamagedFile, in saved: SavedRows
+        of file: DamagedFile, in reader: BackupReader
     ) async throws(BackupError) -> Copy? {
         let (bucket, id) = (file.bucket.name, file.head.manifest)
-        guard try await saved.content(id, in: bucket).root != nil else { return nil }
+        guard try await reader.content(id, in: bucket).root != nil else { return nil }
         var path: String?
         switch file.entry {
         case .object(let key):
-            let head = try await saved.all(FileRows.object(key, in: bucket)).first
+            let head = try await reader.all(FileRows.object(key, in: bucket)).first
             if head?.manifest == id { path = file.path }
         case .item(let number):
-            guard try await saved.item(number, in: bucket)?.file?.head.manifest == id,
-                let place = try await saved.place(of: number, in: bucket), place.isPresent
+            guard try await reader.item(number, in: bucket)?.file?.head.manifest == id,
+                let place = try await reader.place(of: number, in: bucket), place.isPresent
             else { break }
             path = place.path
         }
-        return Copy(backup: saved.reader.backup.name, path: path)
+        return Copy(backup: reader.backup.name, path: path)
     }
 }
 

@@ -146,7 +146,7 @@ struct DamageScan {
 extension BackupReader {
     /// Visits the backup's files that need a chunk which the repository doesn't have.
     package func lackingFiles(_ visit: (DamagedFile) -> Void) async throws(BackupError) {
-        try await DamageScan(rows: SavedRows(self)).run(
+        try await DamageScan(rows: self).run(
             judge: { key, row throws(BackupError) in
                 try await self.has(key.name, checksum: row.checksum) ? .readable : .lost
             }, visit: { visit($0) })
@@ -156,7 +156,7 @@ extension BackupReader {
     package func files(
         using chunks: Set<ChunkName>, _ visit: (DamagedFile) -> Void
     ) async throws(BackupError) {
-        try await DamageScan(rows: SavedRows(self)).run(
+        try await DamageScan(rows: self).run(
             judge: { key, _ in chunks.contains(key.name) ? .lost : .readable }, visit: { visit($0) }
         )
     }

@@ -3,7 +3,6 @@ import ClusterClient
 import IORuntime
 import OrderedStorage
 import Primitives
-import Synchronization
 
 /// The rows of a backup or of a running cluster.
 protocol RowSource: Sendable {
@@ -92,45 +91,6 @@ extension ManifestRow {
 
     var nested: ManifestID? {
         if case .part(let part) = self, case .manifest(let id) = part.content { id } else { nil }
-    }
-}
-
-/// The rows of a backup, with a cache of the pages that were read last.
-final class SavedRows: RowSource {
-    private static let maxPages = 32
-
-    let reader: BackupReader
-    let owners: [(slots: SlotRange, group: GroupID)]
-    private let lists = Mutex<[GroupID: [Family: [BackupPage]]]>([:])
-    private let pages = Mutex<[(digest: BlobID, rows: [KeyValue])]>([])
-
-    init(_ reader: BackupReader) {
-        self.reader = reader
-        self.owners = reader.backup.groups.flatMap { group in group.slots.map { ($0, group.id) } }
-    }
-
-    func page(
-        _ keys: KeyRange, in family: Family, of id: GroupID
-    ) async throws(BackupError) -> [KeyValue] {
-        var list = self.lists.withLock { $0[id]?[family] }
-        if list == nil, let group = self.reader.backup.groups.first(where: { $0.id == id }) {
-            list = try await self.reader.blobs.pages(of: group, in: family)
-            self.lists.withLock { $0[id, default: [:]][family] = list }
-        }
-        for page in (list ?? []).covering(keys) {
-            let rows = try await self.rows(of: page).filter { keys.contains($0.key) }
-            if !rows.isEmpty { return rows }
-        }
-        return []
-    }
-
-    private func rows(of page: BackupPage) async throws(BackupError) -> [KeyValue] {
-        if let known = self.pages.withLock({ $0.first { $0.digest == page.digest } }) {
-            return known.rows
-        }
-        let rows = try await self.reader.blobs.rows(of: page)
-        self.pages.withLock { $0 = [(page.digest, rows)] + $0.prefix(Self.maxPages - 1) }
-        return rows
     }
 }
 

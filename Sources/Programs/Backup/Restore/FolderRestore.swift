@@ -37,7 +37,7 @@ package struct FolderRestore: Sendable {
     /// Each needs three times a chunk's size in memory.
     private static let concurrentFiles = 8
 
-    private let saved: SavedRows
+    private let reader: BackupReader
     private let target: RestoreTarget
     private let source: Place
     private let key: SymmetricKey
@@ -48,19 +48,19 @@ package struct FolderRestore: Sendable {
         _ source: Place, of reader: BackupReader, into cluster: ClusterClient,
         environment: any Environment
     ) async throws {
-        let (saved, drive) = (SavedRows(reader), source.drive)
-        var top = try await saved.item(.root, in: drive)
+        let drive = source.drive
+        var top = try await reader.item(.root, in: drive)
         for name in source.names {
             guard let folder = top?.number else { break }
-            top = try await saved.all(FileRows.child(name, of: folder, in: drive)).first
+            top = try await reader.all(FileRows.child(name, of: folder, in: drive)).first
         }
-        guard let top, let bucket = try await saved.all(FileRows.bucket(drive)).first else {
+        guard let top, let bucket = try await reader.all(FileRows.bucket(drive)).first else {
             throw Self.refusal(
                 source,
                 "backup \(reader.backup.name) has no such drive or path. "
                     + "For a bucket, use `holdfast export --only`")
         }
-        self.saved = saved
+        self.reader = reader
         self.source = source
         self.top = top
         self.key = try reader.backup.masterKeys.key(of: bucket)
@@ -121,7 +121,7 @@ package struct FolderRestore: Sendable {
         folder: Item, at path: String, to copy: ItemNumber, _ bucket: Bucket, _ report: Report
     ) async throws(BackupError) {
         let children = FileRows.children(of: folder.number, in: self.source.drive)
-        try await self.saved.forPages(of: children) { page throws(BackupError) in
+        try await self.reader.forPages(of: children) { page throws(BackupError) in
             for items in page.batches(of: Self.concurrentFiles) {
                 let results = await items.concurrentResults {
                     try await self.create($0, in: copy, bucket)
@@ -160,7 +160,7 @@ package struct FolderRestore: Sendable {
         upload.details.modifiedNanoseconds =
             file.details.modifiedNanoseconds ?? file.head.modified.milliseconds &* 1_000_000
         upload.declared.sizeBytes = file.head.size
-        let body = try await SavedBody(file.head, in: self.source.drive, self.saved, key: self.key)
+        let body = try await SavedBody(file.head, in: self.source.drive, self.reader, key: self.key)
         return try await target.drives.store(
             body, upload, on: target.cluster.loop, deadline: target.deadline
         ).item.number
@@ -174,11 +174,11 @@ private final class SavedBody: BodySource {
     private var chunks: ArraySlice<ChunkReference>
     private var plain: ArraySlice<UInt8> = []
 
-    init(_ head: ObjectHead, in drive: BucketName, _ saved: SavedRows, key: SymmetricKey)
+    init(_ head: ObjectHead, in drive: BucketName, _ reader: BackupReader, key: SymmetricKey)
         async throws
     {
-        let content = try await saved.content(head.manifest, in: drive)
-        self.reader = saved.reader
+        let content = try await reader.content(head.manifest, in: drive)
+        self.reader = reader
         self.key = key
         self.chunks = content.chunks[...]
         self.plain = try content.open(sizeBytes: head.size, key: key)[...]

@@ -178,8 +178,9 @@ package struct RestoreRun: Sendable {
         let backup = self.reader.backup
         var survey = RestoreSurvey(at: backup.groups.map(\.applied.time).min() ?? backup.time)
         for group in self.reader.backup.groups {
-            var cursor = try await self.reader.rows(of: group, in: CatalogFamilies.rows)
-            while let rows = try await cursor.next() {
+            try await self.reader.scan(CatalogFamilies.rows, of: group) {
+                page throws(BackupError) in
+                let rows = try page.get()
                 do throws(FormatError) {
                     for row in rows {
                         try survey.note(row, applied: group.applied.index, isOwned: group.owns)
@@ -195,9 +196,8 @@ package struct RestoreRun: Sendable {
     ) async throws(BackupError) {
         for group in self.reader.backup.groups where !group.slots.isEmpty {
             for family in CatalogFamilies.all {
-                var cursor = try await self.reader.rows(of: group, in: family)
-                while let rows = try await cursor.next() {
-                    for row in rows {
+                try await self.reader.scan(family, of: group) { page throws(BackupError) in
+                    for row in try page.get() {
                         guard let name = SlotRowName(key: row.key, in: family),
                             let slot = name.slot, group.owns(slot)
                         else { continue }
