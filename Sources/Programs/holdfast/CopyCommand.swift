@@ -65,15 +65,19 @@ enum CopyCommand {
         let (sources, destination) = (paths.dropLast(), paths[paths.count - 1])
         var plans: [CopyPlan] = []
         var status = ExitStatus.success
+        var failed = 0
         if let drives = client.drives, paths.allSatisfy({ $0.home != .bucket }) {
             let copy = try await DriveCopy(
                 drives, to: destination, sourceCount: sources.count, removing: removing,
                 isFiltered: !filter.choosesAll)
+            var accepted = 0
             status = try await ClientCommand.forEach(zip(options.operands, sources)) {
                 source async throws(FileClientError) in
                 let item = try await DriveOperand(source.1, typedAs: source.0, drives)
                 if let plan = try await copy.run(item) { plans.append(plan) }
+                accepted += 1
             }
+            failed = sources.count - accepted
             guard !plans.isEmpty else { return status }
         } else {
             guard sources.count == 1 || destination.isBucket || destination.isFolder else {
@@ -82,14 +86,18 @@ enum CopyCommand {
             }
             plans = sources.map { CopyPlan(from: $0, to: destination) }
         }
-        let progress = TransferProgress(searches: plans.count)
+        let progress = TransferProgress(searches: plans.count, failedSources: failed)
         let display = ProgressDisplay(verb, progress, isQuiet: options.flag("quiet"), environment)
         try await ClientCommand.runTransfer(client, environment, display) {
-            for plan in plans {
-                try await client.copy(
-                    plan, removing: removing, filter: filter, progress: progress,
-                    report: display.report)
+            let copied = try await ClientCommand.forEach(plans) {
+                plan async throws(FileClientError) in
+                try await progress.countingSource { () async throws(FileClientError) in
+                    try await client.copy(
+                        plan, removing: removing, filter: filter, progress: progress,
+                        report: display.report)
+                }
             }
+            if status == ExitStatus.success { status = copied }
         }
         return status == ExitStatus.success ? display.exitStatus : status
     }

@@ -34,10 +34,10 @@ enum RemoveCommand {
                 throw CommandError.usage(
                     "\(drive): --versions only works in buckets; see holdfast trash --help")
             }
-            let status = try await Self.trash(all, options, client)
+            let (status, failed) = try await Self.trash(all, options, client)
             let paths = all.filter { $0.home == .bucket }
             guard !paths.isEmpty else { return status }
-            let progress = TransferProgress(searches: paths.count)
+            let progress = TransferProgress(searches: paths.count, failedSources: failed)
             guard options.flag("recursive") else {
                 guard !removesVersions else {
                     throw CommandError.usage("option '--versions' requires --recursive")
@@ -61,16 +61,18 @@ enum RemoveCommand {
             return status == ExitStatus.success ? display.exitStatus : status
         })
 
-    /// Moves those of the operands that are in drives to the trash, and returns the exit status.
+    /// Moves those of the operands that are in drives to the trash.
     private static func trash(
         _ paths: [RemotePath], _ options: ParsedOptions, _ client: FileClient
-    ) async throws -> Int32 {
-        guard let drives = client.drives else { return ExitStatus.success }
+    ) async throws -> (status: Int32, failed: Int) {
+        guard let drives = client.drives else { return (ExitStatus.success, 0) }
         let operands = zip(options.operands, paths).filter { $0.1.home != .bucket }
         for (text, _) in operands where CopyTarget.name(of: text) == nil {
             throw CommandError.usage("refusing to remove '\(text)'")
         }
-        return try await ClientCommand.forEach(operands) { operand async throws(FileClientError) in
+        var removed = 0
+        let status = try await ClientCommand.forEach(operands) {
+            operand async throws(FileClientError) in
             do throws(FileClientError) {
                 let item = try await DriveOperand(operand.1, typedAs: operand.0, drives)
                 guard !item.file.isFolder || options.flag("recursive") else {
@@ -78,6 +80,8 @@ enum RemoveCommand {
                 }
                 try await drives.delete(item.file)
             } catch .noSuchFile where options.flag("force") {}
+            removed += 1
         }
+        return (status, operands.count - removed)
     }
 }

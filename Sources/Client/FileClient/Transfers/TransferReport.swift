@@ -35,10 +35,14 @@ package final class TransferProgress: Sendable {
 
     private let state: Mutex<Counts>
 
-    /// - Parameter searches: The number of source paths that will be listed.
-    package init(searches: Int = 1) {
+    /// - Parameters:
+    ///   - searches: The number of source paths that will be listed.
+    ///   - failedSources: The number of others that have already failed, each counting as a file.
+    package init(searches: Int = 1, failedSources: Int = 0) {
         var counts = Counts()
         counts.searchesLeft = searches
+        counts.files = failedSources
+        counts.filesFailed = failedSources
         self.state = Mutex(counts)
     }
 
