@@ -15,7 +15,7 @@ struct Requests: Equatable, Sendable {
 }
 
 /// What has happened since the previous round.
-struct Arrivals: Sendable {
+struct InboxContents: Sendable {
     var requests = Requests()
     var events: [FolderEvent] = []
     var results: [JobResult] = []
@@ -34,7 +34,7 @@ struct Arrivals: Sendable {
     }
 
     /// Moves what a round can handle without the feed to `other`.
-    mutating func moveIndependent(to other: inout Arrivals) {
+    mutating func moveIndependent(to other: inout InboxContents) {
         // A confirmation that waited would also cover what later rounds find.
         other.requests.uploads += exchange(&self.requests.uploads, with: [])
         other.requests.decision = self.requests.decision.take() ?? other.requests.decision
@@ -56,7 +56,7 @@ final class AgentInbox: Sendable {
 
     private struct State {
         var roundBegan: Instant?
-        var arrivals = Arrivals()
+        var arrivals = InboxContents()
         var sleeper: SpawnedTask?
         var status = SyncStatus()
         var transfers: [(id: EntryID, file: SyncStatus.Transfer, progress: TransferProgress)] = []
@@ -69,9 +69,9 @@ final class AgentInbox: Sendable {
 
     init(_ loop: any EventLoop) { self.loop = loop }
 
-    // MARK: Arrivals
+    // MARK: InboxContents
 
-    func post(_ change: (inout Arrivals) -> Void) {
+    func post(_ change: (inout InboxContents) -> Void) {
         let sleeper = self.state.withLock { state in
             change(&state.arrivals)
             if state.arrivals.events.count > Self.maxEvents { state.arrivals.events = [.overflow] }
@@ -84,12 +84,12 @@ final class AgentInbox: Sendable {
     func request(_ change: (inout Requests) -> Void) { self.post { change(&$0.requests) } }
 
     /// Leaves the results beyond those whose writes one pass of the feed can check.
-    func take() -> Arrivals {
+    func take() -> InboxContents {
         self.state.withLock { state in
             state.roundBegan = self.loop.now
             let later = Array(state.arrivals.results.dropFirst(RemoteFolder.maxSeen))
             state.arrivals.results.removeLast(later.count)
-            return exchange(&state.arrivals, with: Arrivals(results: later))
+            return exchange(&state.arrivals, with: InboxContents(results: later))
         }
     }
 
@@ -154,14 +154,14 @@ final class AgentInbox: Sendable {
     /// Publishes the error that ended a run, and drops what was meant for that run.
     func stop(with error: SyncError) {
         self.state.withLock { state in
-            state.arrivals = Arrivals()
+            state.arrivals = InboxContents()
             state.status.state = .stopped(error)
         }
     }
 
     /// Shows a large file in the status while `transfer` runs.
     func showing<Value, Failure>(
-        _ work: Work, isUpload: Bool, _ transfer: (TransferProgress) async throws(Failure) -> Value
+        _ work: JobItem, isUpload: Bool, _ transfer: (TransferProgress) async throws(Failure) -> Value
     ) async throws(Failure) -> Value {
         let progress = TransferProgress()
         let file = SyncStatus.Transfer(

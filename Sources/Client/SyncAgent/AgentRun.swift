@@ -18,7 +18,7 @@ final class AgentRun {
     /// How long rounds wait for the end of the feed.
     private static let maxFeedWait = Duration.seconds(5)
 
-    private let setup: Setup
+    private let setup: SyncContext
     private let engine: SharedEngine
     private var feed: RemoteFeed
     private let runner: JobRunner
@@ -32,7 +32,7 @@ final class AgentRun {
     private var verificationsLeft = 0
 
     /// Performs a run. Returns `nil` when a single pass is complete, and otherwise what ended it.
-    static func run(_ setup: Setup, isContinuous: Bool) async -> SyncError? {
+    static func run(_ setup: SyncContext, isContinuous: Bool) async -> SyncError? {
         setup.inbox.isCancelled = false
         return await withTaskCancellationHandler {
             let engine: SharedEngine
@@ -51,7 +51,7 @@ final class AgentRun {
             }
             await engine.close()
             // The jobs' results refer to the closed engine.
-            setup.inbox.post { $0 = Arrivals(requests: $0.requests) }
+            setup.inbox.post { $0 = InboxContents(requests: $0.requests) }
             return await Self.repair(after: error, setup)
         } onCancel: {
             setup.inbox.isCancelled = true
@@ -60,7 +60,7 @@ final class AgentRun {
 
     /// Removes the closed state if `error` shows that it is damaged, since merging both sides loses
     /// nothing. Returns what to report.
-    private static func repair(after error: SyncError?, _ setup: Setup) async -> SyncError? {
+    private static func repair(after error: SyncError?, _ setup: SyncContext) async -> SyncError? {
         guard case .state(.corrupt(let detail)) = error else { return error }
         return await setup.environment.blocking(.metadata) {
             do throws(FileError) {
@@ -70,7 +70,7 @@ final class AgentRun {
         }
     }
 
-    private init(_ setup: Setup, _ engine: SharedEngine, _ feed: RemoteFeed, isContinuous: Bool) {
+    private init(_ setup: SyncContext, _ engine: SharedEngine, _ feed: RemoteFeed, isContinuous: Bool) {
         let environment = setup.environment
         self.setup = setup
         self.engine = engine
@@ -115,8 +115,8 @@ final class AgentRun {
     ///
     /// The first round always waits, since only the feed has the outcomes of an earlier run.
     private func pull(
-        for arrivals: inout Arrivals, _ group: inout DiscardingTaskGroup
-    ) async throws(SyncError) -> Pull {
+        for arrivals: inout InboxContents, _ group: inout DiscardingTaskGroup
+    ) async throws(SyncError) -> RemoteChanges {
         let (environment, results) = (self.setup.environment, arrivals.results)
         let deadline = environment.now + Self.maxFeedWait
         // The rounds read `self.feed` meanwhile.
@@ -137,10 +137,10 @@ final class AgentRun {
     }
 
     private func advanceWithoutFeed(
-        _ waiting: inout Arrivals, _ group: inout DiscardingTaskGroup
+        _ waiting: inout InboxContents, _ group: inout DiscardingTaskGroup
     ) async throws(SyncError) {
         guard let due = self.nextRound else { return }
-        var arrivals = Arrivals()
+        var arrivals = InboxContents()
         waiting.moveIndependent(to: &arrivals)
         self.setup.inbox.post { $0.moveIndependent(to: &arrivals) }
         guard !arrivals.isEmpty || self.setup.environment.now >= due else { return }
@@ -151,13 +151,13 @@ final class AgentRun {
 
     /// Runs a round, and starts its jobs.
     private func advance(
-        _ arrivals: Arrivals, _ pull: Pull?, _ group: inout DiscardingTaskGroup
-    ) async throws(SyncError) -> Report {
+        _ arrivals: InboxContents, _ pull: RemoteChanges?, _ group: inout DiscardingTaskGroup
+    ) async throws(SyncError) -> RoundResult {
         let client = self.setup.client
         let transferLimits = (
             client.transferLimits(for: .upload), client.transferLimits(for: .download)
         )
-        let round = Round(arrivals: arrivals, pull: pull, transferLimits: transferLimits)
+        let round = RoundInput(arrivals: arrivals, pull: pull, transferLimits: transferLimits)
         let report = try await self.engine.run { (engine) throws(SyncError) in
             let report = try engine.advance(round)
             for (path, answer) in arrivals.queries { answer.send(engine.state(of: path)) }
@@ -181,7 +181,7 @@ final class AgentRun {
     /// Publishes a round's status, after any verification that is due.
     ///
     /// - Returns: Whether the verification needs another round that scans everything.
-    private func publish(_ report: Report) async throws(SyncError) -> Bool {
+    private func publish(_ report: RoundResult) async throws(SyncError) -> Bool {
         let (inbox, environment) = (self.setup.inbox, self.setup.environment)
         var status = report.status
         let wasUpToDate = inbox.status.state == .upToDate

@@ -29,7 +29,7 @@ extension Engine {
         }
     }
 
-    private func didHash(_ work: Work, _ hashes: BlockHashes) {
+    private func didHash(_ work: JobItem, _ hashes: BlockHashes) {
         let id = work.entry.id
         if case .hashRemote(let stamp) = work.action {
             return self.trees.didHashRemote(id, version: stamp.version, hash: hashes.contentHash)
@@ -68,7 +68,7 @@ extension Engine {
         }
     }
 
-    private func didSend(_ work: Work, _ item: RemoteItem?) {
+    private func didSend(_ work: JobItem, _ item: RemoteItem?) {
         let (id, log) = (work.entry.id, self.setup.options.log)
         if let change = work.sent, let item {
             self.trees.didSend(id, change, stamp: RemoteNode(item).stamp)
@@ -93,7 +93,7 @@ extension Engine {
     }
 
     /// Installs a download, unless the entry has changed in a way that the plan didn't know of.
-    private func install(_ work: Work, hash: [UInt8], clock: inout Int64?) throws(ItemError) {
+    private func install(_ work: JobItem, hash: [UInt8], clock: inout Int64?) throws(ItemError) {
         guard case .download(let stamp, _, _) = work.action, let version = work.entry.remote,
             var content = version.content
         else { return }
@@ -116,7 +116,7 @@ extension Engine {
         self.didTransfer(work)
     }
 
-    private func didTransfer(_ work: Work) {
+    private func didTransfer(_ work: JobItem) {
         self.status.transferredBytes &+= work.sizeBytes
         self.status.pendingBytes -= min(work.sizeBytes, self.status.pendingBytes)
         self.status.pendingItems = max(1, self.status.pendingItems - 1)
@@ -124,7 +124,7 @@ extension Engine {
 
     // MARK: Failures
 
-    private func fail(_ work: Work, _ error: ItemError, in lane: JobLane) {
+    private func fail(_ work: JobItem, _ error: ItemError, in lane: JobLane) {
         self.fail(work.entry.id, error)
         // A write through a memory mapping can change a file without changing its stamp.
         if error == .changed, work.operation == .upload {

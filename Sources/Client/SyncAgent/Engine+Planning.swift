@@ -183,7 +183,7 @@ extension Engine {
 
     // MARK: Jobs
 
-    private func prepare(_ steps: [Step]) -> [Work] {
+    private func prepare(_ steps: [Step]) -> [JobItem] {
         var freeBytes: UInt64?
         return steps.compactMap { step in
             guard let entry = self.trees[step.id] else { return nil }
@@ -215,7 +215,7 @@ extension Engine {
                     step.operation == .hash(.local)
                     && self.schedule.busyFiles.isPrefixDue(entry.id, at: self.now)
                 if isPrefix { self.schedule.busyFiles.didRead(entry.id, at: self.now) }
-                return Work(
+                return JobItem(
                     entry: entry, operation: step.operation, action: action, path: path,
                     sent: self.trees.willSend(step), isPrefix: isPrefix)
             } catch {
@@ -238,7 +238,7 @@ extension Engine {
         freeBytes = free - size
     }
 
-    private func action(_ operation: Operation, _ entry: SyncEntry) -> Work.Action? {
+    private func action(_ operation: Operation, _ entry: SyncEntry) -> JobItem.Action? {
         if operation == .upload { return self.upload(entry) }
         if operation == .hash(.local) { return .hash }
         guard let stamp = entry.remoteStamp, let remote = entry.remote,
@@ -284,7 +284,7 @@ extension Engine {
         }
     }
 
-    private func upload(_ entry: SyncEntry) -> Work.Action? {
+    private func upload(_ entry: SyncEntry) -> JobItem.Action? {
         guard let local = entry.local, let content = local.content else { return nil }
         let destination: Destination
         if entry.remote != nil, let remote = entry.remoteStamp {

@@ -41,7 +41,7 @@ extension Engine {
     }
 }
 
-extension Setup {
+extension SyncContext {
     /// Returns what conflict copies call this device. Blocks.
     func deviceName() throws(FileError) -> String {
         ConflictName.device(hostName: self.options.hostName, cloneTag: try self.cloneTag())

@@ -4,7 +4,7 @@ import SyncPlan
 
 extension Engine {
     /// Sums up a round. Only one that has planned looks at every pending entry.
-    func report(_ jobs: [Job], hasPlanned: Bool, nextFullScan: Instant) -> Report {
+    func report(_ jobs: [Job], hasPlanned: Bool, nextFullScan: Instant) -> RoundResult {
         let (questions, waiting) = self.folder.trashLimit.nextQuestions()
         for id in waiting { self.holds.hold(id, until: self.now) }
         if !questions.isEmpty { self.schedule.isOutdated = true }
@@ -32,7 +32,7 @@ extension Engine {
         } else {
             self.becomeIdle()
         }
-        return Report(
+        return RoundResult(
             jobs: jobs, questions: questions, status: self.status, wakeAt: wakeAt,
             hasScannedAll: self.hasScannedAll)
     }

@@ -7,14 +7,14 @@ import SyncPlan
 import Synchronization
 
 /// The input of a round.
-struct Round: Sendable {
-    let arrivals: Arrivals
-    let pull: Pull?
+struct RoundInput: Sendable {
+    let arrivals: InboxContents
+    let pull: RemoteChanges?
     let transferLimits: (upload: TransferLimits, download: TransferLimits)
 }
 
 /// The output of a round. Everything that its jobs rely on has been committed.
-struct Report: Sendable {
+struct RoundResult: Sendable {
     let jobs: [Job]
     /// What the server must answer before the next round.
     let questions: [TrashLimit.Question]
@@ -36,7 +36,7 @@ final class Engine {
     /// Periodic scans take at most one part in this many of the time.
     private static let scanShare = 20
 
-    let setup: Setup
+    let setup: SyncContext
     let trees: SyncTrees
     let folder: LocalFolder
     let scanner: Scanner
@@ -65,7 +65,7 @@ final class Engine {
         self.trees.entry(at: Place(.root, SyncRules.ignoreFile), on: .remote)
     }
 
-    init(_ setup: Setup, isContinuous: Bool) throws(SyncError) {
+    init(_ setup: SyncContext, isContinuous: Bool) throws(SyncError) {
         let tree: any FolderTree
         do { tree = try setup.environment.openFolder(setup.options.folder) } catch .notFound {
             throw setup.isShare ? .shareMissing : .notMounted(folder: setup.options.folder)
@@ -122,7 +122,7 @@ final class Engine {
     }
 
     /// Runs one round. After an error the engine must be closed.
-    func advance(_ round: Round) throws(SyncError) -> Report {
+    func advance(_ round: RoundInput) throws(SyncError) -> RoundResult {
         try Self.checkMounted(self.folder.tree, self.setup)
         self.folder.author.time = self.serverTime.time + (self.now - self.serverTime.at)
         let requests = round.arrivals.requests
@@ -188,7 +188,7 @@ final class Engine {
 
     // MARK: The remote side
 
-    private func apply(_ pull: Pull) throws(SyncError) {
+    private func apply(_ pull: RemoteChanges) throws(SyncError) {
         var position = self.trees.position
         let (isNew, isFirstPull) = (position.user.isEmpty, position.cursor.isEmpty)
         position.remotePath = Self.normalized(self.setup.options.remotePath)
@@ -355,7 +355,7 @@ final class Engine {
 
     // MARK: Opening
 
-    private static func checkMounted(_ tree: any FolderTree, _ setup: Setup) throws(SyncError) {
+    private static func checkMounted(_ tree: any FolderTree, _ setup: SyncContext) throws(SyncError) {
         let state = Array(SyncRules.stateFolder.utf8)
         guard tree.isInPlace(), !setup.isShare || tree.shareID(of: []) == setup.options.remotePath,
             try onFolder({ () throws(FileError) in try tree.status(state) })?.kind == .directory
@@ -363,7 +363,7 @@ final class Engine {
     }
 
     private static func openState(
-        _ setup: Setup
+        _ setup: SyncContext
     ) throws(SyncError) -> (store: any OrderedStore, trees: SyncTrees) {
         let directory = "\(setup.options.folder)/\(StatePath.store)"
         var unsupportedVersion: Int?

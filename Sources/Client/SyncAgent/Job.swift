@@ -49,7 +49,7 @@ enum JobLane: CaseIterable, Sendable {
 }
 
 /// An operation with everything that it needs to run without the trees.
-struct Work: Sendable {
+struct JobItem: Sendable {
     enum Action: Sendable {
         case hash
         case hashRemote(RemoteStamp)
@@ -75,7 +75,7 @@ struct Work: Sendable {
     var sizeBytes: UInt64 { self.operation.sizeBytes(of: self.entry) }
 }
 
-/// The result of a `Work` that has succeeded.
+/// The result of a `JobItem` that has succeeded.
 enum Outcome: Sendable {
     case hashed(BlockHashes)
     case versions([(version: String, hash: [UInt8]?)])
@@ -88,7 +88,7 @@ enum Outcome: Sendable {
 /// Operations that run together in the background.
 struct Job: Sendable {
     let lane: JobLane
-    let items: [Work]
+    let items: [JobItem]
 }
 
 /// A finished job, with a result for each item.

@@ -9,7 +9,7 @@ struct JobRunner: Sendable {
 
     private typealias Outcomes = [Result<Outcome, ItemError>]
 
-    let setup: Setup
+    let setup: SyncContext
     let tree: any FolderTree
     let remote: RemoteFolder
 
@@ -40,7 +40,7 @@ struct JobRunner: Sendable {
 
     /// Hashes files, and makes them durable. Otherwise a power failure could revert a file after
     /// its upload, and the old content would be uploaded as an edit.
-    private func hash(_ items: [Work]) async throws(ItemError) -> Outcomes {
+    private func hash(_ items: [JobItem]) async throws(ItemError) -> Outcomes {
         let clock = try await self.onDisk { () throws(FileError) in
             try self.tree.touch(StatePath.clock)
         }
@@ -70,7 +70,7 @@ struct JobRunner: Sendable {
         return outcomes
     }
 
-    private func hashLarge(_ work: Work, at clock: Int64) async throws(ItemError) -> Outcome {
+    private func hashLarge(_ work: JobItem, at clock: Int64) async throws(ItemError) -> Outcome {
         if work.isPrefix { return try await self.hashPrefix(work) }
         let environment = self.setup.environment
         try await environment.blocking(.disk) { () throws(ItemError) in
@@ -86,7 +86,7 @@ struct JobRunner: Sendable {
     }
 
     /// Hashes what a growing file has so far. If two reads agree, it had those bytes between them.
-    private func hashPrefix(_ work: Work) async throws(ItemError) -> Outcome {
+    private func hashPrefix(_ work: JobItem) async throws(ItemError) -> Outcome {
         try await self.reading(work) { (file) async throws(FileClientError) in
             let environment = self.setup.environment
             let hashes = try await BlockHashes.of(file, environment)
@@ -97,7 +97,7 @@ struct JobRunner: Sendable {
         }
     }
 
-    private func checkQuiet(_ work: Work, at clock: Int64) throws(ItemError) {
+    private func checkQuiet(_ work: JobItem, at clock: Int64) throws(ItemError) {
         // Another write within the same tick of the clock would not change the stamp.
         guard let changed = work.entry.localStamp?.changed, changed != clock else { throw .changed }
         if (0..<Self.openQuietNanoseconds).contains(clock &- changed),
@@ -107,7 +107,7 @@ struct JobRunner: Sendable {
         }
     }
 
-    private func checkUnchanged(_ work: Work) throws(ItemError) {
+    private func checkUnchanged(_ work: JobItem) throws(ItemError) {
         let status = try onItem { () throws(FileError) in
             try self.tree.status(Array(work.path.utf8))
         }
@@ -115,7 +115,7 @@ struct JobRunner: Sendable {
     }
 
     /// Reads a link's target, or as much of a small file as the entry has.
-    private func read(_ work: Work) throws(ItemError) -> [UInt8] {
+    private func read(_ work: JobItem) throws(ItemError) -> [UInt8] {
         let path = Array(work.path.utf8)
         let bytes = try onItem { () throws(FileError) in
             if work.entry.local?.content?.isLink == true { return try self.tree.readLink(path) }
@@ -129,7 +129,7 @@ struct JobRunner: Sendable {
 
     // MARK: Batches
 
-    private func send(_ items: [Work]) async throws(ItemError) -> Outcomes {
+    private func send(_ items: [JobItem]) async throws(ItemError) -> Outcomes {
         let prepared = await self.setup.environment.blocking(.compute) {
             items.map { work in Result { () throws(ItemError) in try self.change(for: work) } }
         }
@@ -146,7 +146,7 @@ struct JobRunner: Sendable {
         }
     }
 
-    private func change(for work: Work) throws(ItemError) -> RemoteChange {
+    private func change(for work: JobItem) throws(ItemError) -> RemoteChange {
         if case .change(let change) = work.action { return change }
         guard case .upload(let destination, let attributes, _) = work.action else { throw .changed }
         let bytes = try self.read(work)
@@ -156,7 +156,7 @@ struct JobRunner: Sendable {
         return .put(destination, bytes: bytes, attributes)
     }
 
-    private func fetch(_ items: [Work]) async throws(ItemError) -> Outcomes {
+    private func fetch(_ items: [JobItem]) async throws(ItemError) -> Outcomes {
         let files = items.compactMap { work in
             work.entry.remoteStamp.map {
                 (number: $0.number, version: $0.version, sizeBytes: work.sizeBytes)
@@ -179,7 +179,7 @@ struct JobRunner: Sendable {
         }
     }
 
-    private func write(_ bytes: [UInt8], for work: Work) throws(ItemError) -> Outcome {
+    private func write(_ bytes: [UInt8], for work: JobItem) throws(ItemError) -> Outcome {
         let hash = BlockHashes(bytes: bytes).contentHash
         guard let content = work.entry.remote?.content,
             case .download(let stamp, _, let folder) = work.action,
@@ -202,7 +202,7 @@ struct JobRunner: Sendable {
 
     // MARK: Single files
 
-    private func transfer(_ work: Work) async throws(ItemError) -> Outcome {
+    private func transfer(_ work: JobItem) async throws(ItemError) -> Outcome {
         switch work.action {
         case .hash: throw .changed
         case .change: return try await self.send([work])[0].get()
@@ -236,7 +236,7 @@ struct JobRunner: Sendable {
     }
 
     private func download(
-        _ work: Work, _ stamp: RemoteStamp, base basePath: String?, into folder: [UInt8]
+        _ work: JobItem, _ stamp: RemoteStamp, base basePath: String?, into folder: [UInt8]
     ) async throws(ItemError) -> Outcome {
         guard let content = work.entry.remote?.content, !content.isLink else { throw .corrupted }
         let path = StatePath.download(work.entry.id)
@@ -276,7 +276,7 @@ struct JobRunner: Sendable {
     // MARK: Errors
 
     private func reading<Value>(
-        _ work: Work, _ body: (any File) async throws(FileClientError) -> Value
+        _ work: JobItem, _ body: (any File) async throws(FileClientError) -> Value
     ) async throws(ItemError) -> Value {
         let file = try await self.onDisk { () throws(FileError) in
             try self.tree.open(Array(work.path.utf8), .read)

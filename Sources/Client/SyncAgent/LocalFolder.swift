@@ -48,7 +48,7 @@ final class LocalFolder {
     let trashLimit: TrashLimit
     private var unflushed: [[UInt8]] = []
 
-    init(_ tree: any FolderTree, _ trees: SyncTrees, _ setup: Setup) throws(FileError) {
+    init(_ tree: any FolderTree, _ trees: SyncTrees, _ setup: SyncContext) throws(FileError) {
         try Self.repairLayout(tree, setup)
         self.features = try DiskFeatures(tree)
         let stamp = try tree.status(StatePath.identity).map(LocalStamp.init)
@@ -70,7 +70,7 @@ final class LocalFolder {
     }
 
     /// Creates the agent's files, and renames anything of the wrong kind that has their names.
-    static func repairLayout(_ tree: any FolderTree, _ setup: Setup) throws(FileError) {
+    static func repairLayout(_ tree: any FolderTree, _ setup: SyncContext) throws(FileError) {
         let folders = [StatePath.temporary, StatePath.trash].map { Array($0.utf8) }
         let files = [StatePath.clock, StatePath.identity]
         for path in folders + files + [StatePath.formerRules, Array(StatePath.cloneTag.utf8)] {

@@ -4,7 +4,7 @@ import Primitives
 import SyncPlan
 
 /// One complete pass over the change feed.
-struct Pull: Sendable {
+struct RemoteChanges: Sendable {
     let folder: RemoteFolder
     let update: RemoteUpdate
     let state: FolderState
@@ -30,7 +30,7 @@ struct RemoteFeed {
     }
 
     /// Finds the remote folder: by path the first time, and afterwards wherever it has moved.
-    static func connect(_ setup: Setup, _ engine: SharedEngine) async throws(SyncError) -> Self {
+    static func connect(_ setup: SyncContext, _ engine: SharedEngine) async throws(SyncError) -> Self {
         let (position, client, path) = (engine.position, setup.client, setup.options.remotePath)
         let user: String
         do { user = try await client.drives?.names().first ?? "" } catch { throw .remote(error) }
@@ -57,7 +57,7 @@ struct RemoteFeed {
     ///   - afterPage: Runs between two requests, unless the cursor has expired.
     mutating func pull(
         after results: [JobResult], afterPage: () async throws(FileClientError) -> Void
-    ) async throws(SyncError) -> Pull {
+    ) async throws(SyncError) -> RemoteChanges {
         if !self.hasFenced || self.folder.needsFence {
             let isShared = self.folder.isWriterShared
             let writer = try await self.engine.run { (engine) throws(SyncError) in
@@ -107,7 +107,7 @@ struct RemoteFeed {
                 }
             }
             (self.cursor, self.change) = (state.cursor, state.change)
-            return Pull(folder: folder, update: update, state: state, user: self.user)
+            return RemoteChanges(folder: folder, update: update, state: state, user: self.user)
         case .expired: throw .remote(.malformedResponse(subject: self.remotePath))
         case .restored:
             try await self.engine.run { (engine) throws(SyncError) in

@@ -11,13 +11,13 @@ final class SharedEngine: Sendable {
     private let environment: any Environment
     private let engine: Mutex<Engine>
 
-    static func open(_ setup: Setup, isContinuous: Bool) async throws(SyncError) -> SharedEngine {
+    static func open(_ setup: SyncContext, isContinuous: Bool) async throws(SyncError) -> SharedEngine {
         try await setup.environment.blocking(.metadata) { () throws(SyncError) in
             try SharedEngine(setup, isContinuous: isContinuous)
         }
     }
 
-    private init(_ setup: Setup, isContinuous: Bool) throws(SyncError) {
+    private init(_ setup: SyncContext, isContinuous: Bool) throws(SyncError) {
         let engine = try Engine(setup, isContinuous: isContinuous)
         self.tree = engine.folder.tree
         self.watcher = engine.scanner.watcher

@@ -22,7 +22,7 @@ package final class SyncAgent: Sendable {
     private static let maxRestarts = 2
     private static let queryTimeout = Duration.seconds(3)
 
-    let setup: Setup
+    let setup: SyncContext
     private let shares: ShareSupervisor?
 
     /// Creates an agent, which must run on `loop`, as `client` does.
@@ -30,7 +30,7 @@ package final class SyncAgent: Sendable {
         _ environment: any Environment, loop: any EventLoop, client: FileClient,
         stores: any StoreFactory, options: SyncOptions
     ) {
-        var setup = Setup(
+        var setup = SyncContext(
             environment: environment, loop: loop, client: client, stores: stores, options: options,
             inbox: AgentInbox(loop), cloneTagFile: "\(options.folder)/\(StatePath.cloneTag)")
         if options.includesShares { setup.group = ShareGroup(setup.inbox, loop) }
@@ -39,7 +39,7 @@ package final class SyncAgent: Sendable {
     }
 
     /// Creates an agent for one remote folder of a `ShareGroup`.
-    init(_ setup: Setup) { (self.setup, self.shares) = (setup, nil) }
+    init(_ setup: SyncContext) { (self.setup, self.shares) = (setup, nil) }
 
     /// Syncs until the task is cancelled, and retries whatever fails.
     package func run() async {
@@ -126,7 +126,7 @@ package final class SyncAgent: Sendable {
 }
 
 /// What all runs of an agent share.
-struct Setup: Sendable {
+struct SyncContext: Sendable {
     let environment: any Environment
     let loop: any EventLoop
     var client: FileClient

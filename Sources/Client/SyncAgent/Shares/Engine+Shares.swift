@@ -103,7 +103,7 @@ extension Engine {
     }
 
     /// Handles what concerns the other agents of the folder, before a scan.
-    func noteForGroup(_ arrivals: Arrivals) {
+    func noteForGroup(_ arrivals: InboxContents) {
         guard let group = self.setup.group else { return }
         if let time = arrivals.askedAt, time > self.schedule.scannedAsOf {
             self.schedule.scannedAsOf = time

@@ -30,12 +30,12 @@ final class ShareSupervisor: Sendable {
         var revoked: [ShareRecord] = []
     }
 
-    private let setup: Setup
+    private let setup: SyncContext
     private let group: ShareGroup
     private let state = Mutex(State())
     private var children: [Child] { self.state.withLock { $0.children } }
 
-    init(_ setup: Setup, _ group: ShareGroup) { (self.setup, self.group) = (setup, group) }
+    init(_ setup: SyncContext, _ group: ShareGroup) { (self.setup, self.group) = (setup, group) }
 
     /// The status of the synced folder with all its shares.
     var status: SyncStatus {
@@ -268,7 +268,7 @@ final class ShareSupervisor: Sendable {
         }
     }
 
-    private func setup(for record: ShareRecord) -> Setup {
+    private func setup(for record: ShareRecord) -> SyncContext {
         var setup = self.setup
         (setup.client, setup.inbox) = (setup.client.sibling(), AgentInbox(setup.loop))
         (setup.isShare, setup.options.remotePath) = (true, record.id)
