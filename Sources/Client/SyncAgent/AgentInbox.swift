@@ -4,16 +4,6 @@ import Primitives
 import SyncPlan
 import Synchronization
 
-/// What the user has asked for.
-struct Requests: Equatable, Sendable {
-    enum Decision { case confirm, restore }
-
-    var decision: Decision?
-    /// The paths at and below which formerly ignored files may be uploaded.
-    var uploads: [String] = []
-    var verifies = false
-}
-
 /// What has happened since the previous round.
 struct InboxContents: Sendable {
     var requests = Requests()
@@ -69,7 +59,7 @@ final class AgentInbox: Sendable {
 
     init(_ loop: any EventLoop) { self.loop = loop }
 
-    // MARK: InboxContents
+    // MARK: Contents
 
     func post(_ change: (inout InboxContents) -> Void) {
         let sleeper = self.state.withLock { state in
@@ -161,7 +151,8 @@ final class AgentInbox: Sendable {
 
     /// Shows a large file in the status while `transfer` runs.
     func showing<Value, Failure>(
-        _ work: JobItem, isUpload: Bool, _ transfer: (TransferProgress) async throws(Failure) -> Value
+        _ work: JobItem, isUpload: Bool,
+        _ transfer: (TransferProgress) async throws(Failure) -> Value
     ) async throws(Failure) -> Value {
         let progress = TransferProgress()
         let file = SyncStatus.Transfer(

@@ -70,7 +70,9 @@ final class AgentRun {
         }
     }
 
-    private init(_ setup: SyncContext, _ engine: SharedEngine, _ feed: RemoteFeed, isContinuous: Bool) {
+    private init(
+        _ setup: SyncContext, _ engine: SharedEngine, _ feed: RemoteFeed, isContinuous: Bool
+    ) {
         let environment = setup.environment
         self.setup = setup
         self.engine = engine

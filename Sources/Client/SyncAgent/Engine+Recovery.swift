@@ -3,25 +3,6 @@ import Primitives
 import SyncPlan
 
 extension Engine {
-    /// Records what an earlier run did to the folder after its last commit.
-    ///
-    /// Those changes agree with the stored remote tree. Once the feed has replaced that, they would
-    /// look like the user's, and cause conflicts or bring deleted files back.
-    func recoverLocalChanges() throws(SyncError) {
-        let trees = self.trees
-        let pending = trees.openIDs.filter { trees[$0]?.remote != trees[$0]?.synced }
-        guard !pending.isEmpty else { return }
-        // A process that was killed has not made them durable either.
-        for id in pending {
-            for case let node? in [trees[id]?.local, trees[id]?.remote] {
-                guard let path = trees.path(to: node.place, on: .local) else { continue }
-                self.folder.didChange(Array(path.utf8))
-            }
-        }
-        try self.scan()
-        Planner.recordAgreements(in: trees)
-    }
-
     /// Leaves the writer number to a clone that uses it too, and takes a new number and name.
     func renewIdentity() throws(SyncError) {
         let (setup, writer) = (self.setup, self.setup.environment.randomNumber())

@@ -3,9 +3,6 @@ import OrderedStorage
 import SyncPlan
 
 extension Engine {
-    /// Where edits that were never sent go when access ends.
-    static let unsynced = "Unsynced"
-
     /// Forgets the trees, so that the next run merges both sides and deletes nothing. The
     /// engine must be closed afterwards.
     ///
@@ -22,30 +19,16 @@ extension Engine {
         try onState { () throws(StoreError) in try SyncTrees.reset(self.store, to: position) }
     }
 
-    /// Moves the synced files to the trash, and everything else to `unsynced`. The engine
+    /// Moves the synced files to the trash, and everything else to `Unsynced`. The engine
     /// must be closed afterwards.
-    func revoke() throws(SyncError) {
-        guard !self.trees.position.cursor.isEmpty else { return }
-        self.scanner.mark(.root, .subtree)
-        try self.scan()
-        var synced: [(entry: SyncEntry, path: [UInt8])] = []
-        self.trees.walk(.root, on: .local) { entry in
-            let content = entry.local?.content
-            if entry.isFolder || (content?.hash != nil && content == entry.synced?.content),
-                let path = self.trees.path(of: entry.id, on: .local)
-            {
-                synced.append((entry, Array(path.utf8)))
-            }
-            return true
-        }
-        // The state goes first. Otherwise a crash would turn the removals into the user's.
-        try onState { () throws(StoreError) in try self.trees.check() }
-        try self.reset(keepsFolder: true, isRevoked: true)
+    func revoke() throws(SyncError) { try self.run(.revoked) }
+
+    func clearFolder(_ synced: [(entry: SyncEntry, path: [UInt8])]) throws(SyncError) {
         let tree = self.folder.tree
         self.folder.trash.isRevoking = true
         self.folder.trashLimit.forgetAnswers(keepsDenials: false)
         self.folder.trashLimit.measure(freeBytes: try onFolder(tree.freeBytes))
-        for (entry, path) in synced.reversed() {
+        for (entry, path) in synced {
             // What can't be removed, or doesn't fit into the trash, is kept with the rest.
             do throws(ItemError) {
                 let status = try onItem { () throws(FileError) in try tree.status(path) }
@@ -64,7 +47,7 @@ extension Engine {
     }
 
     private static func setAside(in tree: any FolderTree) throws(FileError) {
-        let target = Array(Self.unsynced.utf8)
+        let target = Array(SyncCore.unsynced.utf8)
         for item in try tree.list([])
         where item.name != target && !SyncRules.ownNames.contains(item.text) {
             do { try tree.createFolder(target) } catch .exists {}

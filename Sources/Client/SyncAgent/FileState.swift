@@ -44,11 +44,11 @@ extension Engine {
             }
         }
         var problem: String?
-        self.forEachProblem { id, found, error in
+        self.core.forEachProblem { id, found, error in
             guard problem == nil, isInside(id) else { return }
             problem = (found() == path ? "" : "\(found()): ") + error.message
         }
-        if self.deletionGuard.held.contains(where: isInside) {
+        if self.core.heldDeletions.contains(where: isInside) {
             problem = SyncReport.heldText(self.status.heldDeletions)
         }
         if let problem { return FileState(.notSynced, reason: problem) }

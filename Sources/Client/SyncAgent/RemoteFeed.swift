@@ -30,7 +30,9 @@ struct RemoteFeed {
     }
 
     /// Finds the remote folder: by path the first time, and afterwards wherever it has moved.
-    static func connect(_ setup: SyncContext, _ engine: SharedEngine) async throws(SyncError) -> Self {
+    static func connect(_ setup: SyncContext, _ engine: SharedEngine) async throws(SyncError)
+        -> Self
+    {
         let (position, client, path) = (engine.position, setup.client, setup.options.remotePath)
         let user: String
         do { user = try await client.drives?.names().first ?? "" } catch { throw .remote(error) }

@@ -44,7 +44,7 @@ extension Scanner {
                 self.skip(item.name, in: folder, item.status, .unsupportedType)
             } else if isDeepest || self.trees.deselects(place) {
                 self.skip(item.name, in: folder, item.status, isDeepest ? .tooDeep : .excluded)
-            } else if itemPath == Engine.unsynced, self.trees.position.wasRevoked {
+            } else if itemPath == SyncCore.unsynced, self.trees.position.wasRevoked {
                 self.skip(item.name, in: folder, item.status, .setAside)
             } else {
                 arrivals.append((place, item.status))
@@ -78,13 +78,12 @@ extension Scanner {
         }
     }
 
-    /// Stops listing the items with `error`, and returns whether there were any.
-    func dismiss(_ error: ItemError) -> Bool {
+    /// Stops listing the names that have `error`.
+    func dismiss(_ error: ItemError) {
         let listed = self.skipped.filter { $0.value.values.contains { $0.error == error } }
         for (folder, names) in listed {
             self.skipped[folder] = names.filter { $0.value.error != error }
         }
-        return !listed.isEmpty
     }
 
     private func skip(

@@ -27,8 +27,7 @@ final class Scanner {
         }
     }
 
-    /// What a scan has found out about an entry.
-    enum Change { case written, moved, deleted }
+    typealias Change = ScanResult.Change
 
     let folder: LocalFolder
     let trees: SyncTrees

@@ -11,7 +11,9 @@ final class SharedEngine: Sendable {
     private let environment: any Environment
     private let engine: Mutex<Engine>
 
-    static func open(_ setup: SyncContext, isContinuous: Bool) async throws(SyncError) -> SharedEngine {
+    static func open(_ setup: SyncContext, isContinuous: Bool) async throws(SyncError)
+        -> SharedEngine
+    {
         try await setup.environment.blocking(.metadata) { () throws(SyncError) in
             try SharedEngine(setup, isContinuous: isContinuous)
         }

@@ -2,14 +2,16 @@
 //
 // `SyncAgent` starts one `AgentRun` after another; any error ends a run, and the next one starts
 // from the stored state. A run works in rounds. It takes what has arrived in the `AgentInbox`,
-// reads the change feed, and lets `Engine` scan (`Scanner`), plan, change local files
-// (`LocalFolder`) and commit. Hashing and transfers run between the rounds as `Job`s. With
-// shares inside the folder, a `ShareSupervisor` runs one agent for each drive.
+// reads the change feed, and passes both to `SyncCore`. `Engine` performs the core's effects: it
+// scans (`Scanner`), changes local files (`LocalFolder`) and commits. Hashing and transfers run
+// between the rounds as `Job`s. With shares inside the folder, a `ShareSupervisor` runs one agent
+// for each drive.
 
 import FileClient
 import IORuntime
 import OrderedStorage
 import Primitives
+import SyncPlan
 
 /// Syncs one folder in both directions. Its methods may be called from any thread.
 ///
@@ -58,7 +60,7 @@ package final class SyncAgent: Sendable {
             if exchange(&reported, with: error) != error { self.setup.group?.wakeSupervisor() }
             if error == .shareMissing {
                 // A new state would get in the way of a removal that is in progress.
-                do { try await self.setup.loop.sleep(for: Engine.shareQuietPeriod) } catch {}
+                do { try await self.setup.loop.sleep(for: SyncCore.shareQuietPeriod) } catch {}
             }
             if case .remote(.retriesExhausted(_, _, _, nil, _)) = error {
                 delay = min(delay, Self.maxOfflineDelay)

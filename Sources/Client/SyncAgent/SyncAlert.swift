@@ -2,6 +2,7 @@ import FileClient
 import IORuntime
 import OrderedStorage
 import Primitives
+import SyncPlan
 
 /// Something in a status that is worth a desktop notification.
 package struct SyncAlert: Equatable, Sendable {

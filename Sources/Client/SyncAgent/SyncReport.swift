@@ -1,6 +1,7 @@
 import FileClient
 import Formats
 import Primitives
+import SyncPlan
 
 /// The status of a synced folder, as `sync status --json` prints it.
 package struct SyncReport: Codable, Equatable, Sendable {

@@ -3,7 +3,8 @@
 // `SyncTrees` holds three trees: the local folder, the remote folder, and the last state on which
 // they agreed. Comparing each side with the third tells which side has changed. `Planner` turns the
 // differences into operations, and SyncTrees+Outcomes.swift records their results. `SyncRules` and
-// `IgnoreRules` say what is not synced. ops/design/sync.md explains the design.
+// `IgnoreRules` say what is not synced. `SyncCore` and `ShareCore` decide when to scan, plan,
+// commit and act. ops/design/sync.md explains the design.
 
 import Primitives
 

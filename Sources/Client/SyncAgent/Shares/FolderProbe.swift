@@ -1,19 +1,14 @@
 import IORuntime
+import SyncPlan
 
-/// A look into folders that the scanner may not cover. Two of them show whether `rm` or `cp` is at
-/// work there.
-struct FolderProbe: Equatable {
+extension FolderProbe {
     /// No further folder is listed after this many items. The upper levels come first, since work
     /// at any depth soon shows in them.
     private static let maxItems = 20_000
 
-    /// The number of items in each folder. The empty path has the number of roots.
-    private var counts: [[UInt8]: Int]
-    private var sizeBytes: UInt64 = 0
-
     /// Lists what is below `roots`, except where that fails. Blocks.
     init(_ roots: [[UInt8]], in tree: any FolderTree) {
-        self.counts = [[]: roots.count]
+        self.init(counts: [[]: roots.count])
         var (queue, budget) = (roots[...], Self.maxItems)
         while budget > 0, let path = queue.popFirst() {
             budget -= 1
@@ -26,9 +21,5 @@ struct FolderProbe: Equatable {
                 if item.status.kind == .directory { queue.append(path + "/".utf8 + item.name) }
             }
         }
-    }
-
-    func hasShrunk(since old: FolderProbe) -> Bool {
-        self.counts.contains { $0.value < old.counts[$0.key, default: 0] }
     }
 }

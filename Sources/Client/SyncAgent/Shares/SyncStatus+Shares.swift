@@ -1,5 +1,6 @@
 import FileClient
 import Primitives
+import SyncPlan
 
 extension SyncStatus {
     /// Whether the agent has lost its remote folder, so that nobody should wait for it.

@@ -1,5 +1,4 @@
 import Primitives
-import SyncPlan
 
 /// The entries that must wait: until a file is quiet, or before a retry.
 struct Holds {

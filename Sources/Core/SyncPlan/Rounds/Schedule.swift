@@ -1,5 +1,4 @@
 import Primitives
-import SyncPlan
 
 /// The steps that are planned or running.
 struct Schedule {
@@ -16,17 +15,10 @@ struct Schedule {
     /// The local deletions that awaited approval after the last plan.
     var deletions: [EntryID] = []
     var busyFiles = BusyFiles()
-    /// When a scan last found a deletion, or else when the run began.
-    var lastDeletion = Instant(nanoseconds: 0)
-    /// The last probe of what a share's scanner leaves out, and when one last found a deletion.
-    var unscanned: (probe: FolderProbe, at: Instant)?
-    var lastShrink = Instant(nanoseconds: 0)
-    /// The last probe of each folder that may be a copy of a share, and the time of the first.
-    var newFolders: [EntryID: (probe: FolderProbe, since: Instant)] = [:]
-    /// When the `ShareGroup` was first asked about each deletion.
-    var asked: [EntryID: Instant] = [:]
-    /// The time of the group's last question, which the next complete scan answers.
-    var scannedAsOf = Instant(nanoseconds: 0)
+    /// The intents of the job that is being put together.
+    var batch: [Intent] = []
+    /// The jobs that wait for the commit of their intents.
+    var jobs: [(lane: JobLane, intents: [Intent])] = []
     var maxBatchItems = Int.max
     /// The smallest upload that has just been refused for lack of space.
     var overQuota: [JobLane: (sizeBytes: UInt64, error: ItemError)] = [:]
@@ -42,7 +34,8 @@ struct Schedule {
     func isPlanDue(at now: Instant) -> Bool { self.isEmpty || now >= self.nextPlan }
 
     mutating func didPlan(from start: Instant, to end: Instant) {
-        (self.plannedAt, self.isFirstRound) = (start, false)
+        self.plannedAt = start
+        self.isFirstRound = false
         self.busyFiles.prune(at: start)
         self.nextPlan = start + (end - start) * Self.planShare
     }

@@ -1,0 +1,203 @@
+import IORuntime
+import OrderedStorage
+import Primitives
+import SyncPlan
+
+extension Engine {
+    /// Performs an effect, and returns its answer if it has one.
+    func perform(_ effect: SyncEffect) throws(SyncError) -> SyncInput? {
+        let (folder, setup) = (self.folder, self.setup)
+        switch effect {
+        case .mark(let target): self.mark(target)
+        case .scan: return try self.scan().map(SyncInput.scanned)
+        case .commit: try self.commit()
+        case .checkStore: try onState(self.trees.check)
+        case .flush(let path): folder.didChange(Array(path.utf8))
+        case .saveExclusions(let old, let new): try self.saveExclusions(old, as: new)
+        case .startOver(let reason): throw self.outdated(reason)
+        case .change(let step):
+            do { try self.change(step) } catch { return .failed(step.id, error) }
+            return .changed(step.id)
+        case .install(let intent, let entry, let content, let attributes):
+            return self.install(intent, over: entry, content, attributes)
+        case .prepare(let intent, let beginsJob):
+            if beginsJob { self.scratch.freeBytes = nil }
+            do { try self.prepare(intent) } catch { return .failed(intent.entry.id, error) }
+            return .prepared(intent)
+        case .start(let lane, let intents): self.start(intents, in: lane)
+        case .logSent(let intent): self.logSent(intent)
+        case .removeDownload(let id):
+            // If this fails, the next full scan removes the file.
+            do { try folder.tree.remove(StatePath.download(id)) } catch {}
+        case .repairLayout:
+            guard !folder.hasLayout else { break }
+            do { try LocalFolder.repairLayout(folder.tree, setup) } catch {}
+        case .allowUpload(let path): folder.former.rules.confirm(path)
+        case .dismiss(let error): self.scanner.dismiss(error)
+        case .acceptHidden: folder.former.rules.acceptHidden()
+        case .pruneFormerRules: self.pruneFormerRules()
+        case .waiveTrashLimit: folder.trashLimit.isWaived = true
+        case .restoreTrashLimit:
+            folder.trashLimit.isWaived = false
+            folder.trashLimit.forgetAnswers(keepsDenials: true)
+        case .expireTrash: try onFolder(self.expireTrash)
+        case .reviewTrash:
+            let (questions, retries) = folder.trashLimit.nextQuestions()
+            self.scratch.questions = questions
+            return .trashReviewed(retries: retries, hasQuestions: !questions.isEmpty)
+        case .probeUnscanned: return .probedUnscanned(self.probeUnscanned())
+        case .probeNewFolder(let intent):
+            let path = Array(intent.path.utf8)
+            do { return .probedNewFolder(intent, try self.probeNewFolder(path)) } catch {
+                return .failed(intent.entry.id, ItemError(error))
+            }
+        case .askGroup(let intent, let time, let waits):
+            let unsent = setup.group?.unsent(asOf: time, besides: setup.inbox, waits: waits)
+            return .groupAnswered(intent, unsent: unsent)
+        case .publishUnsent(let unsent, let time):
+            setup.group?.publish(unsent, asOf: time, by: setup.inbox)
+        case .commitRevocation: try self.reset(keepsFolder: true, isRevoked: true)
+        case .clearFolder(let synced): try self.clearFolder(synced)
+        }
+        return nil
+    }
+
+    private func change(_ step: Step) throws(ItemError) {
+        guard let entry = self.trees[step.id] else { return }
+        switch step.operation {
+        case .createFolder:
+            try self.folder.createFolder(entry, among: self.scanner.shares)
+            self.scanner.mark(entry.id, .subtree)
+        case .move(_, let place), .renameAside(let place):
+            try self.folder.move(
+                entry, to: place, isAside: step.operation == .renameAside(to: place))
+            if entry.isFolder, self.trees.rules.dependOnFolders {
+                self.scanner.mark(entry.id, .subtree)
+            }
+        case .delete:
+            try self.folder.delete(entry)
+            if self.trees[entry.id]?.isLeftover == true {
+                self.scanner.mark(entry.id, .listing)
+            }
+        case .setAttributes(_, let new): try self.folder.setAttributes(of: entry, to: new)
+        case .upload, .download, .copyRemote, .hash, .checkHistory: break
+        }
+    }
+
+    private func install(
+        _ intent: Intent, over entry: SyncEntry, _ content: Content, _ attributes: NodeAttributes
+    ) -> SyncInput {
+        do throws(ItemError) {
+            let clock = try onItem { () throws(FileError) in
+                if let known = self.scratch.clock { return known }
+                return try self.folder.tree.touch(StatePath.clock)
+            }
+            self.scratch.clock = clock
+            try self.folder.install(
+                entry, content, attributes,
+                keepsLocal: intent.operation == .download(keepsLocal: true), clock: clock)
+            return .installed(intent)
+        } catch { return .installFailed(intent, error) }
+    }
+
+    private func start(_ intents: [Intent], in lane: JobLane) {
+        let items = intents.compactMap { intent in
+            self.scratch.actions[intent.entry.id].map { JobItem(intent: intent, action: $0) }
+        }
+        invariant(items.count == intents.count, "the core starts only what has been prepared")
+        self.scratch.jobs.append(Job(lane: lane, items: items))
+    }
+
+    private func saveExclusions(_ old: [String], as new: [String]) throws(SyncError) {
+        try onFolder { () throws(FileError) in
+            try self.setup.options.moveExclusions(Dictionary(zip(old, new)) { $1 })
+        }
+        self.setup.inbox.excludedPaths = new
+    }
+
+    private func expireTrash() throws(FileError) {
+        self.folder.trashLimit.forgetAnswers(keepsDenials: false)
+        try self.folder.flush()
+        try self.folder.trash.expire()
+    }
+
+    // MARK: Scanning
+
+    private func mark(_ target: ScanTarget) {
+        switch target {
+        case .events: for event in self.scratch.events { self.scanner.mark(event) }
+        case .name(let place): self.scanner.mark(place)
+        case .nameLater(let place): self.folder.unscanned.append(place)
+        case .listing(let id): self.scanner.mark(id, .listing)
+        case .subtree(let id): self.scanner.mark(id, .subtree)
+        case .contents: self.scanner.verify()
+        }
+    }
+
+    private func scan() throws(SyncError) -> ScanResult? {
+        let start = self.now
+        if self.scanner.willScanAll {
+            try onFolder { () throws(FileError) in try self.folder.cleanUp() }
+        }
+        self.folder.releaseStranded()
+        for place in self.folder.unscanned { self.scanner.mark(place) }
+        self.folder.unscanned = []
+        let hasRules = try onFolder { () throws(FileError) in try self.reloadRules() }
+        guard self.scanner.isDirty else { return nil }
+        let isFull = self.scanner.willScanAll
+        let changes = try self.scanner.scan { self.setup.inbox.isCancelled }
+        // What an unmounted folder shows must never be committed.
+        try Self.checkMounted(self.folder.tree, self.setup)
+        let hasUnsynced = try onFolder { () throws(FileError) in
+            guard self.trees.position.wasRevoked else { return false }
+            return try self.folder.tree.status(Array(SyncCore.unsynced.utf8)) != nil
+        }
+        return ScanResult(
+            changes: changes, fullDuration: isFull ? self.now - start : nil, hasRules: hasRules,
+            hasMissedLinks: self.scanner.hasMissedLinks, hasUnsynced: hasUnsynced)
+    }
+
+    /// Reads the ignore file if it may have changed, unless an editor is in the middle of a save.
+    /// Returns whether the rules are current.
+    private func reloadRules() throws(FileError) -> Bool {
+        let (tree, path) = (self.folder.tree, Array(SyncRules.ignoreFile.utf8))
+        let status = try tree.status(path)
+        let entry = self.trees.entry(at: Place(.root, SyncRules.ignoreFile), on: .local)
+        let isUnhashed = entry != nil && entry?.local?.content?.hash == nil
+        guard self.ignoreFile != .some(status) || isUnhashed || self.scanner.willScanAll else {
+            return true
+        }
+        var patterns: [UInt8] = []
+        let remote = self.trees.entry(at: Place(.root, SyncRules.ignoreFile), on: .remote)
+        // The lookups ignore case, so they also find a file that was renamed to another case.
+        let isRenamed = entry?.local.map { $0.place.name != SyncRules.ignoreFile } == true
+        let isBeingSaved =
+            status == nil ? remote?.localStamp != nil && !isRenamed : tree.isOpenForWriting(path)
+        if isBeingSaved, self.ignoreFile != nil { return false }
+        if status?.kind == .file {
+            do {
+                let file = try tree.open(path, .read)
+                defer { file.close() }
+                patterns = try file.read(IgnoreRules.maxTextBytes, at: 0)
+            } catch .notFound { return false }
+        }
+        self.ignoreFile = .some(status)
+        let rules = SyncRules(patterns: patterns, excludedPaths: self.setup.excludedPaths)
+        guard rules != self.trees.rules else { return true }
+        self.trees.setRules(rules)
+        self.scanner.mark(.root, .subtree)
+        return true
+    }
+
+    private func pruneFormerRules() {
+        self.folder.former.rules.prune(under: self.trees.rules) { path in
+            [Side.local, .remote].contains { side in
+                path.splitBytes(separator: "/").reduce(EntryID?.some(.root)) { folder, name in
+                    folder.flatMap {
+                        self.trees.entry(at: Place($0, String(name)), on: side)?.id
+                    }
+                } != nil
+            }
+        }
+    }
+}

@@ -1,0 +1,140 @@
+import FileClient
+import IORuntime
+import Primitives
+import SyncPlan
+
+extension Engine {
+    /// Downloads leave this much space free, so that the state can still be saved.
+    private static let reservedBytes: UInt64 = 4 << 20
+
+    /// Builds the request for an intent, and checks that the folder can take its result.
+    func prepare(_ intent: Intent) throws(ItemError) {
+        let (entry, operation) = (intent.entry, intent.operation)
+        guard let action = self.action(for: intent) else { throw .tooDeep }
+        if operation == .download(keepsLocal: false), entry.local != nil {
+            try self.folder.trashLimit.admit(entry)
+        }
+        if operation == .upload || operation == .download(keepsLocal: true) {
+            try self.folder.checkNotFormerlyIgnored(entry, at: intent.path)
+        }
+        if case .download = action { try self.reserve(for: entry) }
+        self.scratch.actions[entry.id] = action
+    }
+
+    /// Returns a job's results in the core's terms, and keeps the block hashes for the uploads.
+    func outcomes(of result: JobResult) -> [SyncRound.Ended] {
+        zip(result.job.items, result.outcomes).map { item, outcome in
+            (item.intent, outcome.map { self.translate($0, of: item.intent) })
+        }
+    }
+
+    private func translate(_ outcome: Outcome, of intent: Intent) -> SyncRound.Outcome {
+        switch outcome {
+        case .hashed(let hashes):
+            let isNeeded = intent.isPrefix || hashes.sizeBytes > RemoteFolder.maxSmallFileBytes
+            if intent.operation == .hash(.local) {
+                self.blockHashes[intent.entry.id] = isNeeded ? hashes : nil
+            }
+            return .hashed(Content(hash: hashes.contentHash, sizeBytes: hashes.sizeBytes))
+        case .sent(let item):
+            if intent.operation == .upload { self.blockHashes[intent.entry.id] = nil }
+            return .sent(item.map { RemoteNode($0).stamp })
+        case .versions(let versions): return .versions(versions)
+        case .downloaded(let hash): return .downloaded(hash: hash)
+        }
+    }
+
+    /// Checks that a download fits on the disk.
+    private func reserve(for entry: SyncEntry) throws(ItemError) {
+        let (tree, known) = (self.folder.tree, self.scratch.freeBytes)
+        let size = entry.remote?.content?.sizeBytes ?? 0
+        let free = try onItem { () throws(FileError) in
+            if let known { return known }
+            let partial = try tree.status(StatePath.download(entry.id))?.sizeBytes ?? 0
+            return try tree.freeBytes() + partial
+        }
+        guard free >= Self.reservedBytes, free - Self.reservedBytes >= size else { throw .diskFull }
+        self.scratch.freeBytes = free - size
+    }
+
+    private func action(for intent: Intent) -> JobItem.Action? {
+        let (entry, operation) = (intent.entry, intent.operation)
+        if operation == .upload { return self.upload(entry, mayCopy: !intent.isRetry) }
+        if operation == .hash(.local) { return .hash }
+        guard let stamp = entry.remoteStamp, let remote = entry.remote,
+            let place = self.remotePlace(remote.place)
+        else {
+            return entry.local.flatMap { self.remotePlace($0.place) }.map {
+                .change(.createFolder($0))
+            }
+        }
+        switch operation {
+        case .createFolder, .renameAside, .upload: return nil
+        case .hash: return .hashRemote(stamp)
+        case .checkHistory: return .listVersions(stamp)
+        case .download:
+            let base = entry.local != nil ? entry : remote.content.flatMap(self.trees.entry(with:))
+            let folder = self.trees.path(of: (entry.local ?? remote).place.parent, on: .local) ?? ""
+            return .download(
+                stamp, base: base.flatMap { self.trees.path(of: $0.id, on: .local) },
+                folder: Array(folder.utf8))
+        case .move(_, let target):
+            return self.remotePlace(target).map {
+                .change(.move(stamp.number, from: place, to: $0))
+            }
+        case .delete:
+            return .change(
+                entry.isFolder
+                    ? .deleteFolder(stamp.number, at: place, change: stamp.change)
+                    : .deleteFile(stamp.number, at: place, version: stamp.version))
+        case .setAttributes(_, let attributes):
+            let new = FileAttributes(
+                TreeNode(remote.place, content: remote.content, attributes: attributes))
+            return .change(
+                .setAttributes(stamp.number, version: stamp.version, from: .init(remote), to: new))
+        case .copyRemote(let target):
+            var attributes = FileAttributes(remote)
+            // See `LocalFolder.keepPrivate`.
+            if target.parent != remote.place.parent {
+                attributes.isOwnerOnly = !attributes.isSymbolicLink
+            }
+            return self.remotePlace(target).map {
+                .change(.copy(stamp.number, version: stamp.version, to: .new($0), attributes))
+            }
+        }
+    }
+
+    private func upload(_ entry: SyncEntry, mayCopy: Bool) -> JobItem.Action? {
+        guard let local = entry.local, let content = local.content else { return nil }
+        let destination: Destination
+        if entry.remote != nil, let remote = entry.remoteStamp {
+            destination = .version(of: remote.number, replacing: remote.version)
+        } else {
+            guard let place = self.remotePlace(local.place) else { return nil }
+            destination = .new(place)
+        }
+        let attributes = FileAttributes(local)
+        // If the drive already has the content, the server copies it.
+        if mayCopy, let twin = self.trees.entry(with: content)?.remoteStamp {
+            return .change(.copy(twin.number, version: twin.version, to: destination, attributes))
+        }
+        let hashes = self.blockHashes[entry.id]
+        return .upload(destination, attributes, hashes?.contentHash == content.hash ? hashes : nil)
+    }
+
+    func remotePlace(_ place: Place) -> RemotePlace? {
+        let parent =
+            place.parent == .root
+            ? self.trees.position.number : self.trees[place.parent]?.remoteStamp?.number
+        return parent.map { RemotePlace(parent: $0, name: place.name) }
+    }
+}
+
+extension FileAttributes {
+    fileprivate init(_ node: TreeNode) {
+        self.init(
+            modifiedNanoseconds: node.attributes.modified,
+            isExecutable: node.attributes.isExecutable,
+            isOwnerOnly: node.attributes.isOwnerOnly, isSymbolicLink: node.content?.isLink == true)
+    }
+}

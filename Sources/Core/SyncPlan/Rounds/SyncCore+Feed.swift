@@ -1,0 +1,89 @@
+import Primitives
+
+extension SyncCore {
+    private var isOwnDrive: Bool { self.trees.position.drive == self.trees.position.user }
+    private var remoteRules: SyncEntry? {
+        self.trees.entry(at: Place(.root, SyncRules.ignoreFile), on: .remote)
+    }
+
+    /// Records what an earlier run did to the folder after its last commit.
+    ///
+    /// Those changes agree with the stored remote tree. Once the feed has replaced that, they would
+    /// look like the user's, and cause conflicts or bring deleted files back.
+    mutating func recover(into effects: inout [SyncEffect]) {
+        let trees = self.trees
+        let pending = trees.openIDs.filter { trees[$0]?.remote != trees[$0]?.synced }
+        guard !pending.isEmpty else { return }
+        // A process that was killed has not made them durable either.
+        for id in pending {
+            for case let node? in [trees[id]?.local, trees[id]?.remote] {
+                guard let path = trees.path(to: node.place, on: .local) else { continue }
+                effects.append(.flush(path: path))
+            }
+        }
+        effects.append(.scan)
+        self.runNext([.recordAgreements])
+    }
+
+    /// Brings the remote tree up to date.
+    mutating func apply(_ feed: FeedPass, into effects: inout [SyncEffect]) {
+        let old = self.trees.position
+        self.trees.position.remotePath = feed.position.remotePath
+        self.trees.position.drive = feed.position.drive
+        self.trees.position.number = feed.position.number
+        self.trees.position.restoreGeneration = feed.position.restoreGeneration
+        self.trees.position.cursor = feed.position.cursor
+        self.trees.position.user = feed.position.user
+        self.isWritable = feed.isWritable
+        self.serverTime = (feed.serverTime, self.now)
+        self.author = (feed.position.user, feed.device, feed.serverTime)
+        self.trees.setExcludedPaths(feed.excludedPaths)
+        let oldRules = self.remoteRules?.remoteStamp
+        let isTree = self.trees.apply(feed.update)
+        if !old.cursor.isEmpty {
+            self.distrustRestoredRules(after: oldRules, accepted: old.acceptedRules)
+        }
+        let totals = self.trees.totals
+        guard isTree, (totals.files, totals.folders, totals.bytes) == feed.totals else {
+            return effects.append(.startOver(reason: "the totals differ"))
+        }
+        // A new state may replace a lost one that had recorded a revocation. Assume so until a scan
+        // finds no edits that were set aside, or they would be uploaded to the share.
+        if old.user.isEmpty, !self.isOwnDrive {
+            self.trees.position.wasRevoked =
+                self.trees.entry(at: Place(.root, Self.unsynced), on: .remote) == nil
+        }
+        // Excluded paths follow their folders. If the trees were committed first, a crash would
+        // leave the old paths in the settings, and the folders would be downloaded.
+        let paths = self.trees.rules.excludedPaths
+        guard paths != feed.excludedPaths else { return }
+        effects += [.saveExclusions(old: feed.excludedPaths, new: paths), .mark(.subtree(.root))]
+    }
+
+    /// Treats a new version of the ignore file as another user's if one may have restored it, which
+    /// keeps its author and its modification time.
+    private func distrustRestoredRules(after old: RemoteStamp?, accepted: SyncRules?) {
+        guard let entry = self.remoteRules, let new = entry.remoteStamp,
+            new.version != old?.version,
+            !self.isOwnDrive || new.modified <= old?.modified ?? .min
+        else { return }
+        let isKnown = [entry.local, entry.synced].contains { $0?.content == entry.remote?.content }
+        self.trees.position.acceptedRules = accepted ?? (isKnown ? nil : self.trees.rules)
+    }
+
+    /// Removes what the server has of a revoked share.
+    func clearFolder(into effects: inout [SyncEffect]) {
+        var synced: [(entry: SyncEntry, path: [UInt8])] = []
+        self.trees.walk(.root, on: .local) { entry in
+            let content = entry.local?.content
+            if entry.isFolder || (content?.hash != nil && content == entry.synced?.content),
+                let path = self.trees.path(of: entry.id, on: .local)
+            {
+                synced.append((entry, Array(path.utf8)))
+            }
+            return true
+        }
+        // The state goes first. Otherwise a crash would turn the removals into the user's.
+        effects += [.checkStore, .commitRevocation, .clearFolder(synced.reversed())]
+    }
+}

@@ -1,0 +1,110 @@
+import Primitives
+
+/// Where a folder stands after a round.
+public struct SyncProgress {
+    /// `incomplete` means that nothing can be done, although the sides differ.
+    public enum State { case syncing, incomplete, upToDate }
+
+    public var state = State.syncing
+    /// When the next round is due if nothing arrives.
+    public var wakeAt = Instant(nanoseconds: 0)
+    /// Whether the round plans, instead of working off an earlier plan.
+    public var isPlanFresh = false
+    /// Whether the whole folder has been scanned since the last operation.
+    public var hasScannedAll = false
+    public var pendingItems = 0
+    public var pendingBytes: UInt64 = 0
+    /// The size of the files that have been transferred since both sides were last equal.
+    public var transferredBytes: UInt64 = 0
+
+    mutating func didTransfer(_ sizeBytes: UInt64) {
+        self.transferredBytes &+= sizeBytes
+        self.pendingBytes -= min(sizeBytes, self.pendingBytes)
+        self.pendingItems = max(1, self.pendingItems - 1)
+    }
+}
+
+extension SyncCore {
+    /// How soon folders that moved during a scan are scanned again.
+    private static let rescanDelay = Duration.milliseconds(20)
+    /// How often the agent tries to put a stranded file back.
+    private static let releaseDelay = Duration.seconds(5)
+
+    /// The local deletions that wait for the user.
+    public var heldDeletions: Set<EntryID> { self.deletionGuard.held }
+
+    /// Sums up a round. Only one that has planned looks at every pending entry.
+    mutating func summarize(into effects: inout [SyncEffect]) {
+        let hasPlanned = self.progress.isPlanFresh
+        var wakeAt = hasPlanned ? self.nextFullScan : self.schedule.nextPlan
+        var isWorking = !hasPlanned || !self.schedule.busy.isEmpty || !self.schedule.isEmpty
+        if hasPlanned {
+            let holds = self.holds.review(at: self.schedule.plannedAt) { [trees] in
+                trees[$0].map { !$0.isSettled } ?? false
+            }
+            wakeAt = min(wakeAt, holds.next ?? wakeAt)
+            isWorking = isWorking || holds.isWorking
+            self.countPending()
+            if !self.dueDeletions().isEmpty, !self.folder.isDirty {
+                self.schedule.isOutdated = true
+            }
+        }
+        if self.schedule.isOutdated || self.folder.isDirty || self.folder.hasUnscanned {
+            wakeAt = self.schedule.isOutdated ? self.now : min(wakeAt, self.now + Self.rescanDelay)
+            isWorking = true
+        }
+        if !self.folder.stranded.isEmpty { wakeAt = min(wakeAt, self.now + Self.releaseDelay) }
+        self.schedule.isOutdated = false
+        self.progress.wakeAt = wakeAt
+        self.progress.state = .syncing
+        guard !isWorking else { return }
+        effects.append(.restoreTrashLimit)
+        var isEqual = self.progress.pendingItems == 0
+        if isEqual { self.forEachProblem { _, _, _ in isEqual = false } }
+        self.progress.state = isEqual ? .upToDate : .incomplete
+        if isEqual { self.progress.transferredBytes = 0 }
+    }
+
+    private mutating func countPending() {
+        self.progress.pendingItems = 0
+        self.progress.pendingBytes = 0
+        var deleted: [EntryID] = []
+        for id in self.trees.openIDs {
+            guard let entry = self.trees[id], !entry.isLeftover else { continue }
+            self.progress.pendingItems += 1
+            let changed = [entry.remote, entry.local].lazy.compactMap { $0?.content }
+                .first { $0 != entry.synced?.content }
+            self.progress.pendingBytes &+= changed?.sizeBytes ?? 0
+            if entry.awaitsApproval { deleted.append(id) }
+        }
+        self.schedule.deletions = self.deletions(among: deleted)
+        self.deletionGuard.keep(self.schedule.deletions)
+    }
+
+    /// Visits what is stuck, with its entry or else its folder. Paths are computed on demand.
+    public func forEachProblem(
+        _ visit: (EntryID, _ path: @escaping () -> String, ItemError) -> Void
+    ) {
+        for id in self.trees.openIDs {
+            guard let error = self.holds.problem(of: id), self.trees[id]?.isLeftover == false
+            else { continue }
+            visit(id, { self.path(of: id) }, error)
+        }
+        for id in self.schedule.readOnly { visit(id, { self.path(of: id) }, .readOnly) }
+        for (path, error) in self.folder.stranded.sorted(by: { $0.key < $1.key }) {
+            visit(.root, { path }, error)
+        }
+        for (folder, names) in self.folder.skipped.sorted(by: { $0.key < $1.key }) {
+            for (name, (error, _)) in names.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) })
+            {
+                let parts = [self.path(of: folder), String(repairing: name)]
+                visit(folder, { parts.filter { !$0.isEmpty }.joined(separator: "/") }, error)
+            }
+        }
+    }
+
+    /// Returns an entry's local path, or else its remote one.
+    public func path(of id: EntryID) -> String {
+        self.trees.path(of: id, on: .local) ?? self.trees.path(of: id, on: .remote) ?? ""
+    }
+}

@@ -1,0 +1,111 @@
+import Primitives
+
+extension SyncCore {
+    static let scanInterval = Duration.seconds(3_600)
+    private static let unwatchedScanInterval = Duration.seconds(30)
+    /// How soon the other names of a changed file are looked for.
+    private static let hardLinkScanDelay = Duration.seconds(1)
+    /// Periodic scans take at most one part in this many of the time.
+    private static let scanShare = 20
+
+    /// Decides what to scan, and whether this round plans.
+    mutating func scan(into effects: inout [SyncEffect]) {
+        let requests = self.round.requests
+        let isRequested = requests != Requests()
+        // Files that change during each download would otherwise keep their lane forever.
+        self.trees.postpone(
+            self.round.jobs.joined().compactMap {
+                if case .download = $0.intent.operation { $0.intent.entry.id } else { nil }
+            })
+        effects.append(.mark(.events))
+        if isRequested { self.holds.retryAll(at: self.now) }
+        if requests.verifies {
+            self.schedule.busyFiles = BusyFiles()
+            effects.append(.mark(.contents))
+        }
+        self.progress.isPlanFresh = isRequested || self.schedule.isPlanDue(at: self.now)
+        self.dueBeforeScan = self.progress.isPlanFresh ? self.dueDeletions() : []
+        // Without events, a deletion may be a move into a folder that was already scanned.
+        var mayMissMove = !self.dueBeforeScan.isEmpty
+        if let time = self.round.askedAt, time > self.shares.scannedAsOf {
+            self.shares.scannedAsOf = time
+            mayMissMove = true
+        }
+        if isRequested || self.now >= self.nextFullScan || (mayMissMove && !self.folder.isWatching)
+        {
+            effects.append(.mark(.subtree(.root)))
+        }
+        effects.append(.scan)
+    }
+
+    /// Holds what has changed until it is quiet, and schedules the next full scan.
+    mutating func review(_ scan: ScanResult, into effects: inout [SyncEffect]) {
+        for (id, change) in scan.changes where self.options.isContinuous {
+            self.hold(id, after: change)
+        }
+        let deleted = scan.changes.filter {
+            $0.change == .deleted && self.trees[$0.id]?.synced != nil
+        }
+        if !deleted.isEmpty {
+            self.shares.lastDeletion = self.now
+            self.probeUnscanned(into: &effects)
+            self.runNext([.awaitQuiet(deleted.map(\.id))])
+        }
+        let isFull = scan.fullDuration != nil
+        self.fullScanDuration = scan.fullDuration ?? self.fullScanDuration
+        var interval = self.folder.isWatching ? Self.scanInterval : Self.unwatchedScanInterval
+        if scan.hasMissedLinks { interval = Self.hardLinkScanDelay }
+        let next = self.now + max(interval, self.fullScanDuration * Self.scanShare)
+        self.nextFullScan = isFull ? next : min(self.nextFullScan, next)
+        if isFull { self.progress.hasScannedAll = true }
+        let isAllReadable = self.folder.skipped.values.allSatisfy { $0[[]] == nil }
+        if scan.hasRules, isAllReadable, !self.folder.isDirty {
+            effects.append(.pruneFormerRules)
+        }
+        if !scan.hasUnsynced { self.trees.position.wasRevoked = false }
+    }
+
+    private mutating func hold(_ id: EntryID, after change: ScanResult.Change) {
+        guard change == .written, let content = self.trees[id]?.local?.content, !content.isLink
+        else { return self.holds.hold(id, until: self.now + change.delay) }
+        let (due, isLagging) = self.schedule.busyFiles.didChange(
+            id, sizeBytes: content.sizeBytes, at: self.now, delay: change.delay)
+        self.holds.hold(id, until: due, problem: isLagging ? .busy : nil)
+    }
+
+    /// Does what is due between the scan and the plan.
+    mutating func maintain(into effects: inout [SyncEffect]) {
+        let requests = self.round.requests
+        self.acceptIgnored(isConfirmed: requests.decision == .confirm, into: &effects)
+        if requests.verifies || self.now >= self.nextExpiry {
+            self.nextExpiry = self.now + Self.scanInterval
+            effects.append(.expireTrash)
+        }
+        if !self.dueBeforeScan.isEmpty { self.probeUnscanned(into: &effects) }
+    }
+
+    /// Accepts what other users' patterns and moves hide, provided that it has been reported.
+    private func acceptIgnored(isConfirmed: Bool, into effects: inout [SyncEffect]) {
+        func isListed(_ error: ItemError) -> Bool {
+            self.folder.skipped.values.contains { $0.values.contains { $0.error == error } }
+        }
+        if isConfirmed || self.trees.position.acceptedRules == nil, isListed(.newlyIgnored) {
+            self.trees.position.acceptedRules = nil
+            effects.append(.dismiss(.newlyIgnored))
+        }
+        if isConfirmed, isListed(.hiddenByMove) {
+            effects += [.dismiss(.hiddenByMove), .acceptHidden]
+        }
+    }
+}
+
+extension ScanResult.Change {
+    /// How long to wait for more changes. An editor may move or delete a file in order to save it.
+    fileprivate var delay: Duration {
+        switch self {
+        case .written: .milliseconds(50)
+        case .moved: .seconds(1)
+        case .deleted: .seconds(2)
+        }
+    }
+}

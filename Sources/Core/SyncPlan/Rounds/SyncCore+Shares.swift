@@ -1,0 +1,124 @@
+import Primitives
+
+/// What changes wait for because the user may be removing, copying or moving out of a share.
+struct ShareWaits {
+    /// When a scan last found a deletion, or else when the run began.
+    var lastDeletion: Instant
+    /// The last probe of what a share's scanner leaves out, and when one last found a deletion.
+    var unscanned: (probe: FolderProbe, at: Instant)?
+    var lastShrink = Instant(nanoseconds: 0)
+    /// The last probe of each folder that may be a copy of a share, and the time of the first.
+    var newFolders: [EntryID: (probe: FolderProbe, since: Instant)] = [:]
+    /// When the group was first asked about each deletion.
+    var asked: [EntryID: Instant] = [:]
+    /// The time of the group's last question, which the next complete scan answers.
+    var scannedAsOf = Instant(nanoseconds: 0)
+}
+
+extension SyncCore {
+    /// A share's deletions wait until none has come for this long, since they may be the start of
+    /// the removal of its folder.
+    public static let shareQuietPeriod = Duration.seconds(10)
+    /// How long a deletion waits for another agent, which a share's owner can keep from answering.
+    private static let maxAnswerWait = Duration.seconds(300)
+    /// How long a `FolderProbe` can delay a change, since a build may never come to rest.
+    private static let maxProbeWait = Duration.seconds(600)
+    /// How long `cp` may take to put the first item into a new folder.
+    private static let emptyFolderWait = Duration.seconds(1)
+
+    /// Holds deletions while the user may be removing the share. Returns whether they may proceed.
+    mutating func isQuiet(orHolds ids: [EntryID]) -> Bool {
+        guard self.options.isShare, !ids.isEmpty else { return true }
+        let end = max(self.shares.lastDeletion, self.shares.lastShrink) + Self.shareQuietPeriod
+        guard self.now < end else { return true }
+        for id in ids { self.holds.hold(id, until: end) }
+        return false
+    }
+
+    /// Looks for deletions among the ignored and skipped items, and in the local trash.
+    func probeUnscanned(into effects: inout [SyncEffect]) {
+        let last = self.shares.unscanned
+        guard self.options.isShare, self.now - self.shares.lastDeletion < Self.maxProbeWait,
+            last.map({ self.now - $0.at >= Self.shareQuietPeriod / 2 }) ?? true
+        else { return }
+        effects.append(.probeUnscanned)
+    }
+
+    mutating func didProbeUnscanned(_ probe: FolderProbe) {
+        if let last = self.shares.unscanned, probe.hasShrunk(since: last.probe) {
+            self.shares.lastShrink = self.now
+        }
+        self.shares.unscanned = (probe, self.now)
+    }
+
+    /// Returns the question that must be answered before an intent is prepared, if any.
+    mutating func shareCheck(for intent: Intent) -> SyncEffect? {
+        guard self.options.isInGroup else { return nil }
+        let entry = intent.entry
+        if intent.operation == .createFolder(.remote), self.options.isContinuous,
+            !self.options.isShare
+        {
+            let since = self.shares.newFolders[entry.id]?.since ?? self.now
+            return self.now - since < Self.maxProbeWait ? .probeNewFolder(intent) : nil
+        }
+        // An item that takes the name waits for this deletion, and may be awaited in turn.
+        guard intent.operation == .delete(.remote), let place = entry.remote?.place,
+            self.trees.entry(at: place, on: .local) == nil
+        else { return nil }
+        // In a single pass, the other agents may have ended after their scan.
+        let time =
+            self.shares.asked[entry.id]
+            ?? (self.options.isContinuous ? self.now : Instant(nanoseconds: 0))
+        self.shares.asked[entry.id] = time
+        let waits = !self.options.isContinuous || self.now - time <= Self.maxAnswerWait
+        return .askGroup(intent, asOf: time, waits: waits)
+    }
+
+    /// Holds a new folder while it may be a copy of a share whose marker is yet to come: it keeps
+    /// changing, and has only names that a share has.
+    mutating func didProbe(
+        _ intent: Intent, _ probe: FolderProbe?, into effects: inout [SyncEffect]
+    ) {
+        let (id, last) = (intent.entry.id, self.shares.newFolders[intent.entry.id])
+        guard let probe, probe != last?.probe else {
+            return effects.append(self.preparation(of: intent))
+        }
+        self.shares.newFolders[id] = (probe, last?.since ?? self.now)
+        let isEmpty = probe.counts[Array(intent.path.utf8)] == 0
+        self.holds.hold(
+            id, until: self.now + (isEmpty ? Self.emptyFolderWait : Self.shareQuietPeriod))
+        effects.append(.mark(.listing(id)))
+    }
+
+    /// Holds a deletion if a file in it may have been moved to another drive that lacks it so far.
+    mutating func didAsk(
+        about intent: Intent, _ unsent: [Set<Content>]?, into effects: inout [SyncEffect]
+    ) {
+        let entry = intent.entry
+        guard let unsent else { return self.fail(entry.id, .moving, into: &effects) }
+        func isUnsent(_ entry: SyncEntry) -> Bool {
+            guard let content = entry.synced?.content, content.sizeBytes > 0 else { return false }
+            let unhashed = Content(hash: nil, sizeBytes: content.sizeBytes, isLink: content.isLink)
+            return unsent.contains { $0.contains(content) || $0.contains(unhashed) }
+        }
+        var isMoving = isUnsent(entry)
+        self.trees.walk(entry.id, on: .remote) { child in
+            isMoving = isMoving || isUnsent(child)
+            return !isMoving
+        }
+        if isMoving { return self.fail(entry.id, .moving, into: &effects) }
+        effects.append(self.preparation(of: intent))
+    }
+
+    /// Tells the other agents what this one has yet to upload, after a scan.
+    mutating func publishUnsent(into effects: inout [SyncEffect]) {
+        guard self.options.isInGroup, !self.folder.isDirty else { return }
+        let unsent = self.trees.openIDs.compactMap { self.trees[$0] }
+            .filter { $0.local?.content != $0.synced?.content }.compactMap(\.local?.content)
+        effects.append(.publishUnsent(Set(unsent), asOf: self.shares.scannedAsOf))
+        self.shares.asked = self.shares.asked.filter { self.trees[$0.key]?.isSettled == false }
+        self.shares.newFolders = self.shares.newFolders.filter {
+            self.trees[$0.key]?.isSettled == false
+        }
+    }
+}

@@ -1,0 +1,114 @@
+import Primitives
+
+/// What a `SyncCore` is told.
+public enum SyncInput {
+    case roundBegan(SyncRound)
+    /// The server has marked the share as revoked.
+    case revoked
+    /// All effects so far have been performed, so the next stage may run.
+    case ready(FolderView)
+
+    // The answers to effects.
+    case scanned(ScanResult)
+    case changed(EntryID)
+    case installed(Intent)
+    case installFailed(Intent, ItemError)
+    case prepared(Intent)
+    /// An effect on one entry has failed.
+    case failed(EntryID, ItemError)
+    /// The entries whose turn it is to try the local trash again.
+    case trashReviewed(retries: [EntryID], hasQuestions: Bool)
+    case probedUnscanned(FolderProbe)
+    /// The probe is `nil` unless the folder has only names that some share has.
+    case probedNewFolder(Intent, FolderProbe?)
+    /// What each other agent has yet to upload, or `nil` if one hasn't answered.
+    case groupAnswered(Intent, unsent: [Set<Content>]?)
+}
+
+/// What has happened since the previous round.
+@Memberwise public struct SyncRound {
+    /// The result of an operation that has succeeded.
+    public enum Outcome {
+        case hashed(Content)
+        case versions([(version: String, hash: [UInt8]?)])
+        /// The stamp is `nil` after a deletion.
+        case sent(RemoteStamp?)
+        case downloaded(hash: [UInt8])
+    }
+
+    public typealias Ended = (intent: Intent, result: Result<Outcome, ItemError>)
+
+    public var requests: Requests = Requests()
+    /// The lanes of the jobs that have ended. Their results may come in a later round.
+    public var freedLanes: [JobLane] = []
+    /// The results of each job. `feed` must include what they have changed on the server.
+    public var jobs: [[Ended]] = []
+    public var feed: FeedPass?
+    /// When another agent of the folder asked what this one has yet to upload.
+    public var askedAt: Instant?
+    public var upload: JobLane.Capacity = (1, 1 << 20)
+    public var download: JobLane.Capacity = (1, 1 << 20)
+}
+
+/// What the user has asked for.
+@Memberwise public struct Requests: Equatable, Sendable {
+    public enum Decision: Sendable { case confirm, restore }
+
+    public var decision: Decision?
+    /// The paths at and below which formerly ignored files may be uploaded.
+    public var uploads: [String] = []
+    public var verifies = false
+}
+
+/// One complete pass over the change feed.
+@Memberwise public struct FeedPass {
+    public var update: RemoteUpdate
+    /// The remote folder, the user and the new cursor. Its other properties are not used.
+    public var position: FolderPosition
+    /// The server's totals, which the updated tree must have.
+    public var totals: (files: UInt64, folders: UInt64, bytes: UInt64)
+    public var isWritable: Bool
+    public var serverTime: Timestamp
+    public var device: String
+    public var excludedPaths: [String] = []
+}
+
+/// What is known about the local folder besides its tree.
+@Memberwise public struct FolderView {
+    /// Whether anything is marked for the next scan.
+    public var isDirty = false
+    /// Whether the agent has made changes that the local tree doesn't show yet.
+    public var hasUnscanned = false
+    public var isWatching = true
+    /// The names that can't be synced, by folder. The empty name is the folder itself.
+    public var skipped: [EntryID: [[UInt8]: (error: ItemError, inode: UInt64?)]] = [:]
+    /// The displaced files that have edits and couldn't be put back, by their path.
+    public var stranded: [String: ItemError] = [:]
+}
+
+/// What a scan has found. The local tree already shows it.
+@Memberwise public struct ScanResult {
+    public enum Change { case written, moved, deleted }
+
+    public var changes: [(id: EntryID, change: Change)]
+    /// How long the scan took, if it covered the whole folder.
+    public var fullDuration: Duration?
+    /// Whether the rules are those of the ignore file, which isn't read during a save.
+    public var hasRules = true
+    /// Whether a file with hard links has changed since the last full scan.
+    public var hasMissedLinks = false
+    /// Whether the folder in which a revocation leaves unsent edits is still there.
+    public var hasUnsynced = false
+}
+
+/// A look into folders that the scanner may not cover. Two of them show whether `rm` or `cp` is at
+/// work there.
+@Memberwise public struct FolderProbe: Equatable {
+    /// The number of items in each folder. The empty path has the number of roots.
+    public var counts: [[UInt8]: Int]
+    public var sizeBytes: UInt64 = 0
+
+    func hasShrunk(since old: FolderProbe) -> Bool {
+        self.counts.contains { $0.value < old.counts[$0.key, default: 0] }
+    }
+}

@@ -1,0 +1,87 @@
+import Primitives
+import SyncPlan
+import Testing
+
+struct SyncCoreTests {
+    @Test func `an upload waits for a pause, and is committed before it starts`() throws {
+        let script = try CoreScript().synced()
+        #expect(script.core.progress.state == .upToDate)
+        #expect(try script.edit(to: 2) == "scan commit")
+        #expect(try script.round(after: .seconds(1)) == "scan commit start")
+        try script.crash()
+        #expect(script.entry?.sent.count == 1)
+    }
+
+    @Test func `after a crash during a download, the folder is scanned before the feed is applied`()
+        throws
+    {
+        let script = try CoreScript()
+        #expect(try script.round(SyncRound(feed: script.feed(1))) == "scan commit start")
+        try script.crash()
+        #expect(script.entry?.incoming?.content == CoreScript.content(1))
+        var feed = script.feed(2)
+        feed.totals.files += 1
+        #expect(try script.round(SyncRound(feed: feed)).hasPrefix("flush scan startOver"))
+    }
+
+    @Test func `a remote deletion is committed before the file is removed`() throws {
+        let script = try CoreScript().synced()
+        #expect(try script.round(SyncRound(feed: script.feed(nil))) == "scan commit change commit")
+    }
+
+    @Test(arguments: [false, true])
+    func `a download is installed unless the file was edited meanwhile`(isEdited: Bool) throws {
+        let script = try CoreScript().synced()
+        try script.round(SyncRound(feed: script.feed(2)))
+        if isEdited { try script.edit(to: 3) }
+        let effects = try script.finish(.success(.downloaded(hash: [2])))
+        #expect(effects == (isEdited ? "scan commit" : "install scan commit"))
+    }
+
+    @Test func `a confirmation comes before whatever its round installs or finds`() throws {
+        let script = try CoreScript()
+        try script.round(SyncRound(feed: script.feed(1)))
+        let round = SyncRound(
+            requests: Requests(uploads: ["b"]),
+            jobs: [[(script.started[0], .success(.downloaded(hash: [1])))]])
+        #expect(try script.round(round) == "allowUpload install scan commit")
+    }
+
+    @Test func `a deletion waits for its grace period, and for a complete scan`() throws {
+        let script = try CoreScript().synced()
+        try script.edit(to: nil)
+        #expect(try script.round(after: .seconds(1)) == "scan commit")
+        script.folder.isDirty = true
+        #expect(try script.round(after: .seconds(2)) == "scan commit")
+        script.folder.isDirty = false
+        #expect(try script.round() == "scan commit start")
+        #expect(script.started.map(\.operation) == [.delete(.remote)])
+    }
+
+    @Test
+    func `a deletion in a share waits for quiet, and for the drive that the file has moved to`()
+        throws
+    {
+        let script = try CoreScript(.init(isInGroup: true, isShare: true)).synced()
+        try script.edit(to: nil)
+        #expect(try script.round(after: .seconds(9)) == "scan commit")
+        script.unsent = nil
+        #expect(try script.round(after: .seconds(1)) == "scan askGroup commit")
+        script.unsent = [[CoreScript.content(1)]]
+        #expect(try script.round(after: .seconds(1)) == "scan askGroup commit")
+        script.unsent = [[]]
+        #expect(try script.round(after: .seconds(1)) == "scan askGroup commit start")
+    }
+
+    @Test func `a failed transfer is reported, and retried after a delay`() throws {
+        let script = try CoreScript()
+        try script.round(SyncRound(feed: script.feed(1)))
+        #expect(try script.finish(.failure(.diskFull)) == "scan commit")
+        #expect(script.core.progress.state == .incomplete)
+        #expect(try script.round(after: .seconds(1)) == "scan commit start")
+    }
+
+    @Test func `a revocation is committed before any file is removed`() throws {
+        #expect(try CoreScript().synced().run(.revoked) == "scan commitRevocation clearFolder")
+    }
+}
