@@ -2,18 +2,7 @@ import IORuntime
 import Primitives
 import SyncPlan
 
-/// Where a share's folder was last seen.
-struct ShareRecord: Codable, Equatable, Sendable {
-    /// The shared folder's ID on the server, which is also the content of its marker.
-    let id: String
-    var name: String
-    /// The folder's inode and birth time, or `nil` if the file system has no birth times.
-    var identity: String?
-    /// Whether the user has removed the folder, which is then not created again.
-    var isRemoved = false
-    /// Whether other folders had the same marker.
-    var hasCopies = false
-
+extension ShareRecord {
     /// Returns whether a folder is this one even without its marker, which `rm -rf` may take first.
     func claims(_ item: FolderEntry, isAtTop: Bool) -> Bool {
         if let identity { return identity == item.lastingIdentity }
@@ -25,16 +14,6 @@ struct ShareRecord: Codable, Equatable, Sendable {
 /// block.
 package struct ShareFolders {
     private static let maxNames = 100
-
-    /// What is at the top of the synced folder.
-    struct Survey: Sendable {
-        var records: [ShareRecord] = []
-        /// The shares whose folders have their marker.
-        var marked: Set<String> = []
-        /// The folders that belong to a share, but can't be synced with it.
-        var strays: [String] = []
-        var renames: [(from: String, to: String)] = []
-    }
 
     private let tree: any FolderTree
     private let file: JSONFile<ShareRecord>
@@ -81,9 +60,9 @@ package struct ShareFolders {
     /// Matches the records with the folders, and saves them.
     ///
     /// - Parameter mounts: The names of the user's shares by ID.
-    func survey(_ mounts: [String: String]) throws(FileError) -> Survey {
+    func survey(_ mounts: [String: String]) throws(FileError) -> ShareSurvey {
         try self.file.finishReplacing()
-        var survey = Survey(records: try self.records())
+        var survey = ShareSurvey(records: try self.records())
         for record in survey.records
         where try self.tree.status(Self.includeRequest(for: record)) != nil {
             survey.records.removeAll { $0 == record && $0.isRemoved }

@@ -4,10 +4,9 @@ import Primitives
 import SyncPlan
 import Synchronization
 
-/// Runs an agent for each share and team drive, in a folder at the top of the synced one.
+/// Runs an agent for each share and team drive, in a folder at the top of the synced one. It is
+/// the shell of a `ShareCore`.
 final class ShareSupervisor: Sendable {
-    /// Each share takes a store, a connection, and one of the user's 128 inotify instances.
-    private static let maxShares = 64
     /// The time between two reviews, of which only local changes cause early ones.
     private static let reviewIntervals = Duration.milliseconds(500)...Duration.seconds(30)
     private static let retryDelay = Duration.seconds(5)
@@ -24,10 +23,7 @@ final class ShareSupervisor: Sendable {
         var children: [Child] = []
         /// The requests from before the shares were known, or `nil` once they are.
         var deferred: [@Sendable () -> Void]? = []
-        /// The shared items that are files.
-        var files: Set<String> = []
-        /// The shares that were revoked while the agent ran.
-        var revoked: [ShareRecord] = []
+        var core = ShareCore()
     }
 
     private let setup: SyncContext
@@ -35,7 +31,10 @@ final class ShareSupervisor: Sendable {
     private let state = Mutex(State())
     private var children: [Child] { self.state.withLock { $0.children } }
 
-    init(_ setup: SyncContext, _ group: ShareGroup) { (self.setup, self.group) = (setup, group) }
+    init(_ setup: SyncContext, _ group: ShareGroup) {
+        self.setup = setup
+        self.group = group
+    }
 
     /// The status of the synced folder with all its shares.
     var status: SyncStatus {
@@ -115,7 +114,7 @@ final class ShareSupervisor: Sendable {
         _ = self.group.inbox.take()
         defer { for request in self.state.withLock({ $0.deferred.take() }) ?? [] { request() } }
         do {
-            self.group.inbox.publish(try await self.update())
+            try await self.step(.listed(self.list()))
             self.group.remove(self.group.inbox)
             return true
         } catch {
@@ -124,111 +123,88 @@ final class ShareSupervisor: Sendable {
         }
     }
 
-    private func update() async throws(SyncError) -> SyncStatus {
+    private func step(_ input: ShareCore.Input) async throws(SyncError) {
+        var effects: [ShareCore.Effect] = []
+        self.state.withLock { $0.core.step(input, into: &effects) }
+        for effect in effects {
+            if let answer = try await self.perform(effect) { try await self.step(answer) }
+        }
+    }
+
+    private func perform(_ effect: ShareCore.Effect) async throws(SyncError) -> ShareCore.Input? {
+        switch effect {
+        case .suspendAgents(let records): await self.suspendAgents(for: records)
+        case .retire(let record):
+            try await self.onDisk { [setup] (folders) throws(FileError) in
+                try folders.retire(record, in: setup.options.folder, setup.environment)
+            }
+            return .retired(record)
+        case .survey(let names):
+            return try await self.onDisk { (folders) throws(FileError) in
+                try self.survey(folders, names)
+            }
+        case .lookUp(let id): return await self.lookUp(id)
+        case .create(let id, let name, let names):
+            do {
+                return try await self.onDisk { (folders) throws(FileError) in
+                    try folders.create(id, named: name)
+                    return try self.survey(folders, names)
+                }
+            } catch { return .failed(id: id, message: "\(error)") }
+        case .setAgents(let records): await self.setAgents(for: records)
+        case .publish(let records):
+            let former = self.group.records.withLock { exchange(&$0, with: records) }
+            // A folder that was skipped for having a share's name may now be synced.
+            if former.contains(where: { $0.identity == nil && !records.contains($0) }) {
+                self.setup.inbox.post { $0.events.append(.overflow) }
+            }
+        case .report(let problems, let notices):
+            func describe(_ note: ShareCore.Note) -> SyncStatus.Problem {
+                .init(path: note.name, code: note.reason.code, message: note.reason.message)
+            }
+            var status = SyncStatus()
+            status.problems = problems.map(describe)
+            status.notices = notices.map(describe)
+            status.problemCount = problems.count
+            status.state = problems.isEmpty ? .upToDate : .incomplete
+            self.group.inbox.publish(status)
+        }
+        return nil
+    }
+
+    private func list() async throws(SyncError) -> ShareCore.Listing {
         let list: (names: [String: String], revoked: [String])
         do { list = try await RemoteFolder.shares(of: self.setup.client) } catch {
             throw .remote(error)
         }
         let drive = DrivePath(self.setup.options.remotePath).drive
-        let names = list.names.filter {
-            !self.isExcluded($0.value) && DrivePath($0.key).drive != drive
+        let unwanted = list.names.filter {
+            self.isExcluded($0.value) || DrivePath($0.key).drive == drive
         }
-        try await self.retireRevoked(besides: names)
-        var survey = try await self.onDisk { (folders) throws(FileError) in
-            try self.survey(folders, names)
-        }
-        var status = SyncStatus()
-        for (id, name) in names.sorted(by: <) where !survey.records.contains(where: { $0.id == id })
-        {
-            guard survey.marked.count < Self.maxShares else {
-                let message =
-                    "at most \(Self.maxShares) shares are synced; delete the folder of one"
-                status.problems.append(.init(path: name, code: "too-many-shares", message: message))
-                break
-            }
-            do throws(SyncError) {
-                guard SyncRules.isValid(name: name), try await self.isFolder(id) else { continue }
-                survey = try await self.onDisk { (folders) throws(FileError) in
-                    try folders.create(id, named: name)
-                    return try self.survey(folders, names)
-                }
-            } catch {
-                status.problems.append(
-                    .init(path: name, code: "share-stopped", message: "\(error)"))
-            }
-        }
-        let marked = survey.records.filter { survey.marked.contains($0.id) }
-        let synced = marked.filter {
-            (names[$0.id] != nil || list.revoked.contains($0.id)) && !self.isExcluded($0.name)
-        }
-        await self.setAgents(for: synced)
-        let former = self.group.records.withLock { exchange(&$0, with: survey.records) }
-        // A folder that was skipped for having a share's name may now be synced.
-        if former.contains(where: { $0.identity == nil && !survey.records.contains($0) }) {
-            self.setup.inbox.post { $0.events.append(.overflow) }
-        }
-        let idle: [(String, ItemError)] = marked.filter { !synced.contains($0) }.map {
-            ($0.name, list.names[$0.id] == nil ? .endedShare : .excludedShare)
-        }
-        for (name, error) in survey.strays.map({ ($0, ItemError.strayShare) }) + idle {
-            status.problems.append(.init(path: name, code: error.code, message: error.message))
-        }
-        status.notices = self.notices(survey.records, names)
-        status.problemCount = status.problems.count
-        status.state = status.problems.isEmpty ? .upToDate : .incomplete
-        return status
-    }
-
-    private func notices(
-        _ records: [ShareRecord], _ names: [String: String]
-    ) -> [SyncStatus.Problem] {
-        let removed = "removed from this device only; holdfast sync set --include NAME gets it back"
-        let revoked = "it is no longer shared with you; its files are in the local trash"
-        return records.filter(\.isRemoved).map {
-            .init(path: $0.name, code: "share-removed", message: removed)
-        }
-            + self.state.withLock { $0.revoked }.filter { names[$0.id] == nil }
-            .map { .init(path: $0.name, code: "share-revoked", message: revoked) }
-    }
-
-    /// Removes the folders of revoked shares. Their agents end first, since each retry would open
-    /// a state there again.
-    private func retireRevoked(besides names: [String: String]) async throws(SyncError) {
-        for (index, child) in self.children.enumerated() {
-            let (record, setup) = (child.record, self.setup)
-            let isRetired = child.agent.status.isRevoked && names[record.id] == nil
-            self.state.withLock { $0.children[index].isRetired = isRetired }
-            guard isRetired else { continue }
-            self.state.withLock { $0.children[index].task.take() }?.cancel()
-            await child.task?.finished()
-            try await self.onDisk { (folders) throws(FileError) in
-                try folders.retire(record, in: setup.options.folder, setup.environment)
-            }
-            self.state.withLock {
-                $0.revoked =
-                    $0.revoked.filter { $0.id != record.id }.suffix(Self.maxShares) + [record]
-            }
-        }
+        return ShareCore.Listing(
+            names: list.names, unwanted: Set(unwanted.keys), revoked: list.revoked,
+            cleared: self.children.filter(\.agent.status.isRevoked).map(\.record))
     }
 
     private func survey(_ folders: ShareFolders, _ names: [String: String]) throws(FileError)
-        -> ShareFolders.Survey
+        -> ShareCore.Input
     {
         let survey = try folders.survey(names)
         for (from, to) in survey.renames { try self.moveExclusions(in: from) { "\(to)/\($0)" } }
-        return survey
+        return .surveyed(survey, excluded: Set(survey.records.map(\.name).filter(self.isExcluded)))
     }
 
-    /// Returns whether a shared item is a folder, and not in its owner's trash.
-    private func isFolder(_ id: String) async throws(SyncError) -> Bool {
-        guard self.state.withLock({ !$0.files.contains(id) }) else { return false }
+    private func lookUp(_ id: String) async -> ShareCore.Input {
         do throws(FileClientError) {
             _ = try await RemoteFolder.open(id, createsMissing: false, client: self.setup.client)
-            return true
-        } catch .refused(let refusal, _) where refusal.code == "wrong-kind" {
-            self.state.withLock { _ = $0.files.insert(id) }
-        } catch { guard error.isNotFound else { throw .remote(error) } }
-        return false
+            return .lookedUp(id: id, .folder)
+        } catch {
+            if case .refused(let refusal, _) = error, refusal.code == "wrong-kind" {
+                return .lookedUp(id: id, .file)
+            }
+            if error.isNotFound { return .lookedUp(id: id, .missing) }
+            return .failed(id: id, message: "\(SyncError.remote(error))")
+        }
     }
 
     // MARK: Selective sync
@@ -268,10 +244,22 @@ final class ShareSupervisor: Sendable {
         }
     }
 
+    private func suspendAgents(for records: [ShareRecord]) async {
+        for (index, child) in self.children.enumerated() {
+            let isRetired = records.contains(child.record)
+            self.state.withLock { $0.children[index].isRetired = isRetired }
+            guard isRetired else { continue }
+            self.state.withLock { $0.children[index].task.take() }?.cancel()
+            await child.task?.finished()
+        }
+    }
+
     private func setup(for record: ShareRecord) -> SyncContext {
         var setup = self.setup
-        (setup.client, setup.inbox) = (setup.client.sibling(), AgentInbox(setup.loop))
-        (setup.isShare, setup.options.remotePath) = (true, record.id)
+        setup.client = setup.client.sibling()
+        setup.inbox = AgentInbox(setup.loop)
+        setup.isShare = true
+        setup.options.remotePath = record.id
         setup.options.folder += "/" + record.name
         setup.options.excludedPaths = self.exclusions(in: record.name).map(\.inner)
         setup.options.moveExclusions = { (moves) throws(FileError) in

@@ -86,6 +86,12 @@ extension ItemError {
     public static let excludedShare = Self.stray("is excluded")
     public static let endedShare = Self.stray(
         "is hidden, or no longer shared with you", "share-ended")
+    static let removedShare = ItemError(
+        code: "share-removed",
+        message: "removed from this device only; holdfast sync set --include NAME gets it back")
+    static let revokedShare = ItemError(
+        code: "share-revoked",
+        message: "it is no longer shared with you; its files are in the local trash")
 
     private static func stray(_ reason: String, _ code: String = "stray-share") -> ItemError {
         ItemError(
