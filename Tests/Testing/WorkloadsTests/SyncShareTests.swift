@@ -12,9 +12,9 @@ import Workloads
 
 /// Ben's folder `Plans`, with the files `a` and `sub/b`, inside Ada's synced folder.
 struct SyncShareTests {
-    private static let share = "Plans (ben)"
+    static let share = "Plans (ben)"
 
-    private struct Owner {
+    struct Owner {
         let story: SyncStory
         let ben: APIClient
         let id: String
@@ -48,7 +48,7 @@ struct SyncShareTests {
         }
     }
 
-    private func run(
+    func run(
         as role: String = "editor",
         _ body: @escaping @Sendable (SyncStory, Owner) async throws -> Void
     ) throws {

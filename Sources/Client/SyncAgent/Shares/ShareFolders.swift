@@ -151,10 +151,38 @@ package struct ShareFolders {
         guard try share.list([]).allSatisfy({ SyncRules.ownNames.contains($0.text) }),
             !temporary.contains(where: { $0.text.hasBytePrefix("old_") })
         else { return }
+        // Without its marker, only this intent tells the folder from one that the user is deleting.
+        let intent = Self.removalIntent(for: record)
+        try self.tree.open(intent, .openOrCreate).close()
+        try self.tree.sync([intent])
         try share.shareMarker(of: []).remove()
-        try environment.files.removeTree("\(root)/\(name)/\(SyncRules.stateFolder)")
-        _ = try self.tree.removeFolder(Array(name.utf8))
-        try self.tree.sync([Array(name.utf8)])
+        try self.finishRetiring(in: root, environment)
+    }
+
+    /// Removes the folders whose markers `retire` has removed, possibly before a crash. One into
+    /// which the user has put anything since then stays.
+    func finishRetiring(in root: String, _ environment: any Environment) throws(FileError) {
+        try self.file.finishReplacing()
+        for record in try self.records()
+        where try self.tree.status(Self.removalIntent(for: record)) != nil {
+            var isGone = true
+            for item in try self.tree.list([])
+            where item.status.kind == .directory && record.claims(item, isAtTop: true) {
+                isGone = false
+                guard self.tree.shareID(of: item.name) == nil else { continue }
+                try environment.files.removeTree("\(root)/\(item.text)/\(SyncRules.stateFolder)")
+                isGone = try self.tree.removeFolder(item.name)
+            }
+            try self.tree.sync([Array(record.name.utf8)])
+            // A record without a folder would count as the user's removal if it is shared again.
+            if isGone { try self.save(self.records().filter { $0 != record }) }
+            try self.tree.remove(Self.removalIntent(for: record))
+        }
+    }
+
+    /// Returns the path of an empty file that says that the agent is removing a share's folder.
+    private static func removalIntent(for record: ShareRecord) -> [UInt8] {
+        Array("\(SyncRules.stateFolder)/remove-\(Hex.encode(Array(record.id.utf8)))".utf8)
     }
 }
 

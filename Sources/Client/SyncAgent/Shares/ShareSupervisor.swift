@@ -189,6 +189,7 @@ final class ShareSupervisor: Sendable {
     private func survey(_ folders: ShareFolders, _ names: [String: String]) throws(FileError)
         -> ShareCore.Input
     {
+        try folders.finishRetiring(in: self.setup.options.folder, self.setup.environment)
         let survey = try folders.survey(names)
         for (from, to) in survey.renames { try self.moveExclusions(in: from) { "\(to)/\($0)" } }
         return .surveyed(survey, excluded: Set(survey.records.map(\.name).filter(self.isExcluded)))
