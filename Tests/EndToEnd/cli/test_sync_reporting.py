@@ -1,9 +1,12 @@
 """How `holdfast sync` informs its user: desktop notifications and the status."""
 
+import fcntl
+import json
 import os
 import re
 import shutil
 import signal
+from concurrent import futures
 
 import pytest
 
@@ -145,3 +148,18 @@ def test_a_co_editors_pattern_in_a_share_is_reported(ada, bob, notes, new_device
     laptop.save({f"{share}/.holdfastignore": ""})
     laptop.sync()
     assert ada.run("cat", f"{notes}/plan") == "edited"
+
+
+@pytest.mark.parametrize("command", [["pause"], ["set", "--upload-limit", "8K"]])
+def test_a_command_and_a_moved_exclusion_both_reach_the_settings(laptop, command):
+    laptop.sync("--exclude", "a")
+    [path] = laptop.home.glob(".local/state/holdfast/sync/*/folder.json")
+    with futures.ThreadPoolExecutor() as pool, open(path.with_name("settings.lock"), "w") as lock:
+        # The test plays an agent that is slow between reading the settings and replacing them.
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        moved = path.read_text().replace('"a"', '"b"')
+        running = pool.submit(laptop.run, "sync", *command)
+        futures.wait([running], timeout=2)
+        path.write_text(moved)
+    running.result()
+    assert '"b"' in path.read_text() and json.loads(path.read_text()) != json.loads(moved)

@@ -59,8 +59,13 @@ package struct ShareFolders {
 
     /// Matches the records with the folders, and saves them.
     ///
-    /// - Parameter mounts: The names of the user's shares by ID.
-    func survey(_ mounts: [String: String]) throws(FileError) -> ShareSurvey {
+    /// - Parameters:
+    ///   - mounts: The names of the user's shares by ID.
+    ///   - willRename: Called before a folder's new name is saved, so again after a failure.
+    func survey(
+        _ mounts: [String: String],
+        willRename: (_ from: String, _ to: String) throws(FileError) -> Void
+    ) throws(FileError) -> ShareSurvey {
         try self.file.finishReplacing()
         var survey = ShareSurvey(records: try self.records())
         for record in survey.records
@@ -87,7 +92,7 @@ package struct ShareFolders {
                 ?? unmarked.first { record.claims($0, isAtTop: true) }
             survey.records[index].isRemoved = item == nil
             guard let item else { continue }
-            if item.text != record.name { survey.renames.append((record.name, item.text)) }
+            if item.text != record.name { try willRename(record.name, item.text) }
             survey.records[index] = ShareRecord(
                 id: record.id, name: item.text, identity: item.lastingIdentity,
                 hasCopies: marked.contains { $0 != item })

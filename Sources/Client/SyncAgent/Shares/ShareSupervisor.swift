@@ -190,8 +190,9 @@ final class ShareSupervisor: Sendable {
         -> ShareCore.Input
     {
         try folders.finishRetiring(in: self.setup.options.folder, self.setup.environment)
-        let survey = try folders.survey(names)
-        for (from, to) in survey.renames { try self.moveExclusions(in: from) { "\(to)/\($0)" } }
+        let survey = try folders.survey(names) { (from, to) throws(FileError) in
+            try self.moveExclusions(in: from) { "\(to)/\($0)" }
+        }
         return .surveyed(survey, excluded: Set(survey.records.map(\.name).filter(self.isExcluded)))
     }
 

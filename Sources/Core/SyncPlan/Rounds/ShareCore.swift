@@ -20,7 +20,6 @@ import Primitives
     public var marked: Set<String> = []
     /// The folders that belong to a share, but can't be synced with it.
     public var strays: [String] = []
-    public var renames: [(from: String, to: String)] = []
 }
 
 /// Decides which shares have a folder and an agent. Like `SyncCore`, it performs no I/O.

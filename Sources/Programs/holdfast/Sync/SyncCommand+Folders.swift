@@ -63,7 +63,15 @@ extension SyncCommand {
             }
             folder.edges = login.client.options.edges.map(\.description)
         }
-        if folder != known { try await self.save(folder) }
+        if known == nil {
+            try await self.registry.add(folder)
+        } else if folder != known {
+            try await self.update(folder) { [folder] current in
+                // The settings may have changed while the server was asked.
+                current = current == known ? folder : try await self.applyingSettings(to: current)
+                current.edges = folder.edges
+            }
+        }
         return folder
     }
 
@@ -180,12 +188,14 @@ extension SyncCommand {
         return folder
     }
 
-    /// Saves a folder's settings, and waits until its process, if any, has applied them.
+    /// Changes a folder's settings, and waits until its process, if any, has applied them.
     ///
     /// - Returns: Whether there is such a process.
     @discardableResult
-    func save(_ folder: SyncedFolder) async throws -> Bool {
-        try await self.registry.save(folder)
+    func update(_ folder: SyncedFolder, _ change: (inout SyncedFolder) async throws -> Void)
+        async throws -> Bool
+    {
+        try await self.registry.update(folder, change)
         return try await SyncControl(folder, self.registry).send(.reload) != nil
     }
 }

@@ -143,18 +143,19 @@ struct SyncCommand {
         else {
             throw CommandError.usage("sync set requires a setting; see holdfast help syncing")
         }
-        try await self.save(self.applyingSettings(to: self.selectedFolder()))
+        try await self.update(self.selectedFolder()) {
+            $0 = try await self.applyingSettings(to: $0)
+        }
     }
 
     private func setPaused(_ isPaused: Bool) async throws {
         let folders = try await self.selectedFolders()
         guard !folders.isEmpty else { throw CommandError.usage(Self.noFolders) }
-        for var folder in folders {
-            folder.isPaused = isPaused
-            let isRunning = try await self.save(folder)
-            let word = folder.isPaused ? "paused" : "resumed"
+        for folder in folders {
+            let isRunning = try await self.update(folder) { $0.isPaused = isPaused }
+            let word = isPaused ? "paused" : "resumed"
             OutputLine.write("\(word) \(TransferText.printable(folder.path))")
-            if !isRunning, !folder.isPaused {
+            if !isRunning, !isPaused {
                 ErrorLine.note("no process is syncing it; start one with holdfast sync FOLDER")
             }
         }

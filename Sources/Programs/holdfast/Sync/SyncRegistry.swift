@@ -14,6 +14,7 @@ struct SyncRegistry: Sendable {
 
     private static let settingsFile = "/folder.json"
     private static let reportFile = "/report.json"
+    private static let settingsLockTimeout = Duration.seconds(30)
 
     init(_ environment: RealEnvironment) throws {
         guard let state = ClientSettings.stateDirectory(ProgramEnvironment.variables) else {
@@ -43,14 +44,29 @@ struct SyncRegistry: Sendable {
         try await self.read(SyncedFolder.self, self.directory(of: folder) + Self.settingsFile)
     }
 
-    func save(_ folder: SyncedFolder) async throws {
+    func add(_ folder: SyncedFolder) async throws {
         let directory = self.directory(of: folder)
         try await self.withFiles { try $0.makeDirectoryDurably(directory) }
         try await self.write(folder, directory + Self.settingsFile)
     }
 
+    /// Changes a folder's current settings, while neither its agent nor another command can.
+    func update(_ folder: SyncedFolder, _ change: (inout SyncedFolder) async throws -> Void)
+        async throws
+    {
+        let lock = try await self.lockSettings(of: folder)
+        defer { lock.close() }
+        guard var current = try await self.current(folder) else {
+            throw CommandError.failed("\(folder.path) is no longer synced")
+        }
+        try await change(&current)
+        try await self.write(current, self.directory(of: folder) + Self.settingsFile)
+    }
+
     /// Takes a folder off the list. Its process exits when it next reads the settings.
     func removeSettings(of folder: SyncedFolder) async throws {
+        let lock = try await self.lockSettings(of: folder)
+        defer { lock.close() }
         try await self.withFiles { files in
             try files.remove(self.directory(of: folder) + Self.settingsFile)
         }
@@ -69,8 +85,14 @@ struct SyncRegistry: Sendable {
     }
 
     /// Replaces excluded paths, given by old path, in a folder's saved settings. Blocks.
+    ///
+    /// - Throws: `EAGAIN` while a command changes them. The agent then finds the move again.
     func moveExclusions(_ moves: [String: String], of folder: SyncedFolder) throws(FileError) {
         let (files, path) = (self.environment.files, self.directory(of: folder) + Self.settingsFile)
+        guard let lock = try self.tryLock("settings.lock", of: folder) else {
+            throw .system(call: "flock", path: path, errno: 11)
+        }
+        defer { lock.close() }
         guard var saved = JSONValue(try files.contents(of: path))?.decode(as: SyncedFolder.self)
         else { return }
         saved.excludedPaths = saved.excludedPaths.map { moves[$0] ?? $0 }.sorted()
@@ -79,14 +101,29 @@ struct SyncRegistry: Sendable {
 
     /// Takes the right to sync a folder, until the returned file is closed or the process exits.
     func lock(_ folder: SyncedFolder) async throws -> any File {
-        let file = try await self.withFiles { files -> (any File)? in
-            let file = try files.open(self.directory(of: folder) + "/lock", .openOrCreate)
-            if try file.tryLock() { return file }
-            file.close()
-            return nil
-        }
+        let file = try await self.withFiles { _ in try self.tryLock("lock", of: folder) }
         guard let file else { throw CommandError.alreadySyncing(folder) }
         return file
+    }
+
+    private func lockSettings(of folder: SyncedFolder) async throws -> any File {
+        let deadline = self.environment.now + Self.settingsLockTimeout
+        while self.environment.now < deadline {
+            let file = try await self.withFiles { _ in try self.tryLock("settings.lock", of: folder)
+            }
+            if let file { return file }
+            try await self.environment.loops[0].sleep(for: .milliseconds(20))
+        }
+        throw CommandError.failed("another process is changing the settings of \(folder.path)")
+    }
+
+    /// Returns the locked file, or `nil` if it is locked already. Blocks.
+    private func tryLock(_ name: String, of folder: SyncedFolder) throws(FileError) -> (any File)? {
+        let path = self.directory(of: folder) + "/" + name
+        let file = try self.environment.files.open(path, .openOrCreate)
+        if try file.tryLock() { return file }
+        file.close()
+        return nil
     }
 
     /// Returns an absolute path without symbolic links. The end of the path needn't exist.
