@@ -231,7 +231,7 @@ import Testing
                 ["id": "files", "name": "Files", "order": 0]
             ])
             let folders = try await phone.ocs("GET search/providers/files/search?term=day")
-            expectEqual(try folders.list("entries").first?.string("icon"), "icon-folder")
+            expectEqual(folders.list("entries").first?.string("icon"), "icon-folder")
             let result = try await phone.ocs("GET search/providers/files/search?term=beach&limit=3")
                 .has(["isPaginated": false, "name": "Files"])
             for path in paths {

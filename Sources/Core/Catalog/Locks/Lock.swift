@@ -31,11 +31,11 @@ import Wire
     /// How a lock was taken. Both `manual` and `automatic` ones are *user locks*, which let their
     /// holder write from any client, without a token.
     public enum Kind: UInt8, WireMessage {
-        /// By a WebDAV client, which must present the token.
+        /// A WebDAV client took it, and must present the token.
         case token = 0
-        /// By the user, in an app.
+        /// The user took it in an app.
         case manual = 1
-        /// By a sync client, while a document is open on its device.
+        /// A sync client holds it while a document is open on its device.
         case automatic = 2
     }
 }

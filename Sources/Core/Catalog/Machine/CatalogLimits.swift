@@ -161,7 +161,7 @@ public enum CatalogLimits {
     public static let locksPerItem = 16
     /// The longest log time for which a lock lasts without being refreshed.
     public static let lockSeconds: UInt32 = 3_600
-    /// The same for a user lock, which the apps never refresh.
+    /// The lifetime of a user lock, which the apps never refresh.
     public static let userLockSeconds: UInt32 = 86_400
     public static let lockOwnerBytes = 1_024
     public static let lockTokensPerRequest = 64
