@@ -209,6 +209,12 @@ enum DriveSamples {
         ]
     }
 
+    static var folderMode: AnyCommand {
+        let details = FileDetails(isOwnerOnly: true)
+        return AnyCommand(
+            SetFileMetadata(path("f"), in: drive, by: ada, details: details, acceptsFolder: true))
+    }
+
     static let lockToken = LockToken(random: Array(0..<16))
     static var userLock: AnyCommand {
         let request = LockItem.Request.new(self.lockToken, Lock.Options(kind: .automatic))

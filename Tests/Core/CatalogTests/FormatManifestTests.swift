@@ -13,7 +13,7 @@ import Wire
         ClusterVersion.secondRelease.rawValue: [
             "command 147 ", "command 228 ", "command 237 ", "command 238 ", "command 239 ",
             "command 243 ", "command 244 ", "query 243 ", "query 244 ", "row 180", "row 181",
-            "row 182", "command 157 ", "user-lock 200 ",
+            "row 182", "command 157 ", "user-lock 200 ", "folder-mode 92 ",
         ],
     ]
 
@@ -25,6 +25,7 @@ import Wire
         let results = try CatalogFormatTests.results + DriveSamples.results()
         var formats = try CatalogFormatTests.operations().map { Self.format("command", $0.encoded) }
         formats.append(Self.format("user-lock", DriveSamples.userLock.encoded))
+        formats.append(Self.format("folder-mode", DriveSamples.folderMode.encoded))
         formats += results.map { Self.format("result", Array($0.bytes)) }
         formats += CatalogFormatTests.queries.map { Self.format("query", $0.encoded) }
         formats += try CatalogFormatTests.answers().map { Self.format("answer", $0.encoded) }

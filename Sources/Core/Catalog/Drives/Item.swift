@@ -37,6 +37,8 @@ import Wire
     @Limit(CatalogLimits.folderPropertyBytes) public internal(set) var properties: [UInt8] = []
     /// How long the item stays in the trash, or `nil` if it was never deleted.
     var retentionDays: UInt16?
+    /// Like `FileDetails.isOwnerOnly`, for a folder. It needs `ClusterVersion.secondRelease`.
+    public internal(set) var isOwnerOnly: Bool = false
 
     /// The data specific to a folder or a file.
     @Wire public enum Content: WireMessage, Equatable {
@@ -62,7 +64,8 @@ import Wire
         self.folder = folder
         self.storedName = number == .root ? nil : name
         self.created = time
-        (self.createdChange, self.placedChange) = (change, change)
+        self.createdChange = change
+        self.placedChange = change
         self.updated = time
         self.updatedBy = user
         self.revision = change

@@ -17,6 +17,9 @@ import Wire
     public let precondition: ItemPrecondition
     /// If set, only the time and the flags that it states change.
     public private(set) var details: FileDetails?
+    /// Whether the item may be a folder, if `details` has nothing but `isOwnerOnly`. It needs
+    /// `ClusterVersion.secondRelease`.
+    public private(set) var acceptsFolder: Bool = false
 
     public init(
         _ path: ItemPath, in drive: BucketName, by subject: some SubjectConvertible,
@@ -33,17 +36,25 @@ import Wire
 
     public init(
         _ path: ItemPath, in drive: BucketName, by subject: some SubjectConvertible,
-        details: FileDetails, precondition: ItemPrecondition = .none
+        details: FileDetails, precondition: ItemPrecondition = .none, acceptsFolder: Bool = false
     ) {
         self.init(
             path, in: drive, by: subject, attributes: ObjectAttributes(), modifiedNanoseconds: nil,
             precondition: precondition)
         self.details = details
+        self.acceptsFolder = acceptsFolder
     }
 
     public func apply(to tree: DriveTree) throws -> DriveOutcome {
         let target = try tree.view.require(self.path, for: self.subject, as: .editor)
-        guard let file = target.item.file else { throw DriveRefusal.wrongKind }
+        guard let file = target.item.file else {
+            guard self.acceptsFolder, let isOwnerOnly = self.details?.isOwnerOnly,
+                self.details == FileDetails(isOwnerOnly: isOwnerOnly)
+            else { throw DriveRefusal.wrongKind }
+            return try tree.update("metadata", of: target, if: self.precondition) {
+                $0.isOwnerOnly = isOwnerOnly
+            }
+        }
         var (head, details) = (file.head, file.details)
         if let declared = self.details {
             details.isExecutable = declared.isExecutable ?? details.isExecutable
