@@ -46,8 +46,8 @@ int holdfast_entry_status(int folder, const char *name, holdfast_entry *entry) {
         .modified = nanoseconds(found.stx_mtime),
         .changed = nanoseconds(found.stx_ctime),
         .is_mount_point = found.stx_attributes & STATX_ATTR_MOUNT_ROOT,
-        .is_owner_only =
-            S_ISREG(found.stx_mode) && holdfast_is_owner_only(folder, name, found.stx_mode),
+        .is_owner_only = (S_ISREG(found.stx_mode) || S_ISDIR(found.stx_mode)) &&
+                         holdfast_is_owner_only(folder, name, found.stx_mode),
     };
     return 0;
 }

@@ -34,8 +34,8 @@ public protocol FolderTree: AnyObject, Sendable {
     func setModified(_ path: [UInt8], nanoseconds: Int64) throws(FileError)
     /// Lets everyone who may read a regular file execute it, or no one.
     func setExecutable(_ path: [UInt8], _ isExecutable: Bool) throws(FileError)
-    /// Takes all access to a regular file from everyone but its owner, or gives them what they
-    /// would have to a new file.
+    /// Takes all access to a regular file or a folder from everyone but its owner, or gives them
+    /// what they would have to a new one.
     func setOwnerOnly(_ path: [UInt8], _ isOwnerOnly: Bool) throws(FileError)
     /// Gives a regular file the owner, group, mode, ACL and extended attributes of another, as far
     /// as the user may. It never copies privileges, such as the setuid bit.
@@ -100,7 +100,7 @@ public enum FolderEvent: Sendable, Equatable {
     public var changedNanoseconds: Int64
     /// Whether it is a regular file that its owner may execute.
     public var isExecutable: Bool
-    /// Whether it is a regular file to which its group and others have no access.
+    /// Whether it is a regular file or a folder to which its group and others have no access.
     public var isOwnerOnly: Bool = false
     /// Whether it is a file with further names, for which its changes cause no events.
     public var hasHardLinks = false

@@ -188,6 +188,7 @@ final class PosixFolderTree: FolderTree {
     }
 
     func setExecutable(_ path: [UInt8], _ isExecutable: Bool) throws(FileError) {
+        guard try self.entry(path).kind == .file else { throw self.failure("chmod", path, ENOENT) }
         try self.changeMode(path) { isExecutable ? $0 | ($0 & 0o444) >> 2 : $0 & ~0o111 }
     }
 
@@ -242,8 +243,14 @@ final class PosixFolderTree: FolderTree {
         try self.check(self.folder(folder).use { Self.result(fchmod($0, mode)) }, "chmod", folder)
     }
 
-    /// Changes a regular file's permissions. It never keeps the setuid or setgid bit.
+    /// Changes permissions. A folder keeps its setgid and sticky bits, and a file loses them.
     private func changeMode(_ path: [UInt8], _ change: (mode_t) -> mode_t) throws(FileError) {
+        let old = try self.entry(path)
+        if old.kind == .directory {
+            let mode: mode_t = (old.mode & 0o7000) | (change(old.mode) & 0o777)
+            let result = try self.folder(path).use { Self.result(fchmod($0, mode)) }
+            return try self.check(result, "chmod", path)
+        }
         let result = try self.withRegularFile(path) { number in
             var found = holdfast_entry()
             let result = holdfast_entry_status(number, "", &found)

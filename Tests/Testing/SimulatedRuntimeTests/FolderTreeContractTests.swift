@@ -124,6 +124,11 @@ struct FolderTreeContractTests {
             try tree.create(path("c"), asIn: []).close()
             let isPrivate = try tree.list([]).map(\.status.isOwnerOnly)
             #expect(isPrivate[1] && isPrivate[0] == isPrivate[2])
+            try tree.createFolder(path("d"))
+            try tree.setOwnerOnly(path("d"), true)
+            #expect(try tree.status(path("d"))?.isOwnerOnly == true)
+            try tree.setOwnerOnly(path("d"), false)
+            #expect(try tree.status(path("d"))?.isOwnerOnly == isPrivate[2])
             #expect(try tree.freeBytes() > 0)
         }
     }

@@ -9,6 +9,7 @@ class DiskInode {
     let created: Int64
     var modified: Int64
     var changed: Int64
+    var isOwnerOnly = false
     /// Where it was last given a name.
     fileprivate weak var parent: DiskDirectory?
     fileprivate var name = ""
@@ -32,7 +33,6 @@ final class DiskFile: DiskInode {
     var content = PagedContent()
     var linkTarget: [UInt8]?
     var isExecutable = false
-    var isOwnerOnly = false
     /// The open file that holds the lock, if any.
     var lockHolder: ObjectIdentifier?
     /// The number of visible names. The space is freed when this and `openCount` are both zero.
@@ -341,11 +341,11 @@ extension DiskTree {
                 let file = DiskFile(at: old.created)
                 (file.content, file.linkTarget) = (old.content, old.linkTarget)
                 (file.isExecutable, file.linkCount) = (old.isExecutable, 1)
-                file.isOwnerOnly = old.isOwnerOnly
                 copied = .file(file)
             }
             let (new, old) = (copied.inode, entry.inode)
             (new.number, new.modified, new.changed) = (old.number, old.modified, old.changed)
+            new.isOwnerOnly = old.isOwnerOnly
             (new.parent, new.name) = (directory, name)
             directory.names[name] = copied
         }

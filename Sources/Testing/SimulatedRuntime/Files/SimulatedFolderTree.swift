@@ -58,7 +58,7 @@ package final class SimulatedFolderTree: FolderTree, @unchecked Sendable {
             identity: FileIdentity(inode: number, createdNanoseconds: created),
             sizeBytes: file?.linkTarget.map { UInt64($0.count) } ?? file?.content.sizeBytes ?? 0,
             modifiedNanoseconds: inode.modified, changedNanoseconds: inode.changed,
-            isExecutable: file?.isExecutable == true, isOwnerOnly: file?.isOwnerOnly == true)
+            isExecutable: file?.isExecutable == true, isOwnerOnly: inode.isOwnerOnly)
         status.device = self.device(of: inode)
         return status
     }
@@ -239,7 +239,9 @@ package final class SimulatedFolderTree: FolderTree, @unchecked Sendable {
 
     package func setOwnerOnly(_ path: [UInt8], _ isOwnerOnly: Bool) throws(FileError) {
         try self.begin(.metadata, "chmod", path)
-        self.change(try self.regularFile(path)) { $0.isOwnerOnly = isOwnerOnly }
+        let inode = try self.inode(path)
+        if inode is DiskFile { _ = try self.regularFile(path) }
+        self.change(inode) { $0.isOwnerOnly = isOwnerOnly }
     }
 
     package func copyPermissions(from: [UInt8], to: [UInt8]) throws(FileError) {
