@@ -232,6 +232,12 @@ extension Scanner {
             node.attributes = self.attributes(of: entry, status)
         }
         guard node != entry.local || stamp != entry.localStamp else { return }
+        // If this file came from another name, the planner must see both halves of the move.
+        if entry.localStamp.map({ $0.inode != stamp.inode }) == true, !entry.isFolder,
+            let source = self.trees.entry(withInode: stamp.inode)?.local?.place
+        {
+            self.visitLater(source)
+        }
         self.trees.update(entry.id) { ($0.local, $0.localStamp) = (node, stamp) }
         guard !entry.isFolder else { return }
         if self.isCopy {

@@ -28,6 +28,9 @@ extension Planner {
             guard let synced = entry.synced else { return self.create(entry, local, on: .remote) }
             if entry.isMoved(on: .local) { return .record(.unsynced(entry.id)) }
             if let content = local.content, content.hash == nil { return .run(.hash(.local)) }
+            if let move = self.trees.moved.moves[entry.id] {
+                return move.isCertain ? .record(.unsynced(entry.id)) : .nothing
+            }
             return local.content == synced.content
                 ? self.deleteLocal(entry) : .record(.unsynced(entry.id))
         case (let local?, let remote?): return self.merge(entry, local, remote)
@@ -192,7 +195,12 @@ extension Planner {
         if let change = self.mergeAttributes(local, remote, synced) { return .run(change) }
         if ours == theirs { return nil }
         if ours == synced.content {
-            return entry.isExcluded ? nil : .run(.download(keepsLocal: false))
+            // A content that the user has moved here counts as an edit, since it may be the last
+            // copy. If its source isn't hashed yet, the decision waits for that.
+            guard let move = self.trees.moved.moves[entry.id] else {
+                return entry.isExcluded ? nil : .run(.download(keepsLocal: false))
+            }
+            guard move.isCertain else { return .nothing }
         }
         guard theirs.hash != nil else { return .run(.hash(.remote)) }
         // An upload may have been applied unnoticed, and then been undone by another user.

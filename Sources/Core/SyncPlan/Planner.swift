@@ -79,6 +79,7 @@ public struct Planner {
     ///
     /// It takes time proportional to the number of entries that differ.
     public func plan() -> Plan {
+        self.trees.moved = self.trees.moved.reviewed(in: self.trees)
         for _ in 0..<Self.maxPasses {
             if let plan = self.pass() { return plan }
         }

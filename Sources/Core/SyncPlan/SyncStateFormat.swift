@@ -80,6 +80,8 @@ enum SyncStateFormat {
         case conflict = 7
         /// The ID of the file from which this device last removed a content, by that one's hash.
         case displaced = 8
+        /// A `MovedContents.Move`, by the ID of its target. Release 0.1.0 ignores these rows.
+        case moved = 9
     }
 
     /// Smaller files are cheaper to send again than to index.

@@ -1,5 +1,6 @@
 import OrderedStorage
 import Primitives
+import Wire
 
 /// The local, remote and synced trees of one folder.
 ///
@@ -40,6 +41,7 @@ public final class SyncTrees {
     /// their files. The user may have moved them to another file, which may be synced much later.
     private(set) var displaced: [[UInt8]: EntryID] = [:]
     private var newDisplaced = WriteBatch()
+    var moved = MovedContents()
     private var failure: StoreError?
     /// Whether a local item has become excluded since the last commit. Commit before removing it,
     /// or a crash could make that look like the user's deletion.
@@ -67,7 +69,9 @@ public final class SyncTrees {
         }
         self.storedHeader = self.header
         self.scan(Format.key(.pending)) { row in
-            if let entry = self.decode(row.value) { self.add(entry) }
+            guard let entry = self.decode(row.value) else { return }
+            self.add(entry)
+            self.moved.note(entry, replacing: nil)
         }
         let id = { (bytes: [UInt8]) in
             EntryID(rawValue: bytes.suffix(8).reduce(0) { $0 << 8 | UInt64($1) })
@@ -76,6 +80,12 @@ public final class SyncTrees {
         self.scan(Format.key(.displaced)) {
             self.displaced[Array($0.key.dropFirst())] = id($0.value)
         }
+        self.scan(Format.key(.moved)) { row in
+            do { self.moved.moves[id(row.key)] = try .init(decoding: row.value) } catch {
+                self.failure = .corrupt("\(error)")
+            }
+        }
+        self.moved.stored = self.moved.moves
         try self.check()
     }
 
@@ -187,6 +197,7 @@ public final class SyncTrees {
         guard let old = self[id] else { return }
         var new = old
         change(&new)
+        self.moved.note(new, replacing: old)
         if self.changed[id] == nil { self.changed[id] = old }
         self.header.totals.add(old.remote, sign: -1)
         self.header.totals.add(new.remote, sign: 1)
@@ -220,6 +231,7 @@ public final class SyncTrees {
         try self.check()
         guard
             !self.changed.isEmpty || !self.newDisplaced.isEmpty || self.header != self.storedHeader
+                || self.moved.moves != self.moved.stored
         else { return }
         // All deletions come first, since one entry may have taken over another's keys.
         var (batch, puts) = (WriteBatch(), exchange(&self.newDisplaced, with: WriteBatch()))
@@ -246,6 +258,7 @@ public final class SyncTrees {
             self.open[id] = nil
         }
         batch.append(puts)
+        self.recordMoves(in: &batch)
         if self.open.isEmpty, self.displaced.count >= Self.maxDisplaced / 2 {
             batch.delete(Format.family, in: KeyRange(prefix: Format.key(.displaced)))
             self.displaced = [:]
@@ -310,6 +323,19 @@ public final class SyncTrees {
             if let to {
                 let folder = Folder(id: to.parent, side: side)
                 self.names[folder, default: [:]][FoldedName.of(to.name)] = id
+            }
+        }
+    }
+
+    private func recordMoves(in batch: inout WriteBatch) {
+        let new = self.moved.moves
+        let old = exchange(&self.moved.stored, with: new)
+        for id in Set(old.keys).union(new.keys).filter({ old[$0] != new[$0] }).sorted() {
+            let key = Format.key(.moved, id.rawValue)
+            if let move = new[id] {
+                batch.put(Format.family, key, move.encoded)
+            } else {
+                batch.delete(Format.family, key)
             }
         }
     }

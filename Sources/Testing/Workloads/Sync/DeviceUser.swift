@@ -43,8 +43,6 @@ final class DeviceUser {
     /// The folder as the only writer left it.
     private var expected: [SyncItem]?
     private var lastUniqueName = 0
-    /// The folded names that the user has moved each edit away from.
-    private var formerNames: [Int: Set<[UInt8]>] = [:]
 
     init(
         _ machine: SimulatedNode, in simulator: Simulator, _ scenario: SyncScenario,
@@ -77,7 +75,7 @@ final class DeviceUser {
 
     /// Takes over what another user has done, whose disk is about to be cloned.
     func continueWork(of other: DeviceUser) {
-        (self.unsynced, self.formerNames) = (other.unsynced, other.formerNames)
+        self.unsynced = other.unsynced
         self.sharedEdits = other.sharedEdits
     }
 
@@ -210,8 +208,6 @@ extension DeviceUser {
         case (.swap, _, let entry?):
             guard let other = self.random.pick(entries), try tree.exchange(entry.path, other.path)
             else { return }
-            try self.didMove(entry.path, to: other.path, in: tree)
-            try self.didMove(other.path, to: entry.path, in: tree)
             self.note("swaps \(Self.text(entry.path)) and \(Self.text(other.path))")
         case (.delete, _, let entry?):
             let below = entries.filter { $0.path.starts(with: entry.path + [Self.slash]) }
@@ -299,20 +295,7 @@ extension DeviceUser {
         }
         try tree.rename(from, to: to, replacesFile: true)
         self.model.release(replaced)
-        try self.didMove(from, to: to, in: tree)
         self.note("moves \(Self.text(from)) to \(Self.text(to))")
-    }
-
-    /// An edit that returns to a former name looks unchanged there, like one that is written again,
-    /// so another device's change of that file may replace it.
-    private func didMove(_ from: [UInt8], to: [UInt8], in tree: SimulatedFolderTree)
-        throws(FileError)
-    {
-        guard let status = try tree.status(to), let edit = try self.edit((to, status), in: tree)
-        else { return }
-        let key = { FoldedName.of(Self.text(Self.split($0).name)) }
-        if self.formerNames[edit]?.contains(key(to)) == true { self.model.release(edit) }
-        if key(from) != key(to) { self.formerNames[edit, default: []].insert(key(from)) }
     }
 
     private func delete(_ entry: Entry, in tree: SimulatedFolderTree) throws(FileError) {

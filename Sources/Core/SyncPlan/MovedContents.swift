@@ -1,0 +1,91 @@
+import Primitives
+import Wire
+
+/// Follows the contents that the user has moved from one file to another, as in a swap.
+///
+/// The server gets such a move as two changes. If another device moves the same content the other
+/// way, each removes the copy that the other relies on (write skew). So a device that removes a
+/// content from its source protects it in its target, until a later state of the server has it
+/// there. The device whose removal comes last never sees such a state, and keeps the content.
+struct MovedContents {
+    /// A content in the file that it was moved to.
+    @Wire struct Move: WireMessage, Equatable {
+        var content: Content
+        /// Whether the source is known to have lost the content, rather than not yet hashed.
+        var isCertain: Bool
+    }
+
+    /// The protected contents, by their target.
+    var moves: [EntryID: Move] = [:]
+    /// The moves as the store has them.
+    var stored: [EntryID: Move] = [:]
+    /// The files that the user has written or replaced. Any other file that has a source's content
+    /// is only a duplicate.
+    private var written: Set<EntryID> = []
+
+    /// Notes the change of an entry, or with `old` being `nil`, that it was loaded.
+    mutating func note(_ new: SyncEntry, replacing old: SyncEntry?) {
+        guard let content = new.local?.content, content != new.synced?.content,
+            old?.local == nil || old?.localStamp?.inode != new.localStamp?.inode
+                || old?.localStamp?.modified != new.localStamp?.modified
+        else { return }
+        self.written.insert(new.id)
+    }
+
+    /// Returns the state for the next plan. The remote tree must reflect all recorded outcomes.
+    func reviewed(in trees: SyncTrees) -> Self {
+        var next = Self()
+        next.stored = self.stored
+        guard !self.written.isEmpty || !self.moves.isEmpty else { return next }
+        let sources = Self.sources(in: trees)
+        for id in self.written.union(self.moves.keys).sorted() {
+            guard let entry = trees[id], let local = entry.local?.content else { continue }
+            if local != entry.synced?.content { next.written.insert(id) }
+            // A file that isn't hashed yet may have got back a content that it had before.
+            for content in local.hash == nil ? entry.formerContents : [local] {
+                if sources.certain[content]?.contains(where: { $0 != id }) == true {
+                    next.moves[id] = Move(content: content, isCertain: true)
+                    break
+                }
+                if sources.unhashed[content]?.contains(where: { $0 != id }) == true {
+                    next.moves[id] = Move(content: content, isCertain: false)
+                }
+            }
+            if let move = self.moves[id], move.isCertain, entry.remote?.content != move.content,
+                local.hash == nil || local == move.content
+            {
+                next.moves[id] = move
+            }
+        }
+        return next
+    }
+
+    /// Returns the files that have lost each content on this device, and those that may have.
+    private static func sources(
+        in trees: SyncTrees
+    ) -> (certain: [Content: [EntryID]], unhashed: [Content: [EntryID]]) {
+        var certain: [Content: [EntryID]] = [:]
+        var unhashed: [Content: [EntryID]] = [:]
+        for id in trees.openIDs {
+            guard let entry = trees[id] else { continue }
+            let local = entry.local?.content
+            for content in entry.formerContents where content != local && content.sizeBytes > 0 {
+                if local?.hash == nil, local?.sizeBytes == content.sizeBytes {
+                    unhashed[content, default: []].append(id)
+                } else {
+                    certain[content, default: []].append(id)
+                }
+            }
+        }
+        return (certain, unhashed)
+    }
+}
+
+extension SyncEntry {
+    /// The contents that this device may replace on the server without a conflict.
+    fileprivate var formerContents: [Content] {
+        var contents = self.sent.compactMap(\.content)
+        if let content = self.synced?.content, content.hash != nil { contents.append(content) }
+        return contents
+    }
+}

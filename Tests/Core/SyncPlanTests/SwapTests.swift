@@ -1,0 +1,47 @@
+import Primitives
+import SyncPlan
+import TestSupport
+import Testing
+
+/// Contents that move between files. The agent sees a swap as an edit of each file.
+struct SwapTests {
+    @Test func `no content is lost however two devices swap the same files`() throws {
+        for seed in 0..<Tier.pick(60, long: 3_000) {
+            let world = try ModelWorld(seed: seed)
+            let names = ["a", "b", "c"].prefix(2 + seed % 2)
+            try world.explaining {
+                for (value, name) in zip(1..., names) { world.edit(nil, "write \(name) \(value)") }
+                try world.settle()
+                world.hasFaults = seed % 3 == 0
+                for _ in 0..<30 {
+                    let device = world.devices[world.chance(50) ? 0 : 1]
+                    if world.chance(35) {
+                        let pair = names.shuffled(using: &world.random)
+                        let values = pair.map { name in
+                            device.disk.items.values.first { $0.name == name }?.value ?? 0
+                        }
+                        world.edit(
+                            device, "write \(pair[0]) \(values[1]); write \(pair[1]) \(values[0])")
+                    }
+                    try world.turn(device) { _ in world.chance(30) }
+                }
+                try world.settle()
+                try world.checkConvergence()
+                let values = Set(world.server.items.values.compactMap(\.value))
+                guard values.count == names.count else { throw Violation("a content is lost") }
+            }
+        }
+    }
+
+    @Test func `edits of two duplicates, or after a swap, are no conflict`() throws {
+        let world = try ModelWorld(seed: 1)
+        world.edit(nil, "write a 1; write b 2; write c 3; write d 3")
+        try world.settle()
+        world.edit(world.devices[0], "write a 2; write b 1")
+        try world.settle()
+        world.edit(world.devices[0], "write c 4")
+        world.edit(nil, "write a 5; write d 6")
+        try world.settle()
+        #expect(world.server.listing() == ["a=5", "b=1", "c=4", "d=6"])
+    }
+}
