@@ -100,11 +100,12 @@ struct JobRunner: Sendable {
     private func checkQuiet(_ work: JobItem, at clock: Int64) throws(ItemError) {
         // Another write within the same tick of the clock would not change the stamp.
         guard let changed = work.entry.localStamp?.changed, changed != clock else { throw .changed }
-        if (0..<Self.openQuietNanoseconds).contains(clock &- changed),
-            self.tree.isOpenForWriting(Array(work.path.utf8))
-        {
-            throw .inUse
-        }
+        let path = Array(work.path.utf8)
+        guard self.tree.isOpenForWriting(path) else { return }
+        if (0..<Self.openQuietNanoseconds).contains(clock &- changed) { throw .inUse }
+        // A write through a memory mapping changes the stamp only if its page was clean, so one
+        // that follows the read would go unnoticed unless the pages are written back first.
+        try onItem { () throws(FileError) in try self.tree.sync([path]) }
     }
 
     private func checkUnchanged(_ work: JobItem) throws(ItemError) {

@@ -14,6 +14,8 @@ extension LocalFolder {
 
     /// Marks the state in which a displaced file goes to the trash.
     private static let trashMark = "t"
+    /// Marks the hash that a displaced file must have in the state before it in the name.
+    private static let hashMark = "h"
 
     /// Moves a downloaded file into place.
     ///
@@ -88,8 +90,9 @@ extension LocalFolder {
     private func willDisplace(_ entry: SyncEntry, at path: String) throws(ItemError) -> String {
         let state = Self.fingerprint(entry)
         let (isKept, id) = (try self.trashLimit.admit(entry), LocalTrash.id(entry.id, state))
-        if !self.features.hasChangeTimes {
-            // A program such as VeraCrypt keeps a file's size and time when it writes to it.
+        if !self.features.hasChangeTimes || self.features.hidesMappedWrites {
+            // Here an edit often leaves the stamp unchanged. `release` would find it too, but could
+            // only make it a conflict copy, even if it is the later edit.
             let bytes = Array(path.utf8)
             let hash = try onItem { () throws(FileError) -> [UInt8]? in
                 guard let status = try self.tree.status(bytes) else { return nil }
@@ -111,9 +114,10 @@ extension LocalFolder {
                 &record, id: id, delay: self.author.time.milliseconds &- changed.milliseconds,
                 total: self.trees.totals.files)
         }
-        guard isKept else { return state }
+        let condition = "\(state)_\(Self.label(ofHash: entry.local?.content?.hash))"
+        guard isKept else { return condition }
         try onItem { () throws(FileError) in try self.trash.describe(id, record) }
-        return Self.trashMark + state
+        return Self.trashMark + condition
     }
 
     /// Deals with what a crash has left in the temporary folder, and removes obsolete downloads.
@@ -169,6 +173,9 @@ extension LocalFolder {
             let states = isOpen ? [] : name.splitBytes(separator: "_").map(String.init)
             let entry = self.entry(inName: name)
             let state = try self.state(of: path, status, among: states, entry)
+            if try self.hasHiddenEdit(path, status, in: state, among: states, entry) {
+                return try self.giveBack(path, status, of: entry)
+            }
             if states.contains(state) {
                 self.didChange(path)
                 return try self.tree.remove(path)
@@ -192,6 +199,19 @@ extension LocalFolder {
         }
     }
 
+    /// Returns whether a displaced file has the size and time of the synced one, but not its
+    /// content, as after a write through a memory mapping.
+    private func hasHiddenEdit(
+        _ path: [UInt8], _ status: EntryStatus, in state: String, among states: [String],
+        _ entry: SyncEntry?
+    ) throws(FileError) -> Bool {
+        guard let expected = states.last, expected.hasBytePrefix(Self.hashMark),
+            [state, Self.trashMark + state].contains(states.dropLast().last)
+        else { return false }
+        let hash = try self.contentHash(of: path, status)
+        return Self.label(ofHash: hash) != expected && hash != entry?.incoming?.content?.hash
+    }
+
     /// Returns a displaced file's fingerprint. If a remount has changed only its inode number, it
     /// is recognized by its content, and gets the one that it had.
     private func state(
@@ -208,7 +228,7 @@ extension LocalFolder {
         return hash == entry.incoming?.content?.hash ? new : state
     }
 
-    private func contentHash(of path: [UInt8], _ status: EntryStatus) throws(FileError) -> [UInt8] {
+    func contentHash(of path: [UInt8], _ status: EntryStatus) throws(FileError) -> [UInt8] {
         guard status.kind == .file else {
             return BlockHashes(bytes: try self.tree.readLink(path)).contentHash
         }
@@ -277,6 +297,10 @@ extension LocalFolder {
 
     private static func displacedName(_ id: EntryID, _ fingerprints: [String]) -> [UInt8] {
         Array((["old", "\(id.rawValue)"] + fingerprints).joined(separator: "_").utf8)
+    }
+
+    private static func label(ofHash hash: [UInt8]?) -> String {
+        Self.hashMark + Hex.encode(Array((hash ?? []).prefix(16)))
     }
 
     private func entry(inName name: String) -> SyncEntry? {

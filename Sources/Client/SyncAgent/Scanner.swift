@@ -161,6 +161,7 @@ final class Scanner {
             if let watch = listing.watch { self.watches[watch] = id }
             if listing.isWhole { (self.skipped[id], self.ignored[id]) = (nil, nil) }
             if listing.isWhole, listing.found.isEmpty { self.trees.didFindEmpty(id) }
+            if self.folder.features.hidesMappedWrites { self.checkContents(&listing, at: path) }
             // A settled file is known not to be ignored, but only under its remote path.
             if self.trees.path(of: id, on: .remote) == path { listing.removeUnchanged() }
             self.compare(listing, of: id, at: path, scope)
@@ -173,6 +174,21 @@ final class Scanner {
             if let place = self.trees[id]?.local?.place { self.visitLater(place) }
         } catch {
             self.skipped[id, default: [:]][[]] = (ItemError(error), nil)
+        }
+    }
+
+    /// Reads the files that look unchanged, and invalidates the stamps of those that aren't.
+    private func checkContents(_ listing: inout Listing, at path: String) {
+        let found = Dictionary(listing.found.map { ($0.name, $0.status) }) { first, _ in first }
+        let prefix = path.isEmpty ? [] : Array("\(path)/".utf8)
+        for (index, entry) in listing.known.enumerated() {
+            guard let node = entry.local, let hash = node.content?.hash,
+                let status = found[Array(node.place.name.utf8)], entry.isUnchanged(status)
+            else { continue }
+            let file = prefix + node.place.name.utf8
+            // After an error, the job that hashes the file again reports it.
+            do { if try self.folder.contentHash(of: file, status) == hash { continue } } catch {}
+            listing.known[index].localStamp?.changed = -1
         }
     }
 

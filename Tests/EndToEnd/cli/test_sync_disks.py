@@ -1,6 +1,7 @@
 """`holdfast sync` on other file systems, in a copied folder, and with a damaged state."""
 
 import contextlib
+import mmap
 import os
 import random
 import shutil
@@ -269,3 +270,22 @@ def test_flags_and_times_survive_a_device_with_exfat(laptop, desktop):
         laptop.run("get", f"{laptop.remote}/edited", "folder/touched")
     assert (desktop.files["edited"], (desktop / "edited").stat().st_mode & 0o777) == ("longer", 0o700)
     assert (desktop / "touched").stat().st_mtime == 1_700_000_001.5
+
+
+@mounts
+@pytest.mark.parametrize("is_running", [False, True])
+def test_writes_through_a_memory_mapping_on_tmpfs_are_sent_and_never_replaced(is_running, laptop, desktop):
+    with mounted(laptop, "tmpfs"):
+        laptop.save({"db": "0"})
+        if is_running:
+            laptop.start()
+        with open(laptop / "db", "r+b") as file, mmap.mmap(file.fileno(), 0) as mapping:
+            for text in "1", "2":
+                mapping[:] = text.encode()
+                sync(laptop, desktop)
+                assert desktop.files == {"db": text}
+            mapping[:] = b"3"
+            desktop.save({"db": "remote"})
+            desktop.sync()
+        sync(laptop, desktop)
+        assert sorted(desktop.files.values()) == ["3", "remote"]

@@ -20,6 +20,31 @@ struct SyncDiskTests {
         }
     }
 
+    @Test(arguments: [false, true])
+    func `an edit that keeps the size and time survives a remote change`(isDeleted: Bool) throws {
+        try SyncStory.run { story in
+            try await story.put("file", "old")
+            await story.sync()
+            try await story.put("file", "theirs")
+            if isDeleted { try await story.send("DELETE", story.file("file")) }
+            let path = Array("file".utf8)
+            let time = try #require(try story.tree.status(path)).modifiedNanoseconds
+            let before = try story.listing(".holdfast/trash")
+            // The trash gets its record after the last look at the file's stamp.
+            story.laptop.disk.beforeFolderCall = {
+                guard (try? story.listing(".holdfast/trash")) != before else { return }
+                story.laptop.disk.beforeFolderCall = {}
+                #expect(throws: Never.self) {
+                    try story.write("file", "new")
+                    try story.tree.setModified(path, nanoseconds: time)
+                }
+            }
+            #expect(await story.sync() == [])
+            let texts = try story.listing("").dropFirst().map(story.read).sorted()
+            #expect(texts == (isDeleted ? ["new"] : ["new", "theirs"]))
+        }
+    }
+
     @Test func `a folder that moves into a subvolume loses no edit`() throws {
         try SyncStory.run { story in
             for path in ["sub/x", "a/b/same", "a/edited"] { try await story.put(path, "old") }
