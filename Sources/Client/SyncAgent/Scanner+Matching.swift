@@ -201,7 +201,9 @@ extension Scanner {
         }
         guard self.folder.features.hasPermissions || status.kind != .file else { return new }
         new.isExecutable = status.isExecutable
-        new.isOwnerOnly = status.isOwnerOnly && (new.isOwnerOnly || stamp?.isOwnerOnly != true)
+        // A download or a copy may be private only because of the umask, which must not be sent.
+        let isByUmask = stamp.map { $0.isOwnerOnly || self.isCopy } ?? false
+        new.isOwnerOnly = status.isOwnerOnly && (new.isOwnerOnly || !isByUmask)
         return new
     }
 

@@ -182,6 +182,11 @@ extension SyncTrees {
             self.update(id) { entry in
                 if node.content != entry.synced?.content {
                     entry.sent.removeAll { $0.content != nil }
+                    // Equal files without a common history are copies, and the local one may be
+                    // private only because of the umask.
+                    if entry.synced?.content?.hash == nil, !node.attributes.isOwnerOnly {
+                        entry.local?.attributes.isOwnerOnly = false
+                    }
                 }
                 entry.synced = node
             }

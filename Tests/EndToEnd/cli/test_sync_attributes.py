@@ -151,3 +151,14 @@ def test_root_keeps_the_owner_but_no_privileges(laptop, desktop):
     upload(laptop, {"run": "22"})
     desktop.sync()
     assert permissions(desktop / "run") == (4321, 1234, 0o754, {})
+
+
+@pytest.mark.parametrize("has_state", [True, False])
+def test_a_copy_under_a_strict_umask_makes_nothing_private_elsewhere(laptop, desktop, has_state):
+    upload(laptop, {"docs/plan": "1"})
+    if not has_state:
+        laptop.run("sync", "remove", "folder")
+        shutil.rmtree(laptop / ".holdfast", ignore_errors=True)
+    subprocess.run(["cp", "-r", laptop.folder.rename(laptop.home / "old"), laptop.folder], umask=0o077, check=True)
+    sync(laptop, laptop, desktop)
+    assert [mode(desktop / "docs"), mode(desktop / "docs/plan"), mode(laptop / "docs/plan")] == [0o755, 0o644, 0o600]
