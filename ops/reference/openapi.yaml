@@ -1455,7 +1455,7 @@ paths:
                       size: {type: integer, minimum: 0, maximum: 262144, description: "For `put`: the number of bytes"}
                       modified_at: {type: string, format: date-time, nullable: true, description: "For `put`, `copy` and `set-attributes`. A copy keeps its source's time and flags unless one of them is given"}
                       executable: {type: boolean, nullable: true, description: "For `put`, `copy` and `set-attributes`. An existing file keeps the flags that aren't given"}
-                      owner_only: {type: boolean, nullable: true, description: "Like `executable`"}
+                      owner_only: {type: boolean, nullable: true, description: "Like `executable`. `set-attributes` also sets it for a folder"}
                       symlink: {type: boolean, nullable: true, description: "For `put` and `copy`: the content is the target of a symbolic link"}
                       if_absent: {type: boolean, nullable: true, description: "For `put` and `copy`: the destination must not exist"}
                       if_version: {type: string, nullable: true, description: "The `version_id` that the file, or a copy's destination, must have. Unlike an ETag, it survives a move"}
@@ -4206,7 +4206,7 @@ components:
         updated_at: {type: string, format: date-time}
         modified_at: {type: string, format: date-time, description: The modification time on the client}
         executable: {type: boolean}
-        owner_only: {type: boolean, description: "On devices, the file's group and others have no access. It doesn't affect sharing"}
+        owner_only: {type: boolean, description: "On devices, the item's group and others have no access. It doesn't affect sharing. A folder has it only if it is true"}
         version_id: {type: string}
         change: {type: string, description: The number of the last change to the item or anything below it}
         role: {$ref: "#/components/schemas/Role"}

@@ -12,6 +12,8 @@ struct DiskFeatures {
     let hasChangeTimes: Bool
     /// Whether a write through a memory mapping can leave all times unchanged, as on tmpfs.
     let hidesMappedWrites: Bool
+    /// Whether the umask makes the folders that the agent creates owner-only.
+    let createsPrivateFolders: Bool
     private var allowsReserved = true
 
     init(_ tree: any FolderTree, _ files: any FileSystem) throws(FileError) {
@@ -25,6 +27,8 @@ struct DiskFeatures {
         try tree.setModified(StatePath.clock, nanoseconds: now / 2)
         let status = try tree.status(StatePath.clock)
         self.hasChangeTimes = status?.changedNanoseconds != status?.modifiedNanoseconds
+        self.createsPrivateFolders =
+            try tree.status(Array(StatePath.temporary.utf8))?.isOwnerOnly == true
         self.hidesMappedWrites = Self.isInMemory(status?.device ?? 0, files)
         guard !self.hasChangeTimes else { return }
         // The first scan removes the file.

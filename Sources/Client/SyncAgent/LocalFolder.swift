@@ -120,10 +120,13 @@ final class LocalFolder {
     // MARK: Operations
 
     func createFolder(_ entry: SyncEntry, among shares: ShareGroup?) throws(ItemError) {
-        guard let place = entry.remote?.place else { return }
-        let path = try self.path(to: place)
+        guard let node = entry.remote else { return }
+        let path = try self.path(to: node.place)
         let status = try onItem { () throws(FileError) in
             try self.tree.createFolder(Array(path.utf8))
+            if node.attributes.isOwnerOnly {
+                try self.setFlags(node.attributes, at: Array(path.utf8), mayOpen: false)
+            }
             return try self.tree.status(Array(path.utf8))
         }
         guard let status, status.kind == .directory else { throw .changed }
@@ -134,7 +137,7 @@ final class LocalFolder {
             throw .changed
         }
         self.didChange(Array(path.utf8))
-        self.trees.didWriteLocal(entry.id, TreeNode(place), stamp: LocalStamp(status))
+        self.trees.didWriteLocal(entry.id, node, stamp: LocalStamp(status))
     }
 
     func move(_ entry: SyncEntry, to place: Place, isAside: Bool) throws(ItemError) {
@@ -202,12 +205,11 @@ final class LocalFolder {
         }
     }
 
-    /// Changes a file's mode where it contradicts `new`. A private file stays so unless `mayOpen`.
+    /// Changes an item's mode where it contradicts `new`. A private one stays so unless `mayOpen`.
     func setFlags(_ new: NodeAttributes, at path: [UInt8], mayOpen: Bool) throws(FileError) {
-        guard self.features.hasPermissions, let old = try self.tree.status(path), old.kind == .file
-        else {
-            return
-        }
+        guard self.features.hasPermissions, let old = try self.tree.status(path),
+            old.kind == .file || old.kind == .directory
+        else { return }
         if old.isOwnerOnly != new.isOwnerOnly, new.isOwnerOnly || mayOpen {
             try self.tree.setOwnerOnly(path, new.isOwnerOnly)
         }

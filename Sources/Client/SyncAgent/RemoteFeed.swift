@@ -174,7 +174,7 @@ extension RemoteNode {
             content: item.file.map {
                 Content(hash: $0.contentHash, sizeBytes: $0.sizeBytes, isLink: isLink)
             }, isExecutable: attributes?.isExecutable == true && !isLink,
-            isOwnerOnly: attributes?.isOwnerOnly == true && !isLink,
+            isOwnerOnly: (attributes?.isOwnerOnly ?? item.isOwnerOnlyFolder) && !isLink,
             stamp: RemoteStamp(
                 number: item.number, version: item.file?.version ?? "", change: item.change,
                 modified: attributes?.modifiedNanoseconds ?? 0, updated: item.updated,

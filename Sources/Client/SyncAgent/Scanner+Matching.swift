@@ -191,18 +191,23 @@ extension Scanner {
             .contains(folder)
     }
 
-    /// Returns a file's attributes, with what has changed on disk since its last stamp.
+    /// Returns an item's attributes, with what has changed on disk since its last stamp.
     private func attributes(of entry: SyncEntry, _ status: EntryStatus) -> NodeAttributes {
         let known = (entry.local ?? entry.synced)?.attributes
         let stamp = known == nil ? nil : entry.localStamp
         var new = known ?? NodeAttributes()
-        if status.modifiedNanoseconds != stamp?.modified {
+        if !entry.isFolder, status.modifiedNanoseconds != stamp?.modified {
             new.modified = status.modifiedNanoseconds
         }
-        guard self.folder.features.hasPermissions || status.kind != .file else { return new }
+        guard self.folder.features.hasPermissions || status.kind == .symbolicLink else {
+            return new
+        }
         new.isExecutable = status.isExecutable
         // A download or a copy may be private only because of the umask, which must not be sent.
-        let isByUmask = stamp.map { $0.isOwnerOnly || self.isCopy } ?? false
+        var isByUmask = stamp.map { $0.isOwnerOnly || self.isCopy } ?? false
+        if entry.isFolder, let stamp, stamp.changed != LocalStamp.folderWithMode {
+            isByUmask = isByUmask || self.folder.features.createsPrivateFolders
+        }
         new.isOwnerOnly = status.isOwnerOnly && (new.isOwnerOnly || !isByUmask)
         return new
     }
@@ -217,8 +222,12 @@ extension Scanner {
     }
 
     private func update(_ entry: SyncEntry, at place: Place, _ status: EntryStatus) {
+        var status = status
+        if self.trees.refusedModes.contains(entry.id), entry.local?.attributes.isOwnerOnly != true {
+            status.isOwnerOnly = false
+        }
         let stamp = LocalStamp(status)
-        var node = TreeNode(place)
+        var node = TreeNode(place, attributes: self.attributes(of: entry, status))
         if !entry.isFolder {
             let old = entry.local?.content
             let isUnchanged =
@@ -231,7 +240,6 @@ extension Scanner {
             node.content = Content(
                 hash: isUnchanged ? old?.hash : nil, sizeBytes: status.sizeBytes,
                 isLink: status.kind == .symbolicLink)
-            node.attributes = self.attributes(of: entry, status)
         }
         guard node != entry.local || stamp != entry.localStamp else { return }
         // If this file came from another name, the planner must see both halves of the move.
@@ -241,7 +249,6 @@ extension Scanner {
             self.visitLater(source)
         }
         self.trees.update(entry.id) { ($0.local, $0.localStamp) = (node, stamp) }
-        guard !entry.isFolder else { return }
         if self.isCopy {
             self.trees.update(entry.id) {
                 $0.distrustAttributes()
@@ -249,6 +256,7 @@ extension Scanner {
                 $0.synced?.attributes.isExecutable = node.attributes.isExecutable
             }
         }
+        guard !entry.isFolder else { return }
         if status.hasHardLinks { self.hasMissedLinks = true }
         let isMoved = entry.synced.map { $0.place != place && entry.local?.place != place } == true
         self.changes.append((entry.id, isMoved ? .moved : .written))
@@ -259,19 +267,23 @@ extension SyncEntry {
     /// Returns whether what is now at this entry's path still is this entry.
     func isSame(as status: EntryStatus) -> Bool {
         self.isFolder
-            ? status.kind == .directory && self.localStamp == LocalStamp(status)
+            ? status.kind == .directory && self.localStamp?.isSameFile(as: .init(status)) == true
             : status.kind == .file || status.kind == .symbolicLink
     }
 
-    /// Returns whether this entry is exactly as it was scanned.
+    /// Returns whether this is the folder, or exactly the file, that was scanned.
     func isUnchanged(_ status: EntryStatus?) -> Bool {
         guard let status, self.isSame(as: status) else { return false }
+        if self.isFolder { return true }
         return self.localStamp == LocalStamp(status)
             && (self.local?.content?.sizeBytes ?? status.sizeBytes) == status.sizeBytes
     }
 }
 
 extension LocalStamp {
+    /// A folder's `changed`. Release 0.1.0 stored 0, and didn't record `isOwnerOnly` for folders.
+    fileprivate static let folderWithMode: Int64 = 1
+
     /// A folder's stamp omits the times, which change with its contents.
     init(_ status: EntryStatus) {
         let isFolder = status.kind == .directory
@@ -279,6 +291,7 @@ extension LocalStamp {
         self.init(
             inode: status.identity.inode &+ UInt64(bitPattern: created), created: created,
             modified: isFolder ? 0 : status.modifiedNanoseconds,
-            changed: isFolder ? 0 : status.changedNanoseconds, isOwnerOnly: status.isOwnerOnly)
+            changed: isFolder ? Self.folderWithMode : status.changedNanoseconds,
+            isOwnerOnly: status.isOwnerOnly)
     }
 }

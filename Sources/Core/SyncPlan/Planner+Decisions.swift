@@ -117,7 +117,15 @@ extension Planner {
             return isRevived && !self.context.busy.contains(parent.id)
                 ? .record(.unsynced(parent.id)) : .wait(for: parent.id, .completion)
         }
-        guard side == .local else { return self.context.isWritable ? nil : .readOnly }
+        guard side == .local else {
+            guard self.context.isWritable else { return .readOnly }
+            // Other devices must learn that a folder is private before they get its contents.
+            guard let parent = self.trees[place.parent],
+                parent.local?.attributes.isOwnerOnly == true,
+                parent.synced?.attributes.isOwnerOnly == false
+            else { return nil }
+            return .wait(for: parent.id, .completion)
+        }
         // A local move of an ancestor can make the path ignored before the server has the move.
         let rules = self.trees.rules
         guard rules.dependOnFolders, let path = self.trees.path(to: place, on: .local) else {
@@ -190,7 +198,9 @@ extension Planner {
     private func mergeContent(
         _ entry: SyncEntry, _ local: TreeNode, _ remote: TreeNode, _ synced: TreeNode
     ) -> Decision? {
-        guard let ours = local.content, let theirs = remote.content else { return nil }
+        guard let ours = local.content, let theirs = remote.content else {
+            return self.mergeAttributes(local, remote, synced).map(Decision.run)
+        }
         guard ours.hash != nil else { return .run(.hash(.local)) }
         if let change = self.mergeAttributes(local, remote, synced) { return .run(change) }
         if ours == theirs { return nil }

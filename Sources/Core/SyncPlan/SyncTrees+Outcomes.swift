@@ -18,7 +18,7 @@ extension SyncTrees {
         case .createFolder, .upload:
             change.place = entry.remote == nil ? entry.local?.place : nil
             change.content = entry.local?.content
-            change.attributes = entry.local?.attributes
+            change.attributes = entry.isFolder ? nil : entry.local?.attributes
             // An upload doesn't clear the flag. That follows once the contents are equal.
             if entry.remote?.attributes.isOwnerOnly == true {
                 change.attributes?.isOwnerOnly = true
@@ -46,6 +46,15 @@ extension SyncTrees {
             }
             if owner == nil, entry.remoteStamp == nil { entry.remoteStamp = stamp }
             entry.confirm(change)
+        }
+    }
+
+    /// Records that the server is too old to store a folder's mode, which then stays local.
+    public func didRefuseFolderMode(_ id: EntryID) {
+        self.refusedModes.insert(id)
+        self.update(id) { entry in
+            entry.local?.attributes.isOwnerOnly = false
+            entry.localStamp?.isOwnerOnly = false
         }
     }
 
@@ -232,7 +241,10 @@ extension SyncTrees {
                 entry.local?.attributes.isOwnerOnly = false
             }
             entry.synced = entry.synced ?? entry.local.map { TreeNode(mergeBaseOf: $0, remote) }
-            (entry.remote, entry.remoteStamp) = (remote, old.remoteStamp)
+            // A private folder must not be opened because the server has a new one of its name.
+            if entry.isFolder { entry.synced?.attributes.isOwnerOnly = false }
+            entry.remote = remote
+            entry.remoteStamp = old.remoteStamp
             entry.isExcluded = old.isExcluded
             (entry.incoming, entry.checkedContent) = (old.incoming, nil)
             // An upload to another name didn't create this item, even if their contents are equal.

@@ -42,6 +42,8 @@ public final class SyncTrees {
     private(set) var displaced: [[UInt8]: EntryID] = [:]
     private var newDisplaced = WriteBatch()
     var moved = MovedContents()
+    /// The private folders whose mode the server can't store. The next run tries again.
+    public internal(set) var refusedModes: Set<EntryID> = []
     private var failure: StoreError?
     /// Whether a local item has become excluded since the last commit. Commit before removing it,
     /// or a crash could make that look like the user's deletion.

@@ -128,7 +128,12 @@ extension DriveAccess {
         _ copy: Copy, of source: Item
     ) async throws -> LocatedItem {
         let drive = self.drive(copy.targetDrive, for: copy.subject)
-        let folder = try await drive.createFolder(copy.target, createsParents: copy.createsParents)
+        var folder = try await drive.createFolder(copy.target, createsParents: copy.createsParents)
+        if source.isOwnerOnly {
+            folder = try await drive.setDetails(
+                FileDetails(isOwnerOnly: true), of: ItemPath(from: folder.item.number),
+                precondition: .none)
+        }
         guard !source.properties.isEmpty else { return folder }
         return try await drive.setProperties(
             source.properties, of: ItemPath(from: folder.item.number))

@@ -270,13 +270,18 @@ package struct DriveHandle {
     }
 
     /// Gives a file the time and flags that `details` states, without creating a version.
+    ///
+    /// - Throws: `DriveRefusal.wrongKind` for a folder, unless only `isOwnerOnly` is set and the
+    ///   cluster has `ClusterVersion.secondRelease`.
     package func setDetails(
         _ details: FileDetails, of path: ItemPath, precondition: ItemPrecondition
     ) async throws -> LocatedItem {
-        try await self.change(
+        let acceptsFolder = try await self.access.objects.metadata.hasReached(
+            .secondRelease, deadline: self.deadline())
+        return try await self.change(
             SetFileMetadata(
                 path, in: self.name, by: self.subject, details: details,
-                precondition: precondition))
+                precondition: precondition, acceptsFolder: acceptsFolder))
     }
 
     func all<Q: PagedQuery, Element>(

@@ -162,3 +162,15 @@ def test_a_copy_under_a_strict_umask_makes_nothing_private_elsewhere(laptop, des
     subprocess.run(["cp", "-r", laptop.folder.rename(laptop.home / "old"), laptop.folder], umask=0o077, check=True)
     sync(laptop, laptop, desktop)
     assert [mode(desktop / "docs"), mode(desktop / "docs/plan"), mode(laptop / "docs/plan")] == [0o755, 0o644, 0o600]
+
+
+def test_a_private_folder_is_private_on_other_devices_until_its_mode_changes(laptop, desktop):
+    (laptop / "keys").mkdir(0o700)
+    upload(laptop, {"keys/a": "1", "team/a": "2"})
+    desktop.sync()
+    assert (mode(desktop / "keys"), mode(desktop / "team")) == (0o700, 0o755)
+    (laptop / "team").chmod(0o2755)
+    (desktop / "team").chmod(0o700)
+    (desktop / "keys").chmod(0o755)
+    sync(desktop, laptop)
+    assert (mode(laptop / "keys"), mode(laptop / "team")) == (0o755, 0o2700)

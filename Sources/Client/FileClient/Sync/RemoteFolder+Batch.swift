@@ -15,6 +15,7 @@ package enum RemoteChange: Equatable, Sendable {
     /// Deletes a folder unless it or anything below it has changed since `change`.
     case deleteFolder(UInt64, at: RemotePlace, change: ChangeNumber)
     /// Changes the attributes that differ, so that a concurrent change of another one stands.
+    /// A folder has an empty version, and only `isOwnerOnly`.
     case setAttributes(UInt64, version: String, from: FileAttributes, to: FileAttributes)
 
     /// The position of the change's action in a request. An edge runs only consecutive changes with
@@ -93,7 +94,8 @@ extension RemoteFolder {
             request.add(
                 "delete", item(number, at: place) + [.init("if_change", .text("\(change)"))])
         case .setAttributes(let number, let version, let old, let new):
-            let target: Members = item(number) + [.init("if_version", .text(version))]
+            var target = item(number)
+            if !version.isEmpty { target.append(.init("if_version", .text(version))) }
             request.add("set-attributes", target + Self.members(new, differingFrom: old))
         }
     }

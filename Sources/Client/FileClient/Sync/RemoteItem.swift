@@ -46,6 +46,7 @@ import Primitives
     package var change: ChangeNumber
     package var updated: Timestamp
     package var updatedBy: String
+    package var isOwnerOnlyFolder: Bool = false
 }
 
 extension FolderTotals {
@@ -75,6 +76,7 @@ extension RemoteItem {
             number: number,
             place: RemotePlace(parent: Self.number(in: item[.parentID]) ?? 0, name: name),
             file: nil, change: change, updated: updated, updatedBy: item[.uploadedBy] ?? "")
+        self.isOwnerOnlyFolder = item.isFolder && item.isOwnerOnly
         guard !item.isFolder else { return }
         guard let version = item.version, let size = item.size(.size),
             let modified = item[.modifiedAt].flatMap(ISOTime.nanoseconds)

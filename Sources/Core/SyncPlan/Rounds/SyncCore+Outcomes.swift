@@ -94,6 +94,9 @@ extension SyncCore {
     // MARK: Failures
 
     mutating func fail(_ intent: Intent, _ error: ItemError, into effects: inout [SyncEffect]) {
+        if intent.isRefusedFolderMode(error) {
+            return self.trees.didRefuseFolderMode(intent.entry.id)
+        }
         self.fail(intent.entry.id, error, into: &effects)
         // A write through a memory mapping can change a file without changing its stamp.
         if error == .changed, intent.operation == .upload {

@@ -85,4 +85,10 @@ public struct Intent: Sendable {
     public var isRetry = false
 
     public var sizeBytes: UInt64 { self.operation.sizeBytes(of: self.entry) }
+
+    /// Returns whether `error` says that the server doesn't store the modes of folders yet.
+    func isRefusedFolderMode(_ error: ItemError) -> Bool {
+        self.entry.isFolder && self.sent?.place == nil && error.code == "wrong-kind"
+            && self.entry.remote?.attributes.isOwnerOnly == false
+    }
 }

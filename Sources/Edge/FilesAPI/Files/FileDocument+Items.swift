@@ -141,6 +141,7 @@ extension FileDocument {
         } else if let sums = item.sums {
             document.add(.files, sums.files.json)
             document.add(.folders, sums.folders.json)
+            if item.isOwnerOnly { document.add(.ownerOnly, .bool(true)) }
         }
         if let lock = locks.last { document.add(.lockedBy, .text(lock.holder.text)) }
         if isShared { document.add(.shared, .bool(true)) }

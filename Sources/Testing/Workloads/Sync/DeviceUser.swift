@@ -215,8 +215,8 @@ extension DeviceUser {
         case (.toggleExecutable, let file?, _):
             try tree.setExecutable(file.path, !file.status.isExecutable)
             self.note("sets executable of \(Self.text(file.path)) to \(!file.status.isExecutable)")
-        case (.toggleOwnerOnly, let file?, _):
-            try tree.setOwnerOnly(file.path, !file.status.isOwnerOnly)
+        case (.toggleOwnerOnly, _, let entry?):
+            try tree.setOwnerOnly(entry.path, !entry.status.isOwnerOnly)
         case (.touch, let file?, _): _ = try tree.touch(file.path)
         case (.create, _, _), (_, nil, _), (_, _, nil):
             let size = self.random.pick(self.scenario.sizes) ?? 0
