@@ -135,6 +135,7 @@ final class Scanner {
             self.hasMovedFolder = false
         }
         self.removeDetached()
+        self.noteUnreadableFolders()
         (self.missingFolders, self.isCopy) = ([:], false)
         if isFull { self.hasMissedLinks = false }
         for (id, scope) in self.work + Self.ordered(self.stalled) + (self.undecided ?? [])
@@ -196,6 +197,7 @@ final class Scanner {
     /// that the file system has given the old one's identity.
     func mustDescend(into id: EntryID, at path: String, _ scope: Scope) -> Bool {
         if case .subtree = scope { return true }
+        if self.trees.unreadable.contains(id) { return true }
         do {
             return try self.watcher?.add(Array(path.utf8)).map { self.watches[$0] != id } ?? false
         } catch { return true }
@@ -277,6 +279,16 @@ final class Scanner {
         for name in names { self.skipped[id]?[name] = nil }
         self.ignored[id]?.subtract(names)
         return listing
+    }
+
+    /// Keeps the planner out of the folders that can't be read, and lists only the topmost.
+    private func noteUnreadableFolders() {
+        let denied = self.skipped.filter { $0.value[[]]?.error == .permissionDenied }.keys
+        self.trees.unreadable = Set(denied)
+        for id in denied.sorted() {
+            guard let parent = self.trees[id]?.local?.place.parent else { continue }
+            if self.trees.isUnreadable(parent) { self.skipped[id]?[[]] = nil }
+        }
     }
 
     /// Records the deletion of what the scan has missed and not found elsewhere.

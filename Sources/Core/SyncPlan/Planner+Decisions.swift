@@ -11,6 +11,7 @@ import Primitives
 extension Planner {
     func decide(_ entry: SyncEntry) -> Decision {
         if entry.agrees, !entry.isSettled { return .record(.unsent(entry.id)) }
+        if self.trees.isUnreadable(entry.id) { return .nothing }
         if entry.incoming != nil, let content = entry.local?.content {
             return content.hash == nil ? .run(.hash(.local)) : .record(.downloadEnded(entry.id))
         }

@@ -44,6 +44,8 @@ public final class SyncTrees {
     var moved = MovedContents()
     /// The private folders whose mode the server can't store. The next run tries again.
     public internal(set) var refusedModes: Set<EntryID> = []
+    /// The local folders that the user may not read. Nothing is planned for them or their contents.
+    public var unreadable: Set<EntryID> = []
     private var failure: StoreError?
     /// Whether a local item has become excluded since the last commit. Commit before removing it,
     /// or a crash could make that look like the user's deletion.
@@ -181,6 +183,13 @@ public final class SyncTrees {
         self.path(of: place.parent, on: side).map {
             $0.isEmpty ? place.name : "\($0)/\(place.name)"
         }
+    }
+
+    /// Returns whether an entry is an unreadable folder, or is in one, or would be created in one.
+    public func isUnreadable(_ id: EntryID) -> Bool {
+        !self.unreadable.isEmpty
+            && sequence(first: id) { (self[$0]?.local ?? self[$0]?.remote)?.place.parent }
+                .prefix(Self.maxDepth).contains(where: self.unreadable.contains)
     }
 
     // MARK: Changes

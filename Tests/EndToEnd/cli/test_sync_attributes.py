@@ -174,3 +174,20 @@ def test_a_private_folder_is_private_on_other_devices_until_its_mode_changes(lap
     (desktop / "keys").chmod(0o755)
     sync(desktop, laptop)
     assert (mode(laptop / "keys"), mode(laptop / "team")) == (0o755, 0o2700)
+
+
+def test_an_unreadable_folder_is_listed_once_and_is_synced_when_it_becomes_readable(laptop, desktop):
+    upload(laptop, {"old/a": "1"})
+    upload(desktop, {"old/b": "2"})
+    laptop.save({"new/c": "3"})
+    for name in "new", "old":
+        (laptop / name).chmod(0)
+    laptop.start(prefix=UNPRIVILEGED, state="incomplete")
+    listed = sorted(problem["path"] for problem in laptop.status["problems"])
+    desktop.sync()
+    assert (listed, (desktop / "new").exists(), mode(desktop / "old")) == (["new", "old"], False, 0o755)
+    for name in "new", "old":
+        (laptop / name).chmod(0o755)
+    laptop.wait_for_status(state="up-to-date")
+    desktop.sync()
+    assert laptop.files == desktop.files == {"old/a": "1", "old/b": "2", "new/c": "3"}
