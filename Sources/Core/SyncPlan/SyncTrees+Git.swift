@@ -26,12 +26,12 @@ extension SyncTrees {
         var packed: [EntryID: Bool] = [:]
         var unpackedFolders: Set<EntryID> = []
         for id in deletions {
-            guard let entry = self[id], entry.awaitsApproval, let stamp = entry.localStamp,
+            guard let entry = self[id], entry.awaitsApproval, let written = entry.written,
                 let parent = entry.remote?.place.parent
             else { continue }
             let found = packs[parent] ?? self.packs(for: parent)
             packs[parent] = found
-            if found.contains(where: { $0.localStamp?.modified ?? .min >= stamp.modified }) {
+            if found.contains(where: { $0.written ?? .min >= written }) {
                 packed[id] = found.allSatisfy(\.agrees)
             } else {
                 unpackedFolders.insert(parent)
@@ -62,5 +62,15 @@ extension SyncTrees {
     private func folders(from folder: EntryID, on side: Side) -> [(id: EntryID, place: Place)] {
         sequence(first: folder) { self[$0]?[side]?.place.parent }.prefix(Self.maxDepth)
             .compactMap { id in self[id]?[side].map { (id, $0.place) } }
+    }
+}
+
+extension SyncEntry {
+    /// When the local file was written, in nanoseconds. A modification time can be in the future,
+    /// but the content is no newer than the inode's last change, or than its arrival at the server.
+    fileprivate var written: Int64? {
+        guard let stamp = self.localStamp else { return nil }
+        let arrived = self.local == nil || self.agrees ? self.remoteStamp?.updated.nanoseconds : nil
+        return min(stamp.modified, stamp.changed, arrived ?? .max)
     }
 }

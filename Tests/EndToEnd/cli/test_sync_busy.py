@@ -152,3 +152,13 @@ def test_git_commands_under_running_agents_cause_no_conflict(laptop, desktop):
         git(desktop, "fsck", "--strict", repository=repository)
     assert git(desktop, "rev-parse", "HEAD") == head
     assert desktop.status["conflicts"] == []
+
+
+def test_git_gc_passes_the_deletion_guard_if_objects_are_dated_in_the_future(laptop):
+    create_repository(laptop, 8)
+    for path in laptop.folder.glob("repo/.git/objects/??/*"):
+        os.utime(path, (0, time.time() + 86_400))
+    laptop.sync()
+    git(laptop, "gc")
+    laptop.sync()
+    assert all("/pack/" in path or "/info/" in path for path in remote_paths(laptop) if "/objects/" in path)
