@@ -8,11 +8,13 @@ import Wire
 /// content from its source protects it in its target, until a later state of the server has it
 /// there. The device whose removal comes last never sees such a state, and keeps the content.
 struct MovedContents {
-    /// A content in the file that it was moved to.
+    /// What was moved to a file.
     @Wire struct Move: WireMessage, Equatable {
-        var content: Content
-        /// Whether the source is known to have lost the content, rather than not yet hashed.
-        var isCertain: Bool
+        /// The candidates, of which at most one is left once the file is hashed.
+        @Limit(Int.max) var contents: [Content]
+
+        /// Whether a source is known to have lost the content, rather than not yet hashed.
+        var isCertain: Bool { !self.contents.isEmpty }
     }
 
     /// The protected contents, by their target.
@@ -41,21 +43,20 @@ struct MovedContents {
         for id in self.written.union(self.moves.keys).sorted() {
             guard let entry = trees[id], let local = entry.local?.content else { continue }
             if local != entry.synced?.content { next.written.insert(id) }
+            var kept = (self.moves[id]?.contents ?? []).filter {
+                $0 != entry.remote?.content && (local.hash == nil || local == $0)
+            }
+            var isUndecided = false
             // A file that isn't hashed yet may have got back a content that it had before.
-            for content in local.hash == nil ? entry.formerContents : [local] {
+            let candidates = local.hash == nil ? entry.formerContents : [local]
+            for content in candidates where !kept.contains(content) {
                 if sources.certain[content]?.contains(where: { $0 != id }) == true {
-                    next.moves[id] = Move(content: content, isCertain: true)
-                    break
-                }
-                if sources.unhashed[content]?.contains(where: { $0 != id }) == true {
-                    next.moves[id] = Move(content: content, isCertain: false)
+                    kept.append(content)
+                } else if sources.unhashed[content]?.contains(where: { $0 != id }) == true {
+                    isUndecided = true
                 }
             }
-            if let move = self.moves[id], move.isCertain, entry.remote?.content != move.content,
-                local.hash == nil || local == move.content
-            {
-                next.moves[id] = move
-            }
+            if isUndecided || !kept.isEmpty { next.moves[id] = Move(contents: kept) }
         }
         return next
     }
