@@ -29,7 +29,7 @@ struct SyncDiskTests {
             if isDeleted { try await story.send("DELETE", story.file("file")) }
             let path = Array("file".utf8)
             let time = try #require(try story.tree.status(path)).modifiedNanoseconds
-            let before = try story.listing(".holdfast/trash")
+            let before = try? story.listing(".holdfast/trash")
             // The trash gets its record after the last look at the file's stamp.
             story.laptop.disk.beforeFolderCall = {
                 guard (try? story.listing(".holdfast/trash")) != before else { return }
