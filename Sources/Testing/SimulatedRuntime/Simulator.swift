@@ -32,6 +32,9 @@ package final class Simulator: @unchecked Sendable {
     /// A time that no run reaches.
     static let never = Instant(nanoseconds: .max)
 
+    /// The steps after which `runOthers` takes the run for a livelock.
+    private static let maxNestedSteps = 5_000_000
+
     /// The virtual time, which starts at zero.
     package private(set) var now = Instant(nanoseconds: 0)
 
@@ -165,6 +168,17 @@ package final class Simulator: @unchecked Sendable {
             blockingCallsOnLoops: self.blockingCallsOnLoops)
     }
 
+    /// Runs all other jobs and timers for `span`, while the calling timer waits on the stack. If
+    /// one of them calls this too, it returns first.
+    func runOthers(for span: Duration) {
+        invariant(self.runningLoop == nil, "a loop's job is never interrupted")
+        var isOver = false
+        self.schedule(after: span) { isOver = true }
+        let lastStep = self.stepCount + Self.maxNestedSteps
+        let ending = self.advance(until: { isOver }, Self.never, lastStep)
+        if ending != .finished { self.fail(ending) }
+    }
+
     private func advance(
         until condition: (() -> Bool)?, _ deadline: Instant, _ lastStep: Int
     ) -> SimulationOutcome.Ending {
@@ -214,7 +228,8 @@ package final class Simulator: @unchecked Sendable {
         }
         guard let due = self.timers.first?.due, due < Self.never else { return .idle }
         guard due <= deadline else {
-            self.now = deadline
+            // Preempted work may have taken the run past its deadline.
+            self.now = max(self.now, deadline)
             return .timeLimit
         }
         if due > self.now { self.now = due }

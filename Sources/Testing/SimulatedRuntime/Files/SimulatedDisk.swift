@@ -39,8 +39,8 @@ package final class SimulatedDisk: @unchecked Sendable {
     package var conditions = DiskConditions()
     package var folderConditions = FolderConditions()
 
-    /// Called before each call that the process makes to a `FolderTree`. Blocking work is otherwise
-    /// atomic, so this is the only way for another program to act in the middle of it.
+    /// Called before each call that the process makes to a `FolderTree`. Blocking work is atomic,
+    /// unless this hook or `beforeFileCall` acts in the middle of it, or preempts it.
     package var beforeFolderCall: () -> Void = {}
 
     /// The space available to the machine's files. Changing it simulates other users of the disk.
@@ -80,11 +80,14 @@ package final class SimulatedDisk: @unchecked Sendable {
     package private(set) var processGeneration = 0
 
     /// The time of the running blocking work's operations, and of those that need the head.
-    private var metered: (cost: Duration, headTime: Duration)?
+    var metered: (cost: Duration, headTime: Duration)?
     /// Where the head is, and when it has served its queue.
     private var head: (file: DiskFile?, offset: UInt64, idle: Instant) =
         (nil, 0, Instant(nanoseconds: 0))
     private var hungWork: [() -> Void] = []
+
+    /// Called before each call that the process makes to an open file, and each write to a store.
+    package var beforeFileCall: () -> Void = {}
 
     init(capacityBytes: UInt64, _ generator: SeededGenerator) {
         self.capacityBytes = capacityBytes
@@ -99,6 +102,7 @@ package final class SimulatedDisk: @unchecked Sendable {
 
     func discard() {
         self.beforeFolderCall = {}
+        self.beforeFileCall = {}
         (self.hungWork, self.head.file) = ([], nil)
         self.tree.discard()
         self.damageCount += 1

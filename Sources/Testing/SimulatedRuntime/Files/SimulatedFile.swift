@@ -35,6 +35,7 @@ package final class SimulatedFile: File, @unchecked Sendable {
     private func begin(
         _ operation: SimulatedDisk.Operation, _ call: String, changes: Bool = false
     ) throws(FileError) {
+        if !self.fileSystem.isExternal, self.fileSystem.isAlive { self.disk.beforeFileCall() }
         invariant(!self.isClosed, "\(self.path) is not used after it is closed")
         // EBADF
         if changes && self.isReadOnly {

@@ -116,6 +116,19 @@ package final class SimulatedEnvironment: Environment, @unchecked Sendable {
         if let slowest { slowest.whenResponsive(finish) } else { finish() }
     }
 
+    /// Suspends the running blocking work for at least `span`, as a kernel may at any system call.
+    /// Everything else goes on meanwhile, including this process's loops and other blocking work.
+    ///
+    /// Call it from a hook of `SimulatedDisk`. There is only one thread, so it traps if other work
+    /// then needs a lock that this work holds.
+    package func preempt(for span: Duration) {
+        // A task that resumes a paused machine runs its deferred work, and can't be suspended.
+        guard self.simulator.runningLoop == nil, self.node.disk.isInBlockingWork else { return }
+        let meters = self.node.disks.map { ($0, $0.metered.take()) }
+        self.simulator.runOthers(for: span)
+        for (disk, meter) in meters { disk.metered = meter }
+    }
+
     package var files: any FileSystem { self.fileSystem }
 
     package func openFolder(_ path: String) throws(FileError) -> any FolderTree {

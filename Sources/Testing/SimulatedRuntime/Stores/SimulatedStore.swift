@@ -36,6 +36,7 @@ package final class SimulatedStore: OrderedStore, @unchecked Sendable {
 
     package func write(_ batch: WriteBatch, _ durability: WriteDurability) throws(StoreError) {
         try batch.check(durability, for: self.options)
+        if self.files.isAlive { self.files.disk.beforeFileCall() }
         try self.begin(.batch(sizeBytes: batch.sizeBytes))
         try self.beginChange()
         let grows = batch.changes.contains { if case .put = $0 { true } else { false } }

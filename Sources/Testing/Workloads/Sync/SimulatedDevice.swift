@@ -30,6 +30,8 @@ final class SimulatedDevice: @unchecked Sendable {
     private var running: (agent: SyncAgent, task: SpawnedTask, process: SimulatedEnvironment)?
     private var shownStatus = ""
     private var raceCount = 0
+    /// The number of the agent's threads that are suspended between two system calls.
+    private var preemptedCount = 0
     private var isBetweenActions = false
 
     private var simulator: Simulator { self.cluster.simulator }
@@ -95,6 +97,9 @@ final class SimulatedDevice: @unchecked Sendable {
     func work(until end: Instant) async throws {
         let loop = self.simulator.loop
         self.machine.disk.beforeFolderCall = { [unowned self] in self.disturb() }
+        if self.scenario.preemptionProbability > 0 {
+            self.machine.disk.beforeFileCall = self.machine.disk.beforeFolderCall
+        }
         while loop.now < end {
             self.isBetweenActions = true
             try await loop.sleep(for: SyncScenario.pause(&self.random))
@@ -119,10 +124,11 @@ final class SimulatedDevice: @unchecked Sendable {
                 while !self.machine.hasPower { try await loop.sleep(for: .milliseconds(100)) }
                 self.user.removeShare(partly: false)
             } else if self.writes {
-                self.user.act()
+                self.user.act(isRacing: self.preemptedCount > 0)
             }
         }
         self.machine.disk.beforeFolderCall = {}
+        self.machine.disk.beforeFileCall = {}
     }
 
     /// Boots from an image of another device's disk, which is taken at some time before `end`. The
@@ -228,6 +234,7 @@ final class SimulatedDevice: @unchecked Sendable {
             self.simulator.note(self.machine.name, "between two system calls:")
             self.user.act(isRacing: true)
         }
+        if self.random.chance(self.scenario.preemptionProbability) { self.preempt() }
         guard self.random.chance(self.scenario.interruptionProbability) else { return }
         let delay = self.random.duration(
             in: .zero...(self.scenario.rates.link.delay.upperBound * 8))
@@ -235,6 +242,17 @@ final class SimulatedDevice: @unchecked Sendable {
             do { try await self.simulator.loop.sleep(for: delay) } catch { return }
             self.interrupt()
         }
+    }
+
+    /// Lets time pass in the middle of blocking work, in which users, transfers, other agents and
+    /// faults go on.
+    private func preempt() {
+        let span = SyncScenario.pause(&self.random) / (self.random.chance(0.2) ? 1 : 50)
+        self.simulator.note(self.machine.name, "a thread is preempted for \(span)")
+        self.preemptedCount += 1
+        self.machine.environment.preempt(for: span)
+        self.preemptedCount -= 1
+        self.simulator.note(self.machine.name, "the thread continues")
     }
 
     private func interrupt() {

@@ -35,6 +35,8 @@ struct SyncScenario {
     /// followed by a crash or a broken connection.
     let raceProbability: Double
     let interruptionProbability: Double
+    /// The probability that an agent's thread is suspended before a system call.
+    let preemptionProbability: Double
     let rates: FaultRates
     /// The faults of the devices, and after them of the nodes.
     let faults: FaultPlan
@@ -78,6 +80,7 @@ struct SyncScenario {
                 FaultPlan.Event(
                     start: $0.start, length: min($0.length, span - $0.start), fault: $0.fault)
             })
+        self.preemptionProbability = random.chance(0.5) ? 0 : random.number(in: 0...0.05)
     }
 
     private static func fileSystem(_ random: inout SeededGenerator) -> FolderConditions {
