@@ -3552,7 +3552,8 @@ components:
       description: >
         Reads several pages of `/v1/tree` and `/v1/changes` from one state of the drive, so that writers can't prolong
         them. Pass 0 at first, and then always the `snapshot` of the latest response. It changes when the server has moved
-        on to a newer state: after 10 minutes, after a minute without a request, or earlier
+        on to a newer state: after a minute or more without a request, after an hour plus a second per item, or under load.
+        To release a snapshot and get a new one, pass its 64-bit complement
     restore_generation:
       name: restore_generation
       in: query

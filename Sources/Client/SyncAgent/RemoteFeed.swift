@@ -21,12 +21,16 @@ struct RemoteFeed {
     private let user: String
     private let remotePath: String
     private let engine: SharedEngine
+    private let snapshot = PassSnapshot()
     /// Whether the requests of earlier runs have been fenced.
     private var hasFenced = false
 
     private init(_ folder: RemoteFolder, user: String, remotePath: String, _ engine: SharedEngine) {
-        (self.folder, self.cursor) = (folder, engine.position.cursor)
-        (self.user, self.remotePath, self.engine) = (user, remotePath, engine)
+        self.folder = folder
+        self.cursor = engine.position.cursor
+        self.user = user
+        self.remotePath = remotePath
+        self.engine = engine
     }
 
     /// Finds the remote folder: by path the first time, and afterwards wherever it has moved.
@@ -56,7 +60,7 @@ struct RemoteFeed {
     /// - Parameters:
     ///   - results: Jobs whose outcomes the caller is about to record. If the server has lost their
     ///     writes, the feed alone would make them look deleted or overwritten.
-    ///   - afterPage: Runs between two requests, unless the cursor has expired.
+    ///   - afterPage: Runs between two requests.
     mutating func pull(
         after results: [JobResult], afterPage: () async throws(FileClientError) -> Void
     ) async throws(SyncError) -> RemoteChanges {
@@ -75,7 +79,8 @@ struct RemoteFeed {
             }
         }
         let folder = self.folder
-        self.folder.snapshot = PassSnapshot()
+        self.snapshot.restart()
+        self.folder.snapshot = self.snapshot
         defer { self.folder = folder }
         var update = RemoteUpdate()
         let written = results.compactMap(\.newestChange)
@@ -86,19 +91,17 @@ struct RemoteFeed {
             update = RemoteUpdate(isComplete: true)
             var newest: [ChangeNumber] = []
             let listed = try await self.request { () async throws(FileClientError) in
-                try await self.folder.items(below: self.folder.number) { page in
+                try await self.folder.items(below: self.folder.number) {
+                    (page) async throws(FileClientError) in
                     for item in page { update.change(RemoteNode(item)) }
                     newest.append(page.map(\.change).max() ?? .zero)
+                    try await afterPage()
                 }
             }
             newest.removeAll { $0 <= listed.change }
-            pass = try await self.changes(listed.cursor, newest, update)
+            pass = try await self.changes(listed.cursor, newest, update, afterPage)
             // The server may have been restored just before the listing.
-            if !self.cursor.isEmpty,
-                try await self.changes(self.cursor, written, update) == .restored
-            {
-                pass = .restored
-            }
+            if !self.cursor.isEmpty, try await !self.hasHistory(of: written) { pass = .restored }
         }
         switch pass {
         case .changes(let events, let state):
@@ -110,7 +113,7 @@ struct RemoteFeed {
             }
             (self.cursor, self.change) = (state.cursor, state.change)
             return RemoteChanges(folder: folder, update: update, state: state, user: self.user)
-        case .expired: throw .remote(.malformedResponse(subject: self.remotePath))
+        case .expired: throw .remote(.changedWhileRead(RemotePath(bucket: self.remotePath)))
         case .restored:
             try await self.engine.run { (engine) throws(SyncError) in
                 try engine.reset(keepsFolder: false)
@@ -127,9 +130,15 @@ struct RemoteFeed {
         return result?.change == self.change ? result?.digest : nil
     }
 
+    private func hasHistory(of written: [ChangeNumber]) async throws(SyncError) -> Bool {
+        try await self.request { () async throws(FileClientError) in
+            try await self.folder.hasHistory(of: self.cursor, seen: written)
+        }
+    }
+
     private func changes(
         _ cursor: String, _ seen: [ChangeNumber], _ listing: RemoteUpdate,
-        _ afterPage: () async throws(FileClientError) -> Void = {}
+        _ afterPage: () async throws(FileClientError) -> Void
     ) async throws(SyncError) -> ChangePass {
         try await self.request { () async throws(FileClientError) in
             try await self.folder.changes(since: cursor, seen: seen) { number in

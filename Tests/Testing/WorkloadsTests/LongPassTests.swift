@@ -1,9 +1,13 @@
 import APITesting
+import FileClient
 import Formats
+import IORuntime
 import Primitives
 import SimulatedRuntime
 import Simulation
 import SyncAgent
+import Telemetry
+import TestSupport
 import Testing
 import Workloads
 
@@ -74,7 +78,7 @@ struct LongPassTests {
             try await story.put("shared/later", "")
             for _ in 0..<260 { #expect(try await story.send("GET", old).text.contains("later")) }
             #expect(try await !story.send("GET", old, as: ben).text.contains("later"))
-            try await story.pause(.seconds(65))
+            try await story.pause(.seconds(75))
             #expect(try await story.send("GET", old, as: ben).text.contains("later"))
 
             let last = try await open()
@@ -82,5 +86,87 @@ struct LongPassTests {
             let refused = await ben.send("GET", "/v1/" + last, through: ben.cluster.machines[0])
             #expect(refused?.text.contains("no-such-file") == true)
         }
+    }
+
+    @Test(.long) func `a user's four oldest snapshots last while they are read`() throws {
+        try SyncStory.run { story in
+            var snapshots: [UInt64] = []
+            for _ in 0..<5 { snapshots.append(try await story.listDrive(from: 0)) }
+            var read = snapshots
+            for seconds in [50, 50, 90, 180, 250] {
+                #expect(read == snapshots)
+                try await story.pause(.seconds(seconds))
+                for index in 0..<5 { read[index] = try await story.listDrive(from: read[index]) }
+            }
+            #expect(zip(read, snapshots).map(==) == [true, true, true, true, false])
+        }
+    }
+
+    @Test func `a snapshot waits for the reader of a large page`() throws {
+        try SyncStory.run { story in
+            _ = try await story.createFolders(100, in: story.openDrive())
+            let snapshot = try await story.listDrive(from: 0)
+            try await story.pause(.seconds(75))
+            #expect(try await story.listDrive(from: snapshot) == snapshot)
+        }
+    }
+
+    @Test func `a fast device's passes don't evict the snapshot of the user's slow one`() throws {
+        try SyncStory.run { story in
+            let slow = try await story.listDrive(from: 0)
+            var fast = try await story.listDrive(from: 0)
+            for _ in 0..<260 {
+                fast = try await story.listDrive(from: ~fast)
+                let missing = "/v1/tree/ada:zz?snapshot=0"
+                _ = await story.ada.send("GET", missing, through: story.ada.cluster.machines[0])
+            }
+            #expect(try await story.listDrive(from: slow) == slow)
+        }
+    }
+
+    @Test(.long) func `a pass costs no more after twice as many changes`() throws {
+        try SyncStory.run { story in
+            let drive = try await story.openDrive()
+            try await story.put("old", "old")
+            await story.sync()
+            try await story.send("DELETE", story.file("old"))
+            var costs: [Int] = []
+            for thousands in [3, 6] {
+                for _ in 0..<thousands {
+                    let folders = try await story.createFolders(1_000, in: drive)
+                    _ = try await drive.apply(
+                        folders.map { .deleteFolder($0.number, at: $0.place, change: $0.change) })
+                }
+                try await story.put("plan", "\(thousands)")
+                let before = story.simulator.network.receivedBytes(of: story.laptop)
+                #expect(await story.sync() == [])
+                costs.append(story.simulator.network.receivedBytes(of: story.laptop) - before)
+            }
+            #expect(costs[1] < costs[0] * 5 / 4)
+            #expect(try story.read("plan") == "6")
+            #expect(try story.trashed == ["old: old", "plan: 3"])
+        }
+    }
+}
+
+extension SyncStory {
+    /// Returns the snapshot from which the server has answered.
+    fileprivate func listDrive(from snapshot: UInt64) async throws -> UInt64 {
+        let page = try await self.send("GET", "tree/ada:1?snapshot=\(snapshot)")
+        return try #require(UInt64(page.document?["snapshot"]?.text ?? ""))
+    }
+
+    fileprivate func openDrive() async throws -> RemoteFolder {
+        let edge = EdgeAddress(SimulatedClient.edge(of: self.ada.cluster.machines[0]))
+        let login = FileClientOptions(edges: [edge], .session(Redacted(self.ada.token)))
+        let process = self.ada.cluster.clientMachine.environment
+        let client = FileClient(process, loop: process.loops[0], options: login)
+        return try await RemoteFolder.open("ada", createsMissing: false, client: client)
+    }
+
+    fileprivate func createFolders(_ count: Int, in top: RemoteFolder) async throws -> [RemoteItem]
+    {
+        let places = (0..<count).map { RemotePlace(parent: top.number, name: "\($0)") }
+        return try await top.apply(places.map { .createFolder($0) }).compactMap { try $0.get() }
     }
 }

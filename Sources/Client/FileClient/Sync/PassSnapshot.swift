@@ -5,16 +5,38 @@ import Synchronization
 /// Each names the snapshot of the previous response. A server that has lost it takes a new one, so
 /// the requests never see the drive go back in time, provided that they don't overlap.
 package final class PassSnapshot: Sendable {
-    /// Most passes end within this many requests, and need no snapshot.
-    private static let plainRequests = 3
+    private struct State {
+        /// Most passes end within a few requests, and need no snapshot.
+        var plainRequestsLeft = 3
+        var current: UInt64?
+        /// The snapshot of an earlier pass, which the server may still keep.
+        var finished: UInt64?
+    }
 
-    private let state = Mutex((responses: 0, id: "0"))
+    private let state = Mutex(State())
 
     package init() {}
 
-    var query: [(String, String)] {
-        self.state.withLock { $0.responses < Self.plainRequests ? [] : [("snapshot", $0.id)] }
+    /// Begins another pass, whose snapshot replaces the last one. Otherwise a co-editor could cause
+    /// so many passes that their snapshots evict that of the user's slower device.
+    package func restart() {
+        self.state.withLock { $0 = State(finished: $0.current ?? $0.finished) }
     }
 
-    func received(_ id: String?) { self.state.withLock { $0 = ($0.responses + 1, id ?? "0") } }
+    /// Uses a snapshot from the next request on.
+    func require() { self.state.withLock { $0.plainRequestsLeft = 0 } }
+
+    var query: [(String, String)] {
+        let state = self.state.withLock { $0 }
+        // The complement of an ID releases that snapshot, and asks for a new one.
+        let id = state.current ?? state.finished.map { ~$0 } ?? 0
+        return state.plainRequestsLeft > 0 ? [] : [("snapshot", "\(id)")]
+    }
+
+    func received(_ id: String?) {
+        self.state.withLock { state in
+            state.plainRequestsLeft -= 1
+            state.current = id.flatMap { UInt64($0) }
+        }
+    }
 }

@@ -17,7 +17,8 @@ import Primitives
 /// The result of reading the change feed to its end.
 package enum ChangePass: Equatable, Sendable {
     case changes([RemoteEvent], FolderState)
-    /// The history is the same, but the cursor is too old. The caller must list the folder again.
+    /// The history is the same, but the cursor is too old, or the changes since far outnumber the
+    /// folder's items. The caller must list the folder again.
     case expired
     /// The server doesn't have the cursor's history: it was restored, or has forgotten it.
     case restored
@@ -83,12 +84,28 @@ extension RemoteFolder {
                 }
             }
         } catch {
-            guard case .refused(let refusal, _) = error, refusal.code == "drive-restored" else {
-                throw error
-            }
+            guard error.isRestored else { throw error }
             return .restored
         }
         throw .changedWhileRead(RemotePath(bucket: self.id(self.number)))
+    }
+
+    /// Returns `false` if `changes` would return `.restored`, but reads only one change.
+    ///
+    /// - Throws: `.refused` with 404 if the folder is in the trash or no longer accessible.
+    package func hasHistory(
+        of cursor: String, seen: [ChangeNumber]
+    ) async throws(FileClientError) -> Bool {
+        let query = [("since", FeedCursor(cursor).position), ("limit", "1"), Self.parameter(seen)]
+        do throws(FileClientError) { _ = try await self.feed(query) } catch {
+            guard error.isRestored else { throw error }
+            return false
+        }
+        return true
+    }
+
+    private static func parameter(_ seen: [ChangeNumber]) -> (String, String) {
+        ("seen", seen.suffix(Self.maxSeen).map { "\($0)" }.joined(separator: ","))
     }
 
     /// Returns the newest change number on each page.
@@ -112,17 +129,18 @@ extension RemoteFolder {
         return newest
     }
 
-    /// Reads the feed to its end. Returns `nil` if the cursor has expired.
+    /// Reads the feed to its end. Returns `nil` if the caller must list the folder instead.
     private func pass(
         since cursor: String, _ seen: [ChangeNumber],
         _ afterPage: () async throws(FileClientError) -> Void
     ) async throws(FileClientError) -> (EventSet, FolderState)? {
         var events = EventSet()
         var cursor = cursor
+        var itemsRead = 0
+        let limit = min(self.pageItems, Self.maxFeedItems)
         let query = [
             ("ancestors", "true"), ("fields", RemoteItem.fields + ",files,folders"),
-            ("limit", "\(min(self.pageItems, Self.maxFeedItems))"),
-            ("seen", seen.suffix(Self.maxSeen).map { "\($0)" }.joined(separator: ",")),
+            ("limit", "\(limit)"), Self.parameter(seen),
         ]
         while true {
             let (page, state) = try await self.feed(query + [("since", cursor)])
@@ -138,6 +156,11 @@ extension RemoteFolder {
             }
             if !page.hasMore { return (events, state) }
             guard state.cursor != cursor else { throw self.malformedResponse }
+            // If a co-editor creates and deletes items faster than they are read, each pass would
+            // take longer than the last. A listing from a snapshot doesn't. Empty pages count too.
+            itemsRead += max(page.changes.count, limit / 10)
+            let itemCount = state.totals.files &+ state.totals.folders
+            if self.snapshot != nil, itemsRead - Self.maxFeedItems > itemCount { return nil }
             cursor = state.cursor
             try await afterPage()
         }
@@ -159,6 +182,12 @@ extension RemoteFolder {
             cursor: page.cursor, change: change, totals: totals,
             isWritable: page.role != "viewer", serverTime: time)
         return (page, state)
+    }
+}
+
+extension FileClientError {
+    fileprivate var isRestored: Bool {
+        if case .refused(let refusal, _) = self { refusal.code == "drive-restored" } else { false }
     }
 }
 

@@ -14,8 +14,11 @@ extension RemoteFolder {
     /// - Throws: `.refused` with 404 if the folder is in the trash or no longer accessible, or with
     ///   409 if the drive was restored.
     package func items(
-        below folder: UInt64, _ take: ([RemoteItem]) async -> Void
+        below folder: UInt64, _ take: ([RemoteItem]) async throws(FileClientError) -> Void
     ) async throws(FileClientError) -> FolderState {
+        // With the cursor and all pages from one state, `changes` has nothing to repair, and the
+        // cursor can't expire.
+        self.snapshot?.require()
         var state = try await self.feed().state
         let interrupted = try await self.list(folder, take)
         state.cursor = FeedCursor(position: state.cursor, incomplete: interrupted).text

@@ -92,6 +92,9 @@ final class QueryLanes: Sendable {
                 try view.answer(search, using: &cache)
             }
         }
+        if kept != nil, let id = (query.query as? any SnapshotQuery)?.snapshot {
+            self.snapshots.renew(id, afterReading: meter.rowsRead, at: meta.environment.now)
+        }
         return (result, meter.rowsRead)
     }
 }

@@ -6,23 +6,35 @@ import Synchronization
 
 /// Keeps the snapshots of `SnapshotQuery`s, so that writers can't prolong a reader's pass.
 ///
-/// Any may be dropped at any time. Its reader then goes on with a newer one.
+/// A snapshot keeps the store from reclaiming space, so it lasts only as long as a slow reader of
+/// its folder needs it. Dropping one is always safe: its reader goes on with a newer one.
 final class ReaderSnapshots: Sendable {
     private struct Kept: Sendable {
         let id: UInt64
         let rows: any OrderedSnapshot
         let drive: BucketName
         let subject: Subject
-        var lastUse: Instant
+        let created: Instant
+        /// The number of items in the largest folder that was read from it.
+        var itemCount: Int
+        /// When it is dropped, unless its reader has asked for another page.
+        var expiry: Instant
     }
 
     private static let capacity = 256
-    /// A snapshot keeps the store from reclaiming space.
-    private static let lifetime = Duration.seconds(600)
-    private static let idleTime = Duration.seconds(60)
+    /// A snapshot lasts for at most this long, and `lifetimePerItem` for each item of its folder.
+    private static let baseLifetime = Duration.seconds(3_600)
+    private static let lifetimePerItem = Duration.seconds(1)
+    /// A reader has this long to ask for the next page, and `idleTimePerRow` to receive the last.
+    private static let baseIdleTime = Duration.seconds(60)
+    private static let idleTimePerRow = Duration.milliseconds(250)
+    /// Beyond this age, only a user's oldest `maxOldPerUser` are kept. So one user can't keep many
+    /// versions of each row, and their slow devices finish in turn.
+    private static let oldAge = Duration.seconds(600)
+    private static let maxOldPerUser = 4
     private static let checkPeriod = Duration.seconds(2)
 
-    /// `nil` once the node has stopped.
+    /// Oldest first, or `nil` once the node has stopped.
     private let kept = Mutex<[Kept]?>([])
 
     /// Releases all snapshots, so that the stores can be closed.
@@ -33,53 +45,99 @@ final class ReaderSnapshots: Sendable {
         for query: inout any SnapshotQuery, of state: GroupState, on meta: MetaNode
     ) throws(StoreError) -> any OrderedSnapshot {
         let (rows, now) = (state.store.snapshot(), meta.environment.now)
-        if let old = self.use(for: query, at: now) {
+        if let old = self.find(query.snapshot, for: query) {
             // A new member must not see a team's past.
             var limited = query
             limited.subject.teams.removeAll { !old.subject.teams.contains($0) }
             if try limited.mayRead(CatalogView(old.rows), current: CatalogView(rows)) {
+                let itemCount = try Self.itemCount(of: limited, in: old.rows) ?? 0
+                self.update(old.id) { $0.itemCount = max($0.itemCount, itemCount) }
                 query = limited
                 return old.rows
             }
         }
+        // A reader releases a snapshot by naming the complement of its ID.
+        if let finished = self.find(query.snapshot.map { ~$0 }, for: query) {
+            self.drop(finished.id)
+        }
+        // A refusal has no ID, so a snapshot for it would only displace those that are in use.
+        query.snapshot = 0
+        guard let itemCount = try Self.itemCount(of: query, in: rows) else { return rows }
         let id = meta.environment.randomNumber()
         let (group, generation) = (state.group, state.generation)
         query.snapshot = id
-        self.add(Kept(id: id, rows: rows, drive: query.drive, subject: query.subject, lastUse: now))
+        self.add(
+            Kept(
+                id: id, rows: rows, drive: query.drive, subject: query.subject, created: now,
+                itemCount: itemCount, expiry: now + Self.baseIdleTime))
         meta.loop.spawn {
             while meta.states[group]?.generation == generation,
-                meta.environment.now - now < Self.lifetime,
-                let lastUse = self.kept.withLock({ $0?.first { $0.id == id }?.lastUse }),
-                meta.environment.now - lastUse < Self.idleTime
+                self.mayKeep(id, at: meta.environment.now)
             {
                 do { try await meta.loop.sleep(for: Self.checkPeriod) } catch { break }
             }
-            self.kept.withLock { $0?.removeAll { $0.id == id } }
+            self.drop(id)
         }
         return rows
     }
 
-    private func use(for query: any SnapshotQuery, at now: Instant) -> Kept? {
-        self.kept.withLock { kept in
-            let index = kept?.firstIndex {
-                $0.id == query.snapshot && $0.drive == query.drive
-                    && $0.subject.user == query.subject.user
-            }
-            guard let index else { return nil }
-            kept?[index].lastUse = now
-            return kept?[index]
+    /// Renews a snapshot after a page was read from it. A long pass gets more time, because it
+    /// would be costly to repeat after a short outage.
+    func renew(_ id: UInt64, afterReading rowCount: Int, at now: Instant) {
+        self.update(id) {
+            let idleTime = max(Self.baseIdleTime, min(now - $0.created, Self.oldAge))
+            $0.expiry = now + idleTime + Self.idleTimePerRow * rowCount
         }
     }
 
-    /// Beyond the capacity, drops the least recently used snapshot of the users who have the most.
+    /// Returns the number of items below the query's folder, or `nil` if it can't be listed.
+    private static func itemCount(
+        of query: any SnapshotQuery, in rows: any OrderedSnapshot
+    ) throws(StoreError) -> Int? {
+        let first = TreeQuery(below: query.folder, in: query.drive, for: query.subject, limit: 1)
+        guard case .found(let page) = try first.answer(from: CatalogView(rows)) else { return nil }
+        return page.folder.item.sums.map { Int(clamping: $0.files &+ $0.folders) }
+    }
+
+    private func mayKeep(_ id: UInt64, at now: Instant) -> Bool {
+        let all = self.kept.withLock { $0 } ?? []
+        guard let index = all.firstIndex(where: { $0.id == id }) else { return false }
+        let kept = all[index]
+        let age = now - kept.created
+        let lifetime = Self.baseLifetime + Self.lifetimePerItem * kept.itemCount
+        guard now < kept.expiry, age < lifetime else { return false }
+        return age < Self.oldAge
+            || all[..<index].count { $0.subject.user == kept.subject.user } < Self.maxOldPerUser
+    }
+
+    private func find(_ id: UInt64?, for query: any SnapshotQuery) -> Kept? {
+        self.kept.withLock { kept in
+            kept?.first {
+                $0.id == id && $0.drive == query.drive && $0.subject.user == query.subject.user
+            }
+        }
+    }
+
+    private func update(_ id: UInt64, _ change: (inout Kept) -> Void) {
+        self.kept.withLock { kept in
+            guard let index = kept?.firstIndex(where: { $0.id == id }), var changed = kept?[index]
+            else { return }
+            change(&changed)
+            kept?[index] = changed
+        }
+    }
+
+    private func drop(_ id: UInt64) { self.kept.withLock { $0?.removeAll { $0.id == id } } }
+
+    /// Beyond the capacity, the users who have the most lose the snapshot that expires first.
     private func add(_ new: Kept) {
         self.kept.withLock { kept in
             kept?.append(new)
             guard let all = kept, all.count > Self.capacity else { return }
             let counts = Dictionary(all.map { ($0.subject.user, 1) }, uniquingKeysWith: +)
             let most = counts.values.max()
-            let oldest = all.filter { counts[$0.subject.user] == most }
-                .min { $0.lastUse < $1.lastUse }
+            let oldest = all.dropLast().filter { counts[$0.subject.user] == most }
+                .min { $0.expiry < $1.expiry }
             kept?.removeAll { $0.id == oldest?.id }
         }
     }
