@@ -2,14 +2,16 @@
 //
 // `SyncAgent` starts one `AgentRun` after another; any error ends a run, and the next one starts
 // from the stored state. A run works in rounds. It takes what has arrived in the `AgentInbox`,
-// reads the change feed, and lets `Engine` scan (`Scanner`), plan, change local files
-// (`LocalFolder`) and commit. Hashing and transfers run between the rounds as `Job`s. With
-// shares inside the folder, a `ShareSupervisor` runs one agent for each drive.
+// reads the change feed, and passes both to `SyncCore`. `Engine` performs the core's effects: it
+// scans (`Scanner`), changes local files (`LocalFolder`) and commits. Hashing and transfers run
+// between the rounds as `Job`s. With shares inside the folder, a `ShareSupervisor` runs one agent
+// for each drive.
 
 import FileClient
 import IORuntime
 import OrderedStorage
 import Primitives
+import SyncPlan
 
 /// Syncs one folder in both directions. Its methods may be called from any thread.
 ///
@@ -22,7 +24,7 @@ package final class SyncAgent: Sendable {
     private static let maxRestarts = 2
     private static let queryTimeout = Duration.seconds(3)
 
-    let setup: Setup
+    let setup: SyncContext
     private let shares: ShareSupervisor?
 
     /// Creates an agent, which must run on `loop`, as `client` does.
@@ -30,7 +32,7 @@ package final class SyncAgent: Sendable {
         _ environment: any Environment, loop: any EventLoop, client: FileClient,
         stores: any StoreFactory, options: SyncOptions
     ) {
-        var setup = Setup(
+        var setup = SyncContext(
             environment: environment, loop: loop, client: client, stores: stores, options: options,
             inbox: AgentInbox(loop), cloneTagFile: "\(options.folder)/\(StatePath.cloneTag)")
         if options.includesShares { setup.group = ShareGroup(setup.inbox, loop) }
@@ -39,7 +41,7 @@ package final class SyncAgent: Sendable {
     }
 
     /// Creates an agent for one remote folder of a `ShareGroup`.
-    init(_ setup: Setup) { (self.setup, self.shares) = (setup, nil) }
+    init(_ setup: SyncContext) { (self.setup, self.shares) = (setup, nil) }
 
     /// Syncs until the task is cancelled, and retries whatever fails.
     package func run() async {
@@ -58,7 +60,7 @@ package final class SyncAgent: Sendable {
             if exchange(&reported, with: error) != error { self.setup.group?.wakeSupervisor() }
             if error == .shareMissing {
                 // A new state would get in the way of a removal that is in progress.
-                do { try await self.setup.loop.sleep(for: Engine.shareQuietPeriod) } catch {}
+                do { try await self.setup.loop.sleep(for: SyncCore.shareQuietPeriod) } catch {}
             }
             if case .remote(.retriesExhausted(_, _, _, nil, _)) = error {
                 delay = min(delay, Self.maxOfflineDelay)
@@ -126,7 +128,7 @@ package final class SyncAgent: Sendable {
 }
 
 /// What all runs of an agent share.
-struct Setup: Sendable {
+struct SyncContext: Sendable {
     let environment: any Environment
     let loop: any EventLoop
     var client: FileClient

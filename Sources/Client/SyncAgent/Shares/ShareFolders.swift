@@ -2,18 +2,7 @@ import IORuntime
 import Primitives
 import SyncPlan
 
-/// Where a share's folder was last seen.
-struct ShareRecord: Codable, Equatable, Sendable {
-    /// The shared folder's ID on the server, which is also the content of its marker.
-    let id: String
-    var name: String
-    /// The folder's inode and birth time, or `nil` if the file system has no birth times.
-    var identity: String?
-    /// Whether the user has removed the folder, which is then not created again.
-    var isRemoved = false
-    /// Whether other folders had the same marker.
-    var hasCopies = false
-
+extension ShareRecord {
     /// Returns whether a folder is this one even without its marker, which `rm -rf` may take first.
     func claims(_ item: FolderEntry, isAtTop: Bool) -> Bool {
         if let identity { return identity == item.lastingIdentity }
@@ -25,16 +14,6 @@ struct ShareRecord: Codable, Equatable, Sendable {
 /// block.
 package struct ShareFolders {
     private static let maxNames = 100
-
-    /// What is at the top of the synced folder.
-    struct Survey: Sendable {
-        var records: [ShareRecord] = []
-        /// The shares whose folders have their marker.
-        var marked: Set<String> = []
-        /// The folders that belong to a share, but can't be synced with it.
-        var strays: [String] = []
-        var renames: [(from: String, to: String)] = []
-    }
 
     private let tree: any FolderTree
     private let file: JSONFile<ShareRecord>
@@ -80,10 +59,15 @@ package struct ShareFolders {
 
     /// Matches the records with the folders, and saves them.
     ///
-    /// - Parameter mounts: The names of the user's shares by ID.
-    func survey(_ mounts: [String: String]) throws(FileError) -> Survey {
+    /// - Parameters:
+    ///   - mounts: The names of the user's shares by ID.
+    ///   - willRename: Called before a folder's new name is saved, so again after a failure.
+    func survey(
+        _ mounts: [String: String],
+        willRename: (_ from: String, _ to: String) throws(FileError) -> Void
+    ) throws(FileError) -> ShareSurvey {
         try self.file.finishReplacing()
-        var survey = Survey(records: try self.records())
+        var survey = ShareSurvey(records: try self.records())
         for record in survey.records
         where try self.tree.status(Self.includeRequest(for: record)) != nil {
             survey.records.removeAll { $0 == record && $0.isRemoved }
@@ -108,7 +92,7 @@ package struct ShareFolders {
                 ?? unmarked.first { record.claims($0, isAtTop: true) }
             survey.records[index].isRemoved = item == nil
             guard let item else { continue }
-            if item.text != record.name { survey.renames.append((record.name, item.text)) }
+            if item.text != record.name { try willRename(record.name, item.text) }
             survey.records[index] = ShareRecord(
                 id: record.id, name: item.text, identity: item.lastingIdentity,
                 hasCopies: marked.contains { $0 != item })
@@ -172,10 +156,38 @@ package struct ShareFolders {
         guard try share.list([]).allSatisfy({ SyncRules.ownNames.contains($0.text) }),
             !temporary.contains(where: { $0.text.hasBytePrefix("old_") })
         else { return }
+        // Without its marker, only this intent tells the folder from one that the user is deleting.
+        let intent = Self.removalIntent(for: record)
+        try self.tree.open(intent, .openOrCreate).close()
+        try self.tree.sync([intent])
         try share.shareMarker(of: []).remove()
-        try environment.files.removeTree("\(root)/\(name)/\(SyncRules.stateFolder)")
-        _ = try self.tree.removeFolder(Array(name.utf8))
-        try self.tree.sync([Array(name.utf8)])
+        try self.finishRetiring(in: root, environment)
+    }
+
+    /// Removes the folders whose markers `retire` has removed, possibly before a crash. One into
+    /// which the user has put anything since then stays.
+    func finishRetiring(in root: String, _ environment: any Environment) throws(FileError) {
+        try self.file.finishReplacing()
+        for record in try self.records()
+        where try self.tree.status(Self.removalIntent(for: record)) != nil {
+            var isGone = true
+            for item in try self.tree.list([])
+            where item.status.kind == .directory && record.claims(item, isAtTop: true) {
+                isGone = false
+                guard self.tree.shareID(of: item.name) == nil else { continue }
+                try environment.files.removeTree("\(root)/\(item.text)/\(SyncRules.stateFolder)")
+                isGone = try self.tree.removeFolder(item.name)
+            }
+            try self.tree.sync([Array(record.name.utf8)])
+            // A record without a folder would count as the user's removal if it is shared again.
+            if isGone { try self.save(self.records().filter { $0 != record }) }
+            try self.tree.remove(Self.removalIntent(for: record))
+        }
+    }
+
+    /// Returns the path of an empty file that says that the agent is removing a share's folder.
+    private static func removalIntent(for record: ShareRecord) -> [UInt8] {
+        Array("\(SyncRules.stateFolder)/remove-\(Hex.encode(Array(record.id.utf8)))".utf8)
     }
 }
 
