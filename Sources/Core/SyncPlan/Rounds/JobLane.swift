@@ -17,7 +17,7 @@ public enum JobLane: CaseIterable, Sendable {
     /// What the connection can carry in one direction.
     public typealias Capacity = (requestsInFlight: Int, requestBytes: Int)
 
-    /// The largest file that a batch request takes.
+    /// The largest file that a batch request takes (`RemoteFolder.maxSmallFileBytes`).
     public static let maxSmallFileBytes = 256 << 10
     private static let minHugeBytes = 64 << 20
 
