@@ -24,9 +24,8 @@ extension SyncShareTests {
                 story.laptop.restoreDisk(crash)
                 story.laptop.restart()
                 #expect(await story.sync() == [])
-                let file = try story.tree.status(
-                    Array("\(Self.share)\(isSharedAgain ? "/a" : "")".utf8))
-                #expect((file != nil) == isSharedAgain)
+                let files = try story.top.map { try story.read("\($0)/a") }
+                #expect(files == (isSharedAgain ? ["a"] : []))
             }
         }
     }

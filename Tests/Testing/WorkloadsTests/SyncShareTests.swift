@@ -466,7 +466,7 @@ struct SyncShareTests {
 }
 
 extension SyncStory {
-    fileprivate var top: [String] {
+    var top: [String] {
         get throws {
             try self.tree.list([]).map { String(decoding: $0.name, as: UTF8.self) }.filter {
                 $0 != ".holdfast"
