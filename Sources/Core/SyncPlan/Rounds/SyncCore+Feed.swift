@@ -16,7 +16,12 @@ extension SyncCore {
         guard !pending.isEmpty else { return }
         // A process that was killed has not made them durable either.
         for id in pending {
-            for case let node? in [trees[id]?.local, trees[id]?.remote] {
+            // A new file is installed only after `incoming` is committed. A first download may
+            // have a million others pending, whose effects would take much memory.
+            guard let entry = trees[id],
+                entry.local != nil || entry.isFolder || entry.incoming != nil
+            else { continue }
+            for case let node? in [entry.local, entry.remote] {
                 guard let path = trees.path(to: node.place, on: .local) else { continue }
                 effects.append(.flush(path: path))
             }
