@@ -59,8 +59,9 @@ extension SyncCore {
         self.progress.state = .syncing
         guard !isWorking else { return }
         effects.append(.restoreTrashLimit)
-        var isEqual = self.progress.pendingItems == 0
-        if isEqual { self.forEachProblem { _, _, _ in isEqual = false } }
+        let isEqual =
+            self.progress.pendingItems == 0 && self.schedule.readOnly.isEmpty
+            && self.folder.stranded.isEmpty && self.folder.skipped.values.allSatisfy(\.isEmpty)
         self.progress.state = isEqual ? .upToDate : .incomplete
         if isEqual { self.progress.transferredBytes = 0 }
     }
