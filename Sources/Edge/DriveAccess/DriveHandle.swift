@@ -276,8 +276,12 @@ package struct DriveHandle {
     package func setDetails(
         _ details: FileDetails, of path: ItemPath, precondition: ItemPrecondition
     ) async throws -> LocatedItem {
-        let acceptsFolder = try await self.access.objects.metadata.hasReached(
-            .secondRelease, deadline: self.deadline())
+        // Until an upgrade is confirmed, each check of the version costs a request.
+        var acceptsFolder = false
+        if details == FileDetails(isOwnerOnly: details.isOwnerOnly) {
+            acceptsFolder = try await self.access.objects.metadata.hasReached(
+                .secondRelease, deadline: self.deadline())
+        }
         return try await self.change(
             SetFileMetadata(
                 path, in: self.name, by: self.subject, details: details,
