@@ -207,6 +207,8 @@ extension Scanner {
         var isByUmask = stamp.map { $0.isOwnerOnly || self.isCopy } ?? false
         if entry.isFolder, let stamp, stamp.changed != LocalStamp.folderWithMode {
             isByUmask = isByUmask || self.folder.features.createsPrivateFolders
+            // After a rollback, 0.1.0 has cleared the local flag, which must not open the folder.
+            if entry.synced?.attributes.isOwnerOnly == true { isByUmask = false }
         }
         new.isOwnerOnly = status.isOwnerOnly && (new.isOwnerOnly || !isByUmask)
         return new
