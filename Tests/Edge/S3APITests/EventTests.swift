@@ -134,6 +134,23 @@ extension FakeServer {
         }
     }
 
+    @Test(.long) func `a large rejected backlog is repeated less often`() throws {
+        try S3Client.run { s3, _ in
+            let requests = Mutex(0)
+            _ = try await s3.receiver { _ in
+                requests.withLock { $0 += 1 }
+                return .init(404)
+            }
+            try await s3.watch(Self.rule())
+            for index in 0..<300 { try await s3.expect(200, "PUT bad\(index)") }
+            try await s3.anonymous.wait(.seconds(140))
+            requests.withLock { $0 = 0 }
+            try await s3.anonymous.wait(.seconds(300))
+            let count = requests.withLock { $0 }
+            expectTrue((300...600).contains(count), "\(count) requests")
+        }
+    }
+
     @Test(.long) func `a dead target raises a health check until it is removed`() throws {
         try S3Client.run { s3, _ in
             let client = s3.anonymous

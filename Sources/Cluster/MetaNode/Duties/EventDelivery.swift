@@ -142,8 +142,12 @@ struct EventDelivery: DeliveryQueue {
             cursor.last = tried.last?.id ?? cursor.last
             let isAtEnd = tried.count == events.count && events.count < RemoveEvents.maxEvents
             if isAtEnd, cursor.end == nil {
+                // Each pass repeats every rejected key, so many of them need a longer pause.
+                let rejectedCount = cursor.error?.isRejection == true ? cursor.failedKeys.count : 0
+                let usual = Self.policy.retryPauses
+                let longest = max(usual.upperBound, Duration.seconds(min(rejectedCount, 15 * 60)))
                 cursor.retry = DeliveryRetry(
-                    after: cursor.retry, pauses: Self.policy.retryPauses, at: lead.now)
+                    after: cursor.retry, pauses: usual.lowerBound...longest, at: lead.now)
             }
             if isAtEnd { cursor.end = queue }
             self.cursors.byQueue.withLock { [cursor] in
