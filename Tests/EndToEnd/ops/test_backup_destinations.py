@@ -6,6 +6,7 @@ import pathlib
 import shutil
 import socket
 import subprocess
+import time
 
 import pytest
 
@@ -167,5 +168,24 @@ def test_a_failed_backup_is_reported_across_restarts_until_one_succeeds(tmp_path
         place.unlink()
         restart("5s")
         wait_for("two backups", lambda: log(cluster).count("backup created") >= 2, seconds=60)
+        wait_for("the end of the prune", lambda: not (cluster.directory / "node-1/data/backup-failed").exists())
         restart("1h")
         assert not is_reported()
+
+
+@pytest.mark.long
+def test_a_crash_during_a_backup_is_reported_although_none_is_due(tmp_path):
+    place = tmp_path / "backup"
+    with Cluster(tmp_path / "cluster", nodes=1, node_options=("--backup-to", place, "--backup-interval", "5s")) as cluster:
+        wait_for("a backup", lambda: "backup created" in log(cluster))
+        # The next backup blocks on the named pipe.
+        os.mkfifo(tmp_path / "pipe")
+        (tmp_path / "pipe").rename(min(place.glob("*/keys/*")))
+        time.sleep(10)
+        cluster.kill(1)
+        cluster.node_options = ("--backup-to", place, "--backup-interval", "1h")
+        cluster.start(1)
+        # After 30 seconds, the schedule finds that no backup is due.
+        time.sleep(40)
+        assert "scheduled backup failed" not in log(cluster)
+        assert "could not create one" in holdfast(cluster, "status").stdout

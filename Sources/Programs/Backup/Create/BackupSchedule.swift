@@ -46,8 +46,9 @@ package struct BackupSchedule: Sendable {
     /// and neither a clone's backup nor one to another place postpones this one.
     ///
     /// - Parameters:
-    ///   - failureMarker: A file that exists while `State.hasFailed`, so that a restart doesn't
-    ///     clear the health check.
+    ///   - failureMarker: A file that exists during a backup and while `State.hasFailed`, so that
+    ///     a restart hides neither a crash nor a failure. After a failed prune no backup is due,
+    ///     so a round without work clears it only after the pause that follows a failure.
     ///   - didChange: Receives each new state.
     package func run(
         cluster: ClusterClient, id: ClusterID, masterKeys: @Sendable () -> MasterKeyRing,
@@ -57,20 +58,21 @@ package struct BackupSchedule: Sendable {
         guard let location = self.location else { return }
         let period = min(self.interval / 4, Self.checkPeriod)
         var (pause, nextSweep) = (period, environment.now)
+        func save(hasFailed: Bool) async {
+            guard let failureMarker else { return }
+            do { try await Self.mark(hasFailed, at: failureMarker, environment) } catch {
+                logger.warning("cannot save the backup's state", ["reason": "\(error)"])
+            }
+        }
         var state = State()
         if let failureMarker {
             let exists = try? await environment.withFiles { try $0.exists(failureMarker) }
             state.hasFailed = exists == true
             didChange(state)
         }
-        var isMarked = state.hasFailed
+        let reportEnd = environment.now + min(self.interval, Self.failurePause)
         while true {
-            if let failureMarker, isMarked != state.hasFailed {
-                do {
-                    try await Self.mark(state.hasFailed, at: failureMarker, environment)
-                    isMarked = state.hasFailed
-                } catch { logger.warning("cannot save the backup's state", ["reason": "\(error)"]) }
-            }
+            await save(hasFailed: state.hasFailed)
             do { try await cluster.loop.sleep(for: pause) } catch { return }
             pause = period
             defer { didChange(state) }
@@ -88,11 +90,13 @@ package struct BackupSchedule: Sendable {
                 run.indexPlace = indexPlace
                 run.verifiedShare = self.interval / self.verifyPeriod
                 if try await self.isDue(run, cluster.backupStatus) {
+                    await save(hasFailed: true)
                     try await run.holding { hold, store async throws(BackupError) in
                         try await self.perform(run, under: hold, store, &nextSweep, logger)
                     }
+                    state = State()
                 }
-                state = State()
+                if environment.now >= reportEnd { state = State() }
             } catch {
                 state.stall = nil
                 guard error != .busy, !Task.isCancelled else { continue }
@@ -111,8 +115,9 @@ package struct BackupSchedule: Sendable {
         _ hasFailed: Bool, at path: String, _ environment: any Environment
     ) async throws {
         try await environment.withFiles { (files) throws -> Void in
+            guard try files.exists(path) != hasFailed else { return }
             if hasFailed { return try files.replace(path, with: []) }
-            if try files.exists(path) { try files.remove(path) }
+            try files.remove(path)
         }
     }
 
