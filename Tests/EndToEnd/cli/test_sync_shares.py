@@ -83,3 +83,13 @@ def test_a_file_in_a_deleted_share_says_why_it_is_not_synced(ada, notes, laptop)
     ada.run("rm", "-r", notes)
     laptop.wait_for_status(state="incomplete")
     assert "not-synced: the remote folder was deleted" in laptop.run("sync", "status", laptop / f"notes ({ada})/plan")
+
+
+def test_a_crash_at_the_end_of_a_shares_removal_leaves_no_file_behind(ada, laptop):
+    laptop.sync()
+    laptop.kill()
+    intent = laptop / f".holdfast/remove-{b'a share without a record'.hex()}"
+    intent.touch()
+    laptop.sync()
+    assert not intent.exists()
+    assert laptop.files == {f"notes ({ada})/plan": "first"}

@@ -14,6 +14,7 @@ extension ShareRecord {
 /// block.
 package struct ShareFolders {
     private static let maxNames = 100
+    private static let removalPrefix = "remove-"
 
     private let tree: any FolderTree
     private let file: JSONFile<ShareRecord>
@@ -181,13 +182,18 @@ package struct ShareFolders {
             try self.tree.sync([Array(record.name.utf8)])
             // A record without a folder would count as the user's removal if it is shared again.
             if isGone { try self.save(self.records().filter { $0 != record }) }
-            try self.tree.remove(Self.removalIntent(for: record))
+        }
+        // After a crash at this point, an intent has no record, so only a listing finds it.
+        for item in try self.tree.list(Array(SyncRules.stateFolder.utf8))
+        where item.status.kind == .file && item.text.hasBytePrefix(Self.removalPrefix) {
+            try self.tree.remove(Array("\(SyncRules.stateFolder)/".utf8) + item.name)
         }
     }
 
     /// Returns the path of an empty file that says that the agent is removing a share's folder.
     private static func removalIntent(for record: ShareRecord) -> [UInt8] {
-        Array("\(SyncRules.stateFolder)/remove-\(Hex.encode(Array(record.id.utf8)))".utf8)
+        let name = Self.removalPrefix + Hex.encode(Array(record.id.utf8))
+        return Array("\(SyncRules.stateFolder)/\(name)".utf8)
     }
 }
 
