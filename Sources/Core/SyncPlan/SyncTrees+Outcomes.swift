@@ -233,10 +233,16 @@ extension SyncTrees {
             entry.remote = nil
             entry.unsync()
         }
+        // A umask would have made a folder's contents private too, so this mode is the user's.
+        let protectsContents =
+            old.isFolder && self[id]?.local?.attributes.isOwnerOnly == true
+            && self.children(of: id, on: .local).contains {
+                $0.localStamp?.isOwnerOnly == false && $0.local?.content?.isLink != true
+            }
         self.update(id) { entry in
             // This is a forgotten download, which may be private only because of the umask.
             if entry.synced == nil, entry.local?.attributes.modified == remote.attributes.modified,
-                !remote.attributes.isOwnerOnly
+                !remote.attributes.isOwnerOnly, !protectsContents
             {
                 entry.local?.attributes.isOwnerOnly = false
             }

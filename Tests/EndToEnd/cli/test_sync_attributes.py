@@ -176,6 +176,14 @@ def test_a_private_folder_is_private_on_other_devices_until_its_mode_changes(lap
     assert (mode(laptop / "keys"), mode(laptop / "team")) == (0o755, 0o2700)
 
 
+def test_a_private_folder_that_is_merged_with_the_servers_becomes_private_elsewhere(laptop, desktop):
+    upload(desktop, {"keys/a": "1"})
+    (laptop / "keys").mkdir(0o700)
+    upload(laptop, {"keys/b": "2"})
+    desktop.sync()
+    assert (mode(laptop / "keys"), mode(desktop / "keys")) == (0o700, 0o700)
+
+
 def test_an_unreadable_folder_is_listed_once_and_is_synced_when_it_becomes_readable(laptop, desktop):
     upload(laptop, {"old/a": "1"})
     upload(desktop, {"old/b": "2"})
