@@ -49,8 +49,8 @@ package enum TimeText {
         if let timeOfDay = words.dropFirst().first {
             text += (timeOfDay.dropFirst().first == ":" ? "T0" : "T") + timeOfDay
         }
-        let endings = ["", "Z", ":00Z", "T\(defaultTimeOfDay):00Z"]
-        let nanoseconds = endings.compactMap { ISOTime.nanoseconds(of: text + $0) }.first
+        let suffixes = ["", "Z", ":00Z", "T\(defaultTimeOfDay):00Z"]
+        let nanoseconds = suffixes.compactMap { ISOTime.nanoseconds(of: text + $0) }.first
         return nanoseconds.map { Timestamp(milliseconds: $0 / 1_000_000) }
     }
 }
