@@ -24,7 +24,7 @@ def test_an_admin_port_answers_no_webhook_even_if_its_address_passes_the_check(t
         [hook] = ada.json("webhook", "add", "ada", f"http://{address}/status")
         ada.stderr(FAILED, "webhook", "test", hook["id"])
         [delivery] = ada.json("webhook", "deliveries", hook["id"])
-        assert delivery["status"] is None and "private address" not in delivery["detail"]
+        assert "status" not in delivery and "private address" not in delivery["detail"]
 
 
 def test_changes_are_signed_and_arrive_within_two_seconds(tmp_path):
