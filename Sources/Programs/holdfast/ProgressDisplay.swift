@@ -78,7 +78,8 @@ final class ProgressDisplay: Sendable {
 
     /// Warns if the transfer found no files, which may be a mistake in the arguments.
     func warnIfNoFiles() {
-        guard !self.isQuiet, self.progress.counts.files == 0, self.progress.counts.isTotalKnown
+        let counts = self.progress.counts
+        guard !self.isQuiet, counts.files == 0, counts.foldersDone == 0, counts.isTotalKnown
         else { return }
         self.say("no files were found, or all were excluded")
     }

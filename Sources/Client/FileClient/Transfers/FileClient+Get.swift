@@ -31,6 +31,7 @@ extension FileClient {
                             PartialDownload.folders(of: name + "/"), in: directory, self.environment
                         )
                         progress.excluded(bytes: object.sizeBytes)
+                        progress.update { $0.foldersDone += 1 }
                     }
                 }
             }

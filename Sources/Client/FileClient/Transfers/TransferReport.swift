@@ -17,6 +17,8 @@ package final class TransferProgress: Sendable {
         package var filesDone = 0
         package var filesFailed = 0
         package var filesSkipped = 0
+        /// The folders that a download has created for their own sake. They aren't among `files`.
+        package var foldersDone = 0
         /// The bytes transferred, excluding those of attempts that had to start over.
         package var bytesDone: UInt64 = 0
         /// The bytes that the destination had, from an earlier run or in another file.
