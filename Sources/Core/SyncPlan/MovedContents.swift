@@ -70,10 +70,10 @@ struct MovedContents {
         for id in trees.openIDs {
             guard let entry = trees[id] else { continue }
             let local = entry.local?.content
-            // A crash can leave the agent's own download or deletion unrecorded. Neither removes
-            // anything from the server, and taking it for a move would cause a false conflict.
+            // A crash can leave the agent's own download unrecorded. It removes nothing from the
+            // server, and taking it for a move would cause a false conflict.
             let incoming = entry.incoming?.content
-            if entry.isEmpty || (local?.hash != nil && local == incoming) { continue }
+            if local?.hash != nil, local == incoming { continue }
             for content in entry.formerContents where content != local && content.sizeBytes > 0 {
                 if let local, local.hash == nil,
                     local.sizeBytes == content.sizeBytes || local.sizeBytes == incoming?.sizeBytes

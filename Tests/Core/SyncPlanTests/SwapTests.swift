@@ -44,4 +44,18 @@ struct SwapTests {
         try world.settle()
         #expect(world.server.listing() == ["a=5", "b=1", "c=4", "d=6"])
     }
+
+    @Test func `a swap that was downloaded just before a crash is not the user's`() throws {
+        let world = try ModelWorld(seed: 1, devices: 1)
+        let device = world.devices[0]
+        world.hashesAll = true
+        world.edit(nil, "write a 1; write b 2")
+        try world.settle()
+        world.edit(nil, "write a 2; write b 1")
+        try world.turn(device)
+        try device.restart()
+        world.edit(nil, "write b 3")
+        try world.settle()
+        #expect(world.server.listing() == ["a=2", "b=3"])
+    }
 }
