@@ -36,16 +36,16 @@ import Testing
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 3
         if !isUpgraded { settings.release = .bucketTags }
-        settings.buckets += ["ben", "app"].compactMap { BucketName($0) }
+        settings.buckets += ["ada", "app"].compactMap { BucketName($0) }
         try Testbed(settings).run { testbed in
-            let ben = try await APIClient(testbed, "ben")
-            try await ben.expect(204, "POST buckets", ["name": "app"])
-            try await ben.expect(204, "PUT buckets/app/access", ["public": true])
-            try await ben.eventually {
-                try await ben.auditLog("ben").count { $0 == "bucketChanged ben app" } == 2
+            let ada = try await APIClient(testbed, "ada")
+            try await ada.expect(204, "POST buckets", ["name": "app"])
+            try await ada.expect(204, "PUT buckets/app/access", ["public": true])
+            try await ada.eventually {
+                try await ada.auditLog("ada").count { $0 == "bucketChanged ada app" } == 2
             }
             expectEqual(
-                try await ben.get("audit").string("entries.0.description"),
+                try await ada.get("audit").string("entries.0.description"),
                 "Changed the bucket “app”: public policy")
         }
     }
