@@ -16,6 +16,18 @@ import Testing
         _ = try await testbed.submit(AnyCommand(command), in: group)
     }
 
+    /// Bypasses the API, which refuses a policy whose principal doesn't exist.
+    private static func setPolicy(_ text: String?, of bucket: BucketName, _ testbed: Testbed)
+        async throws
+    {
+        let cluster = try testbed.node(0).cluster
+        let command = ConfigureBucket(bucket, .policy(text, isPublic: false))
+        let outcome = await testbed.client.withAccess(on: testbed[0]) { _, _, deadline in
+            try await cluster.submit(command, deadline: deadline)
+        }
+        expectEqual(try outcome?.get(), .bucketConfigured)
+    }
+
     @Test func `a first sign-in creates the account that a slower one has claimed`() throws {
         try APIClient.run(nodeCount: 1, withSlotsFor: ["zoe", "zed"]) { ada, _ in
             let provider = try await ForgingProvider(ada)
@@ -37,15 +49,13 @@ import Testing
                 "Action": "s3:GetObject", "Resource": "arn:aws:s3:::dumps/*"}}
                 """
             try await ada.expect(204, "POST buckets", ["name": "dumps"])
-            try await Self.submit(
-                ConfigureBucket(bucket, .policy(policy, isPublic: false)), ada.testbed)
+            try await Self.setPolicy(policy, of: bucket, ada.testbed)
             let provider = try await ForgingProvider(ada)
             let user = try await provider.signIn(["sub": "z", "preferred_username": "zoe"])
             expectEqual(user.name, "zoe-2")
             try await ada.expect(409, "POST users", ["username": "zoe"]).hasCode("name-taken")
             try await ada.expect(409, "POST teams", ["name": "zoe"]).hasCode("name-taken")
-            try await Self.submit(
-                ConfigureBucket(bucket, .policy(nil, isPublic: false)), ada.testbed)
+            try await Self.setPolicy(nil, of: bucket, ada.testbed)
             try await ada.expect(201, "POST users", ["username": "zoe"])
         }
     }
