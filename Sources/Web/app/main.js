@@ -15,7 +15,7 @@ const root = element("div", {class: "root"});
 document.body.prepend(root);
 // While an input method composes text, Enter picks a candidate and Escape drops it, so no handler may see those keys.
 // Safari ends the composition before the last key's event, which only the code 229 identifies.
-window.addEventListener("keydown", event => {
+addEventListener("keydown", event => {
     if (!event.isComposing && event.keyCode !== 229) return;
     event.stopPropagation();
     // The browser itself would close the dialog around the field.
