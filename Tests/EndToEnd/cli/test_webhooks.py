@@ -62,5 +62,7 @@ def test_changes_are_signed_and_arrive_within_two_seconds(tmp_path):
         assert ada.run("webhook", "list") == ""
         log = "".join(path.read_text() for path in cluster.directory.glob("node-*/*log"))
         assert log and "hush" not in log and hook["secret"].removeprefix("whsec_") not in log
+        # A running node deletes files while they are being read.
+        cluster.kill(1)
         files = [path for path in cluster.directory.glob("node-*/**/*") if path.is_file()]
         assert [path for path in files if b"key=hush" in path.read_bytes()] == []
