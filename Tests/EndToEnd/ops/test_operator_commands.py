@@ -85,8 +85,9 @@ def test_commands_refuse_another_cluster_on_the_same_port(tmp_path):
         stopped = Cluster(tmp_path / "stopped", nodes=1)
         stopped.admin("init", "--nodes", "1", "--base-port", str(int(running.edges[0].rpartition(":")[2]) - 1))
         assert stopped.setting(1, "admin") == running.setting(1, "admin")
-        for command in "status", "log-level debug", "cache status":
+        for command in "status", "log-level debug":
             assert "another cluster" in stopped.admin(*command.split(), fails=True)
+        assert "no edge or cache node" in stopped.admin("cache", "status", fails=True)
         assert running.admin("log-level").endswith("info")
 
 
