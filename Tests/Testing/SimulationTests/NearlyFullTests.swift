@@ -42,7 +42,8 @@ struct NearlyFullTests {
 
     @Test(arguments: [true, false])
     func `a stuck repair leaves space for uploads, and blocks no remedy`(addsNode: Bool) throws {
-        try Testbed(seed: 91, Self.settings()).run { testbed in
+        // Placement is random. With a few seeds, these uploads alone use up one store's headroom.
+        try Testbed(seed: 96, Self.settings()).run { testbed in
             let objects = try await testbed.putLarge(42)
             try await Self.lose(3, in: testbed)
             try await testbed.simulator.loop.sleep(for: .seconds(20))
