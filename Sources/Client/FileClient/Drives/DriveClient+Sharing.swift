@@ -115,7 +115,7 @@ extension DriveClient {
     package func sharedWithMe() async throws(FileClientError) -> [ShareDocument] {
         var shares: [ShareDocument] = []
         try await self.pages(of: ["shares", "with-me"], [], about: "items shared with you") {
-            (page: SharedWithMeDocument) throws(FileClientError) in
+            (page: SharesPage) throws(FileClientError) in
             shares += page.shares
             return true
         }
@@ -145,5 +145,19 @@ extension DriveClient {
         } catch .refused(let refusal, _) where refusal.code == "no-such-lock" {
             return
         }
+    }
+}
+
+/// A `SharedWithMeDocument`, or the whole list of release 0.1.0, which has no `next_cursor`.
+private struct SharesPage: PagedDocument {
+    let shares: [ShareDocument]
+    let nextCursor: String?
+
+    init?(json: JSONValue) {
+        guard case .object(var members) = json else { return nil }
+        if json["next_cursor"] == nil { members.append(.init("next_cursor", .null)) }
+        guard let page = SharedWithMeDocument(json: .object(members)) else { return nil }
+        self.shares = page.shares
+        self.nextCursor = page.nextCursor
     }
 }
