@@ -2,7 +2,7 @@ import OrderedStorage
 import Primitives
 import SyncPlan
 
-/// Plays the shell of a `SyncCore`, with a clock that moves only when it is told to.
+/// Plays the shell of a `SyncCore`, with a manual clock.
 final class CoreScript {
     private(set) var trees: SyncTrees
     private(set) var core: SyncCore

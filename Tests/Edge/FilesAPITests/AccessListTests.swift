@@ -21,7 +21,7 @@ import Testing
         }
     }
 
-    @Test func `a recipient sees only the links that they manage, and is told so`() throws {
+    @Test func `a recipient sees only the links that they manage, in a partial list`() throws {
         try ShareLinkTests.run { ben, plans, _, ada in
             let file = try await ben.id("ben/secret/plans/a.txt")
             let secret = try await ben.id("ben/secret")

@@ -224,7 +224,7 @@ extension FakeServer {
         }
     }
 
-    @Test func `a creator who loses access is told of each webhook that is deleted`() throws {
+    @Test func `a creator who loses access is notified of each deleted webhook`() throws {
         try APIClient.run(nodeCount: 1) { ada, ben in
             try await ada.createTeam((ben, "viewer"))
             for host in ["a", "b"] {

@@ -51,7 +51,7 @@ private let inbox = "apps/notifications/api/v2/notifications"
         }
     }
 
-    @Test func `each desktop is told to select a team's drive until it dismisses that`() throws {
+    @Test func `each desktop is asked to select a team's drive until it dismisses that`() throws {
         try DAVClient.run(.nextcloud, withSlotsFor: ["ada", "crew"]) { dora, _ in
             try await DAVClient.createTeam(of: dora)
             let first = try await dora.signIn(.android).desktop

@@ -28,7 +28,7 @@ import Testing
                 try await Self.put(204, file, dora, headers: ["If-Match": etag])
                 try await Self.put(201, "\(folder)/b", dora, headers: ["If-None-Match": "*"])
                 let token = try await dora.lock(file)
-                // The apps are told who holds the lock.
+                // The error for the apps names the lock's holder.
                 try await Self.put(423, file, dora, lookups: dialect == .nextcloud ? 1 : 0)
                 try await Self.put(204, file, dora, headers: ["If": "(\(token))"])
             }

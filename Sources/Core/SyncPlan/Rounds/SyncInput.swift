@@ -1,6 +1,6 @@
 import Primitives
 
-/// What a `SyncCore` is told.
+/// An input of a `SyncCore`.
 public enum SyncInput {
     case roundBegan(SyncRound)
     /// The server has marked the share as revoked.
