@@ -70,4 +70,17 @@ import Testing
         }
         #expect(world.store.requests.count == 2)
     }
+
+    @Test(arguments: [true, false])
+    func `a lost response doesn't change the result of deleting a bucket`(exists: Bool) {
+        let world = EdgeWorld(troubles: [[.cutAfter(0)]])
+        if exists { world.store.state.withLock { $0.buckets["box"] = [:] } }
+        world.run { client, _ in
+            var isDeleted = true
+            do { try await client.objects.remove(RemotePath(bucket: "box")) } catch {
+                isDeleted = false
+            }
+            #expect(isDeleted == exists)
+        }
+    }
 }

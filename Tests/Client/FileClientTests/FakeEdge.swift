@@ -61,7 +61,8 @@ final class FakeEdge: HTTPResponder {
 
     let store: FakeStore
     let number: Int
-    /// The faults to inject, consumed in order by GETs and PUTs of objects.
+    /// The faults to inject, consumed in order by GETs and PUTs of objects. Any fault loses the
+    /// response to the deletion of a bucket.
     let troubles: Mutex<[Trouble?]>
     let pageKeys: Int
     private let loop: any EventLoop
@@ -256,6 +257,9 @@ final class FakeEdge: HTTPResponder {
         case .head: try await exchange.respond(OutgoingResponse(isThere ? .ok : .notFound))
         case .delete:
             self.store.state.withLock { $0.buckets[bucket] = nil }
+            let trouble = self.troubles.withLock { $0.isEmpty ? nil : $0.removeFirst() }
+            guard trouble == nil else { return exchange.abort() }
+            guard isThere else { return try await self.refuse(.notFound, "NoSuchBucket", exchange) }
             try await exchange.respond(OutgoingResponse(.noContent))
         case .get:
             guard isThere || bucket.isEmpty else {

@@ -13,7 +13,17 @@ struct ObjectToRemove: Hashable, Sendable {
 extension ObjectClient {
     /// Removes an object or an empty bucket. Succeeds if the object doesn't exist.
     package func remove(_ path: RemotePath) async throws(FileClientError) {
-        _ = try await self.edges.fetch(EdgeRequest(.delete, path))
+        var request = EdgeRequest(.delete, path)
+        if path.isBucket, path.home == .bucket {
+            // A retry after a lost response finds the bucket already gone, but a mistyped name must
+            // still fail. Refusals are left to the deletion, whose response has a body.
+            var check = EdgeRequest(.head, path)
+            check.acceptedRefusals = [.badRequest, .forbidden, .notFound]
+            if try await self.edges.fetch(check).head.status != .notFound {
+                request.acceptedRefusals = [.notFound]
+            }
+        }
+        _ = try await self.edges.fetch(request)
     }
 
     /// Like `remove`, but throws `.isFolder` if the path is a folder.
