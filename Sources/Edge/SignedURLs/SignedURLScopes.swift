@@ -69,6 +69,7 @@ package final class SignedURLScopes: Sendable {
     }
 
     private struct List {
+        let owner: OwnerID
         let revocations: URLRevocationState
         let revoked: Set<UInt64>
     }
@@ -77,7 +78,7 @@ package final class SignedURLScopes: Sendable {
     private let source: any SignedURLScopeSource
     private let lists = TTLCache<ListName, List>(
         lifetime: SignedURLScopes.listLifetime, maxEntries: SignedURLScopes.maxLists,
-        maxBytes: 8 << 20, sizeBytes: { 16 * $0.revoked.count })
+        maxBytes: 8 << 20, sizeBytes: { 16 * $0.revoked.count }, owner: { $0.owner.text })
     private let scopes = TTLCache<BucketName, SignedURLScope>(
         lifetime: SignedURLScopes.lifetime, maxStaleAge: SignedURLScopes.maxStaleAge,
         maxEntries: SignedURLScopes.maxBuckets,
@@ -126,7 +127,9 @@ package final class SignedURLScopes: Sendable {
         let list = try await self.lists.value(key, in: self.environment, deadline: deadline) {
             let found = try await self.source.revokedURLs(of: name, deadline: deadline)
             return found.map {
-                List(revocations: $0.revocations, revoked: Set($0.revoked.map(\.number)))
+                List(
+                    owner: bucket.owner, revocations: $0.revocations,
+                    revoked: Set($0.revoked.map(\.number)))
             }
         }
         return list.map {

@@ -68,4 +68,26 @@ struct CrossOriginTests {
             expectEqual(Self.bucketQueries(world), 1)
         }
     }
+
+    @Test func `another owner's buckets don't evict a bucket's rules`() throws {
+        let world = try AccessWorld()
+        world.run {
+            let bucket = try AccessWorld.bucket
+            try world.cluster.group.send(
+                AnyCommand(ConfigureBucket(bucket, .crossOrigin(Self.rules))))
+            _ = await world.access.buckets.crossOriginRules(of: bucket)
+            let stranger = try #require(OwnerID("stranger"))
+            for name in (0..<600).compactMap({ BucketName("flood-\($0)") }) {
+                let slots = SlotRange(first: name.slot, last: name.slot)
+                try world.cluster.group.apply([
+                    CatalogCommand(AdoptSlots(slots: slots, epoch: Epoch(1)))
+                ])
+                try world.cluster.group.send(
+                    AnyCommand(CreateBucket(name: name, owner: stranger, wrappedKey: [])))
+                _ = await world.access.buckets.crossOriginRules(of: name)
+            }
+            world.cluster.isMetadataSilent = true
+            await expectEqual(world.access.buckets.crossOriginRules(of: bucket), Self.rules)
+        }
+    }
 }

@@ -71,8 +71,10 @@ struct SignedURLScopesTests {
         return name
     }()
 
-    fileprivate static func bucket(_ revocations: URLRevocationState? = nil) -> Bucket {
-        guard let owner = OwnerID("ann") else { brokenInvariant("a name of an owner") }
+    fileprivate static func bucket(
+        _ revocations: URLRevocationState? = nil, owner: String = "ann"
+    ) -> Bucket {
+        guard let owner = OwnerID(owner) else { brokenInvariant("a name of an owner") }
         return Bucket(
             name: Self.name, version: VersionID(position: 1 << 16), owner: owner,
             created: Timestamp(milliseconds: 0), wrappedKey: [], revocations: revocations)
@@ -113,6 +115,23 @@ struct SignedURLScopesTests {
             found = try await scope()
             #expect(found.revoked == [7, 8])
             #expect(metadata.state.withLock(\.listsAsked) == 2)
+        }
+    }
+
+    @Test func `another owner's buckets don't evict a revocation list`() {
+        self.run { metadata, scopes, loop in
+            let deadline = loop.now + .seconds(30)
+            metadata.revoke([7], version: 5 << 16)
+            _ = try await scopes.scope(of: Self.name, deadline: deadline)
+            let own = metadata.state.withLock(\.bucket)
+            metadata.state.withLock { $0.bucket = Self.bucket(own?.revocations, owner: "eve") }
+            for name in (0..<300).compactMap({ BucketName("flood-\($0)") }) {
+                _ = try await scopes.scope(of: name, deadline: deadline)
+            }
+            metadata.state.withLock { $0.bucket = own }
+            try await loop.sleep(for: .seconds(2))
+            _ = try await scopes.scope(of: Self.name, deadline: deadline)
+            #expect(metadata.state.withLock(\.listsAsked) == 301)
         }
     }
 

@@ -39,12 +39,12 @@ package struct Buckets: Sendable {
         owner: { $0.bucket.owner.text })
     /// CORS rules by bucket. They grant no access, so stale rules are harmless and are served
     /// without a time limit. Otherwise every response would wait for metadata during an outage.
-    let crossOrigin = TTLCache<BucketName, [CrossOriginRule]>(
+    let crossOrigin = TTLCache<BucketName, (rules: [CrossOriginRule], owner: OwnerID)>(
         lifetime: .seconds(1), maxStaleAge: .seconds(Int64.max),
         maxEntries: 512,
         // Any client can ask for buckets that don't exist.
         maxNegativeEntries: 10_000, maxBytes: 4 << 20,
-        sizeBytes: { $0.reduce(0) { $0 + 8 * $1.encoded.count } })
+        sizeBytes: { $0.rules.reduce(0) { $0 + 8 * $1.encoded.count } }, owner: { $0.owner.text })
     private let activeOwners = TTLCache<OwnerID, Bool>(lifetime: .seconds(1), maxEntries: 10_000)
 
     // MARK: Cached buckets
@@ -188,14 +188,14 @@ package struct Buckets: Sendable {
     /// are unauthenticated.
     package func crossOriginRules(of bucket: BucketName) async -> [CrossOriginRule] {
         do {
-            let rules = try await self.crossOrigin.valueOrStale(
+            let cached = try await self.crossOrigin.valueOrStale(
                 bucket, in: self.environment,
                 deadline: self.environment.now + MetadataOutage.timeout
             ) { deadline in
                 try await self.metadata.query(BucketQuery(bucket), deadline: deadline)
-                    .found?.crossOrigin
+                    .found.map { (rules: $0.crossOrigin, owner: $0.owner) }
             }
-            return rules ?? []
+            return cached?.rules ?? []
         } catch { return [] }
     }
 
