@@ -19,6 +19,10 @@ import Testing
             Self.drained.contains($0.id) ? $0.with(.draining) : $0
         }
         cluster.layout = try LayoutBuilder.rebuild(from: cluster.layout, nodes: nodes)
+        try Self.updateRule(in: cluster)
+    }
+
+    private static func updateRule(in cluster: FakeCluster) throws {
         let rule = HolderRule(cluster.layout, nodes: [])
         let follow = AnyCommand(FollowLayout(layout: rule.layout, holderRule: rule))
         try cluster.group.apply([CatalogCommand(operation: follow)])
@@ -33,6 +37,28 @@ import Testing
             _ = try await world.put("a", source)
             expectEqual(world.cluster.commits.count, 2)
             for node in FakeCluster.nodes.dropLast() { world.cluster.behaviors[node] = .empty }
+            try await expectEqual(world.get("a"), Self.body)
+        }
+    }
+
+    @Test func `an upload waits until its group has learned that a drain was cancelled`() throws {
+        let world = try AccessWorld()
+        world.run {
+            let cluster = world.cluster
+            let nodes = cluster.layout.nodes
+            try Self.drain(in: cluster)
+            cluster.layout = try LayoutBuilder.rebuild(from: cluster.layout, nodes: nodes)
+            try await world.client.refreshTables(by: world.loop.now + .seconds(1))
+            // A commit names its layout only if all chunks are on their homes.
+            cluster.behaviors[NodeID(3)] = .unreachable
+            world.loop.spawn {
+                do {
+                    try await world.loop.sleep(for: .seconds(7))
+                    try Self.updateRule(in: cluster)
+                } catch { Issue.record(error) }
+            }
+            _ = try await world.put("a", Self.body)
+            expectEqual(cluster.commits.count, 2)
             try await expectEqual(world.get("a"), Self.body)
         }
     }

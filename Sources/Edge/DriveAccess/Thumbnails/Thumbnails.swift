@@ -83,7 +83,8 @@ extension DriveAccess {
         let rule = self.objects.bodies.holderRule
         guard case .thumbnailUnusable = try await store() else { return .done }
         // The group may have learned of a drain before this edge.
-        try await self.objects.bodies.refreshLayout(by: self.objects.callDeadline)
+        try await self.objects.bodies.agreeOnLayout(
+            for: drive, on: loop, by: self.objects.callDeadline)
         if self.objects.bodies.holderRule != rule { _ = try await store() }
         return .done
     }

@@ -131,11 +131,10 @@ extension DriveAccess {
         }
         let refused = known.indices.filter { known[$0] == nil }
         if !refused.isEmpty, !isRetry {
-            // The group may have learned of a drain before this edge.
             var rest = FileBatch(for: self)
             for index in refused { rest.add(batch.files[index]) }
             do {
-                try await self.objects.bodies.refreshLayout(by: deadline)
+                try await self.objects.bodies.agreeOnLayout(for: drive, on: loop, by: deadline)
                 let again = try await self.store(
                     rest, in: drive, by: sender, isRetry: true, on: loop, deadline: deadline)
                 for (index, result) in zip(refused, again) { known[index] = result }

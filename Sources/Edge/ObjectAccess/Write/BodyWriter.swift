@@ -25,6 +25,7 @@ package struct BodyWriter: Sendable {
 
     /// How many changes of the layout one commit can always follow, before it may fail.
     private static let maxLayoutChanges = 4
+    private static let rulePollInterval: Duration = .milliseconds(500)
 
     init(
         _ settings: ObjectAccessSettings, environment: any Environment, buckets: Buckets,
@@ -162,9 +163,8 @@ package struct BodyWriter: Sendable {
             let outcome = try await self.metadata.submit(command(content), deadline: deadline)
             isStored = outcome.isStored
             guard outcome.markedChunk != nil else { return outcome }
-            try await self.refreshLayout(by: deadline)
+            try await self.agreeOnLayout(for: bucket.bucket.name, on: loop, by: deadline)
             refused = self.misplaced(chunks)
-            if refused.isEmpty { return outcome }
         }
         throw self.lateCommit()
     }
@@ -182,10 +182,26 @@ package struct BodyWriter: Sendable {
         }
     }
 
-    /// Fetches the layout after a group has refused a new chunk, since it may know a later one.
-    package func refreshLayout(by deadline: Instant) async throws {
+    /// Prepares a retry after a bucket's group has refused a new chunk. The group may have learned
+    /// of a drain first, so this fetches the layout. Or it may not know yet that a drain was
+    /// cancelled, so this waits until it does.
+    ///
+    /// - Throws: `AccessError` or `ClusterError` if that takes until the deadline.
+    package func agreeOnLayout(
+        for bucket: BucketName, on loop: any EventLoop, by deadline: Instant
+    ) async throws {
         do throws(ClusterError) { try await self.cluster.refreshTables(by: deadline) } catch {
             throw AccessError(error)
+        }
+        let own = self.holderRule
+        while let group = self.cluster.group(owning: bucket.slot) {
+            let rule = try await self.cluster.query(
+                RepairLedgerQuery(), in: group, freshness: .linearizable, deadline: deadline
+            ).found?.holderRule
+            guard let rule, rule.layout < own.layout, !rule.draining.allSatisfy(own.isRetired)
+            else { return }
+            guard loop.now + Self.rulePollInterval < deadline else { throw self.lateCommit() }
+            try await loop.sleep(for: Self.rulePollInterval)
         }
     }
 
