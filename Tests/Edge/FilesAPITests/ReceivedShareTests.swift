@@ -67,4 +67,22 @@ import Testing
             try await ben.expect(404, "PATCH shares/with-me/ben:1", ["state": "accepted"])
         }
     }
+
+    @Test func `WebDAV lists an upload-only folder behind pages of newer shares`() throws {
+        try APIClient.run(nodeCount: 1) { ada, ben in
+            try await ada.grant("uploader", on: "ada:1", to: "ben")
+            try await ada.wait(.seconds(1))
+            let sender = try #require(UserName("ada"))
+            let recipient = try #require(UserName("ben"))
+            let group = try #require(try ada.testbed.node(0).cluster.group(owning: recipient.slot))
+            for number in 2..<1_200 as Range<UInt64> {
+                let notice = ShareNotice(
+                    item: DriveItem(ItemNumber(rawValue: number), in: sender.drive),
+                    recipient: recipient, role: .viewer, name: "a", isFolder: true,
+                    sharedBy: sender, change: VersionID(rawValue: 1))
+                _ = try await ada.testbed.submit(AnyCommand(RecordShare(notice)), in: group)
+            }
+            try await ben.expect(207, "PROPFIND /dav/ada/", headers: ["Depth": "1"])
+        }
+    }
 }

@@ -25,8 +25,7 @@ enum UploadOnlyFolders {
             place.names.count <= 1
         else { return false }
         let folder = DriveItem(place.start, in: drive)
-        let shares = try await request.userDrives.shares()
-        let share = shares.first { $0.notice.item == folder && $0.notice.role == .uploader }
+        let share = try await self.share(of: folder, request)
         guard let share, try await self.includes(share, request) else { return false }
         var response = MultiStatus()
         if let name = place.names.first {
@@ -43,6 +42,31 @@ enum UploadOnlyFolders {
         }
         try await request.respond(response)
         return true
+    }
+
+    /// Finds a folder's upload-only share. The request's deadline bounds the search.
+    private static func share(of folder: DriveItem, _ request: DAVRequest) async throws -> Share? {
+        func matches(_ share: Share) -> Bool {
+            share.notice.item == folder && share.notice.role == .uploader
+        }
+        let user = try request.userDrives
+        let listed = try await user.shares()
+        if let share = listed.first(where: matches) { return share }
+        guard !UserDrives.truncatedRecipients(in: listed).isEmpty else { return nil }
+        // Most requests that get here are for missing files. A flood of shares must not slow them.
+        do {
+            let role = try await request.query(ItemRoleQuery(folder, for: request.subject))
+            guard role == .uploader else { return nil }
+        } catch is DriveRefusal {
+            return nil
+        }
+        var cursor: UserDrives.ShareCursor?
+        repeat {
+            let page = try await user.olderShares(than: listed, from: cursor)
+            if let share = page.shares.first(where: matches) { return share }
+            cursor = page.next
+        } while cursor != nil
+        return nil
     }
 
     private static func recentUpload(
