@@ -222,7 +222,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: holdfast, severity: warning}
             exp_annotations:
-              summary: Single sign-on doesn't work
+              summary: Single sign-on fails or lacks a claim
               runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#sso_failing
       - {alertname: HoldfastNoBackup, eval_time: 5m30s}
       - alertname: HoldfastNoBackup

@@ -185,7 +185,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: Single sign-on doesn't work
+          summary: Single sign-on fails or lacks a claim
           runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#sso_failing
 
       - alert: HoldfastNoBackup

@@ -76,7 +76,7 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
         case .acmeFailing: "A certificate can't be ordered or renewed"
         case .geoIPFailing: "A GeoIP database is unusable"
         case .scrubErrors: "A scrub found corrupt chunks"
-        case .signOnFailing: "Single sign-on doesn't work"
+        case .signOnFailing: "Single sign-on fails or lacks a claim"
         case .noBackup: "The cluster has no backup"
         case .backupIncomplete: "The last backup lacks some files"
         case .backupDamaged: "The backup destination had damage"
@@ -114,7 +114,8 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
         case .acmeFailing: "Run holdfast config test acme, and fix what it reports."
         case .geoIPFailing: "Install a valid city database on that node. Downloads still work."
         case .scrubErrors: "Check the node's disk. After the repair, holdfast scrub clears this."
-        case .signOnFailing: "Run holdfast config test sso, and fix what it reports."
+        case .signOnFailing:
+            "If a user is named, fix the claim. Otherwise run holdfast config test sso."
         case .noBackup: "Set up a schedule: see holdfast help backup."
         case .backupIncomplete:
             "Start all stores. holdfast backup create --to PLACE lists the files."
