@@ -40,7 +40,8 @@ struct DeviceNotes: Sendable {
         SHA256.hash(name).prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
     }
 
-    /// Adds notes, and then reads those on `items` and the run that covers `ancestors`.
+    /// Adds notes, and then reads those on `items` and the device's latest sync run that has
+    /// started at one of `ancestors`, which are the folders on a path from the top down.
     @discardableResult
     func send(
         _ notes: [SyncNote] = [], reading items: [ItemNumber] = [],
