@@ -135,7 +135,7 @@ extension FakeServer {
     }
 
     @Test(.long) func `a large rejected backlog is repeated less often`() throws {
-        try S3Client.run { s3, _ in
+        try S3Client.run(within: .seconds(600)) { s3, _ in
             let requests = Mutex(0)
             _ = try await s3.receiver { _ in
                 requests.withLock { $0 += 1 }

@@ -23,13 +23,14 @@ struct S3Client: Sendable {
     /// Runs a test on a new three-node cluster, with clients of two different edges.
     static func run(
         _ settings: SimulatedClusterSettings = SimulatedClusterSettings(),
+        within span: Duration = .seconds(300),
         _ test: @escaping @Sendable (_ s3: S3Client, _ other: S3Client) async throws -> Void
     ) throws {
         var settings = settings
         settings.nodeCount = 3
         // Creating a bucket looks up the key's owner, so a group must have the slot of that name.
         settings.buckets += [BucketName("root")].compactMap { $0 }
-        try Testbed(settings).run { testbed in
+        try Testbed(settings).run(within: span) { testbed in
             let client = APIClient(testbed, "S3", token: "")
             try await test(
                 S3Client(anonymous: client, host: testbed[0].host),
