@@ -1,10 +1,16 @@
 // API calls for sharing and links.
 
+import {canLink, canShare} from "../core/roles.js";
 import {send} from "./client.js";
 
-/** @returns `{owner, role, grants, links, inherited, complete}`; each `inherited` link has its folder as `through` */
+/** @returns `{grants, links, inherited, complete}`; each `inherited` link has its folder as `through` */
 export async function accessTo(file) {
-    const {linked_folders: folders, ...access} = await send("GET", `files/${file.id}/access`);
+    const {linked_folders: folders, ...access} = await send("GET", `files/${file.id}/access`).catch(async error => {
+        if (error.status !== 404) throw error;
+        // An edge that still runs release 0.1.0 has only these two lists.
+        const [grants, links] = await Promise.all([canShare(file) ? grantsOn(file) : [], canLink(file) ? linksTo(file) : []]);
+        return {grants, links, linked_folders: [], complete: false};
+    });
     return {...access, inherited: folders.flatMap(({folder, links}) => links.map(link => ({...link, through: folder})))};
 }
 
