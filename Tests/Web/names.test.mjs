@@ -35,6 +35,7 @@ test("a long name keeps its ending, and is never split within a character", () =
 test("right-to-left text stays in one piece with its numbers", () => {
     for (const stem of ["דוח שנתי לשנת 2024", "חשבונית מספר 123456789", "تقرير الميزانية (2)", "Scan of חוזה 12-2024"]) {
         assert.deepEqual(splitEnding(`${stem}.pdf`), [stem, ".pdf"]);
+        assert.deepEqual(splitEnding(`${stem}.tar.gz`), [stem, ".tar.gz"]);
         assert.deepEqual(splitEnding(stem), [stem]);
     }
     assert.deepEqual(splitEnding("סיכום פגישה 1.2.2024"), ["סיכום פגישה 1.2.2024"]);

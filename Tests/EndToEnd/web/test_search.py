@@ -3,6 +3,8 @@
 import pytest
 from playwright.sync_api import expect
 
+from web.visitor import PHONE
+
 pytestmark = pytest.mark.long
 
 BLANK_PDF = (b"%PDF-1.4\n1 0 obj<</Type/Catalog/Pages 2 0 R>>endobj\n2 0 obj<</Type/Pages/Kids[3 0 R]/Count 1>>endobj\n"
@@ -74,3 +76,14 @@ def test_the_selection_bar_fits_the_window(ada):
         ada.page.set_viewport_size({"width": width, "height": 800})
         expect(ada.button("Delete")).to_be_in_viewport(ratio=1)
         assert ada.page.locator(".bar strong").evaluate("node => node.scrollWidth <= node.clientWidth")
+
+
+def test_the_time_follows_a_right_to_left_folder_in_one_piece(user, sign_in):
+    user.put_files(user.name, {"טיול/plan.txt": b"plan"})
+    ada = sign_in(user, device=PHONE)
+    ada.page.goto(f"{user.url}/ui/#/search/plan")
+    assert ada.page.locator(".results .names small").evaluate("""line => {
+        const range = new Range();
+        range.selectNode(line.lastChild);
+        return range.getClientRects().length;
+    }""") == 1

@@ -17,7 +17,7 @@ const rightToLeft = /[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}
 /** Splits off the ending that stays visible when a long name is cut. It is ASCII, so no character or ligature breaks. */
 export function splitEnding(name) {
     // Digits and brackets after right-to-left text belong on its left, but the ending is shown on the right.
-    if (rightToLeft.test(name)) return name.match(/^(.+)(\.\d?[a-z][a-z\d]{0,6})$/i)?.slice(1) ?? [name];
+    if (rightToLeft.test(name)) return name.match(/^(.+?)((?:\.\d?[a-z][a-z\d]{0,6}){1,2})$/i)?.slice(1) ?? [name];
     return name.match(/^(.{8,}?)([!-~][ -~]{2,7})$/)?.slice(1) ?? [name];
 }
 

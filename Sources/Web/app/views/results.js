@@ -78,7 +78,7 @@ class ResultsView {
             label: "Files",
             columns: [
                 {key: "name", title: "Name",
-                    cell: file => nameCell(file, `${locationOf(file)} · ${format.date(dateOf(file))}`)},
+                    cell: file => nameCell(file, [element("span", {dir: "auto"}, locationOf(file)), ` · ${format.date(dateOf(file))}`])},
                 {key: "place", title: "Location",
                     cell: file => element("a", {href: linkToFolderOf(file), tabindex: -1, title: locationOf(file)}, locationOf(file))},
                 {key: "user", title: "Modified by", cell: file => authorOf(file, "small")},
