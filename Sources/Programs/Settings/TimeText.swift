@@ -49,6 +49,10 @@ package enum TimeText {
         if let timeOfDay = words.dropFirst().first {
             text += (timeOfDay.dropFirst().first == ":" ? "T0" : "T") + timeOfDay
         }
+        // RFC 3339 requires seconds before an offset.
+        if text.count == "YYYY-MM-DDThh:mm+hh:mm".count, text.dropLast(2).last == ":" {
+            text = "\(text.dropLast(6)):00\(text.suffix(6))"
+        }
         let suffixes = ["", "Z", ":00Z", "T\(defaultTimeOfDay):00Z"]
         let nanoseconds = suffixes.compactMap { ISOTime.nanoseconds(of: text + $0) }.first
         return nanoseconds.map { Timestamp(milliseconds: $0 / 1_000_000) }
