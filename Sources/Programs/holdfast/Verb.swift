@@ -90,6 +90,13 @@ extension [Verb] {
             operandName: self.names.joined(separator: "|"))
     }
 
+    /// If the first word is right, as in `bucket key`, the error is about the second.
+    private func unknownVerb(_ words: [String], of command: String) -> CommandError {
+        let group = self.map(\.title).filter { $0.hasPrefix(words[0] + " ") }
+        guard !group.isEmpty else { return .unknownCommand(words[0], of: command, self.names) }
+        return .unknownCommand(words.prefix(2).joined(separator: " "), of: command, group)
+    }
+
     /// Returns the verb that a command line selects, and the operands after it.
     ///
     /// - Throws: A usage error if there is none, or if the arguments don't match its declaration.
@@ -99,7 +106,7 @@ extension [Verb] {
         // If the default verb gets too many operands, the first is probably a mistyped verb.
         guard let (verb, length) = matches.max(by: { $0.1 < $1.1 }),
             length > 0 || words.count <= verb.syntax.maxOperands
-        else { throw CommandError.unknownCommand(words[0], of: command, self.names) }
+        else { throw self.unknownVerb(words, of: command) }
 
         for name in self.flatMap(\.syntax.options).map(\.name)
         where options.isGiven(name) && !verb.syntax.accepts(name) {

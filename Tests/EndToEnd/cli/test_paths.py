@@ -132,7 +132,8 @@ def test_whoami_shows_the_user_and_a_quota_that_was_given_with_a_unit(new_shell)
 
 def test_mistyped_commands_get_suggestions(ada):
     for words, meant in [("serach x", "search"), ("upload x", "put"), ("help path", "paths"),
-                         ("trash restor x", "restore"), ("sync puase x", "pause"), ("rm --recusive x", "--recursive")]:
+                         ("trash restor x", "restore"), ("sync puase x", "pause"), ("rm --recusive x", "--recursive"),
+                         ("bucket key craete x", "key create")]:
         assert f"did you mean '{meant}'?" in ada.stderr(USAGE, *words.split())
 
 
