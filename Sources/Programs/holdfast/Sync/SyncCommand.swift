@@ -215,6 +215,9 @@ struct SyncCommand {
     /// Shows the result of a pass, and returns the exit status.
     static func finish(_ report: SyncReport, _ display: SyncDisplay) -> Int32 {
         display.show(report, isLast: true)
+        if report.state == .syncing {
+            ErrorLine.note("not up to date: the folder kept changing, or the pass was interrupted")
+        }
         return report.state == .upToDate ? ExitStatus.success : ExitStatus.failure
     }
 
