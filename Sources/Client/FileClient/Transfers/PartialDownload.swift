@@ -108,9 +108,15 @@ final class PartialDownload {
 
         /// Opens the temporary file, which is private if the final one may be.
         func open(_ mode: FileMode) throws(FileError) -> any File {
-            try self.files.kind(self.path) == .file || self.flags.isOwnerOnly
-                ? self.files.openPrivate(self.temporary, mode)
-                : self.files.open(self.temporary, mode)
+            do throws(FileError) {
+                return try self.files.kind(self.path) == .file || self.flags.isOwnerOnly
+                    ? self.files.openPrivate(self.temporary, mode)
+                    : self.files.open(self.temporary, mode)
+            } catch {
+                // The temporary name wouldn't show the user which file has failed.
+                guard case .system(let call, _, let errno) = error else { throw error }
+                throw .system(call: call, path: self.path, errno: errno)
+            }
         }
 
         func write(_ bytes: [UInt8], sync: Bool) throws(FileClientError) {
