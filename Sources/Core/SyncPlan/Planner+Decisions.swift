@@ -127,6 +127,7 @@ extension Planner {
             else { return nil }
             return .wait(for: parent.id, .completion)
         }
+        if self.trees.isUnreadable(place.parent) { return .nothing }
         // A local move of an ancestor can make the path ignored before the server has the move.
         let rules = self.trees.rules
         guard rules.dependOnFolders, let path = self.trees.path(to: place, on: .local) else {
