@@ -251,6 +251,10 @@ extension Scanner {
             self.visitLater(source)
         }
         self.trees.update(entry.id) { ($0.local, $0.localStamp) = (node, stamp) }
+        // Replacing a folder isn't a chmod, and must not expose what other devices have put in it.
+        if entry.isFolder, !entry.isSame(as: status), !node.attributes.isOwnerOnly {
+            self.trees.update(entry.id) { $0.synced?.attributes = node.attributes }
+        }
         if self.isCopy {
             self.trees.update(entry.id) {
                 $0.distrustAttributes()

@@ -184,8 +184,27 @@ def test_a_private_folder_that_is_merged_with_the_servers_becomes_private_elsewh
     assert (mode(laptop / "keys"), mode(desktop / "keys")) == (0o700, 0o700)
 
 
+def test_replacing_a_private_folder_does_not_open_it_on_other_devices(laptop, desktop):
+    (laptop / "keys").mkdir(0o700)
+    sync(laptop, desktop)
+    laptop.save({"keys/secret": "1"})
+    (desktop / "keys").rename(desktop.home / "old")
+    (desktop / "keys").mkdir()
+    sync(desktop, laptop)
+    assert (mode(laptop / "keys"), mode(desktop / "keys")) == (0o700, 0o700)
+
+
+def test_get_names_the_files_that_it_may_not_create(laptop, desktop, capfd):
+    upload(laptop, FILES)
+    desktop.folder.chmod(0o555)
+    with pytest.raises(subprocess.CalledProcessError):
+        download(desktop, "get")
+    assert {f"error: folder/{name}: permission denied" for name in FILES} <= set(capfd.readouterr().err.splitlines())
+
+
 def test_an_unreadable_folder_is_listed_once_and_is_synced_when_it_becomes_readable(laptop, desktop):
-    upload(laptop, {"old/a": "1"})
+    upload(laptop, {"old/a": "1", "moved": "4"})
+    laptop.run("mv", f"{laptop.remote}/moved", f"{laptop.remote}/old")
     upload(desktop, {"old/b": "2"})
     laptop.save({"new/c": "3"})
     for name in "new", "old":
@@ -198,4 +217,4 @@ def test_an_unreadable_folder_is_listed_once_and_is_synced_when_it_becomes_reada
         (laptop / name).chmod(0o755)
     laptop.wait_for_status(state="up-to-date")
     desktop.sync()
-    assert laptop.files == desktop.files == {"old/a": "1", "old/b": "2", "new/c": "3"}
+    assert laptop.files == desktop.files == {"old/a": "1", "old/b": "2", "old/moved": "4", "new/c": "3"}
