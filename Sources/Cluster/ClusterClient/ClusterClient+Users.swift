@@ -129,6 +129,23 @@ extension ClusterClient {
 }
 
 extension ClusterClient {
+    /// Releases the claims in a drive that a user's account no longer allows.
+    ///
+    /// - Parameter teams: See `RevokeClaims.teams`. They may be outdated, so the first command only
+    ///   finds the claims, and the account is read again afterwards.
+    package func revokeClaims(
+        of name: UserName, in drive: BucketName, keeping teams: [Membership]?, deadline: Instant
+    ) async throws(ClusterError) {
+        var find = RevokeClaims(of: name, in: drive, keeping: teams)
+        if self.versions?.current ?? .first >= .secondRelease { find.only = [] }
+        guard case .claimsSpared(let ids) = try await self.submitIdempotent(find, deadline: deadline),
+            let user = try await self.query(UserQuery(name), deadline: deadline).found
+        else { return }
+        let revoke = RevokeClaims(
+            of: name, in: drive, keeping: user.isActive ? user.teams : nil, only: ids)
+        _ = try await self.submitIdempotent(revoke, deadline: deadline)
+    }
+
     /// Returns the drives that a user or team owns, and those of their shares.
     package func drives(reachableBy principal: UserName, deadline: Instant) async throws
         -> [BucketName]

@@ -102,6 +102,32 @@ import Testing
         try expectEqual(self.world.group.drive(ada.drive)?.reservedBytes, 1)
     }
 
+    @Test func `a late revocation spares the claims of a user who has regained access`() throws {
+        let (crew, group) = (user("crew"), self.world.group)
+        let member = Subject(user("max"), teams: [Membership(.viewer, in: crew)])
+        func claim(_ number: UInt8) throws {
+            try self.open(by: member, link: number)
+            let token = LockToken(random: Array(repeating: number, count: LockToken.sizeBytes))
+            try self.world.send(
+                LockItem(
+                    .new(token, Lock.Options()), on: path("\(number)", from: self.folder),
+                    in: ada.drive, by: member, seconds: 60))
+        }
+        for name in ["1", "2"] {
+            try self.world.change(self.world.makeFolder(path(name, from: self.folder)))
+        }
+        try self.grant(.editor, to: crew)
+        try claim(1)
+        let claims = unwrap(try HeldClaims.next(after: nil, in: group.view))
+        let teamless = unwrap(try self.world.query(UserQuery(ada)).found)
+        let late = try claims.releases(given: teamless, in: group.view, version: .secondRelease)
+        try claim(2)
+        for command in late { try group.send(command) }
+        try expectEqual(self.holders(), [member.user])
+        try self.world.change(self.world.delete(path("in/1")))
+        try expectEqual(self.world.send(self.world.delete(path("in/2"))), .driveRefused(.locked))
+    }
+
     @Test func `a manager can take only half of an item's links`() throws {
         func create(_ number: UInt8, by name: UserName) -> CreateShareLink {
             CreateShareLink(UsersTests.token(number), to: path("in"), in: ada.drive, by: name)

@@ -17,6 +17,7 @@ import Wire
             "command 243 ", "command 244 ", "query 243 ", "query 244 ", "row 180", "row 181",
             "row 182", "command 157 ", "user-lock 200 ", "folder-mode 92 ",
             "audited ", "settings-changed ", "awaited-job ", "owner-only-item ",
+            "named-claims ",
         ],
     ]
 
@@ -34,8 +35,11 @@ import Wire
         _ = try world.group.send(DriveSamples.folderMode)
         let folder = unwrap(try world.item(path("f")))
         expectTrue(folder.isOwnerOnly)
+        let revoke = RevokeClaims(of: ada, in: ada.drive, keeping: nil, only: [7])
         let audited = QueuedAuditTests.carriers.map { Self.format("audited", $0.encoded) }
         return audited + [
+            Self.format("named-claims", AnyCommand(revoke).encoded),
+            Self.format("named-claims", RevokeClaims.Outcome.claimsSpared([7]).encoded),
             Self.format("settings-changed", Array(refusal.bytes)),
             Self.format("awaited-job", AnyCommand(job).encoded),
             Self.format("owner-only-item", folder.encoded),

@@ -40,8 +40,9 @@ struct ClaimReview: LeaderDuty {
                 UserQuery(claims.holder), deadline: deadline
             ).found
         else { return }
+        let version = self.lead.cluster.versions?.current ?? .first
         let releases = try await self.lead.read { (view) throws(StoreError) in
-            try claims.releases(given: user, in: view)
+            try claims.releases(given: user, in: view, version: version)
         }
         for command in releases ?? [] {
             guard await self.lead.propose([command]) != nil else { return }

@@ -279,8 +279,8 @@ struct ProviderSignIn {
             }
             for old in before.teams where teams?.contains(old) == false {
                 for drive in try await cluster.drives(reachableBy: old.team, deadline: deadline) {
-                    let revoke = RevokeClaims(of: name, in: drive, keeping: teams)
-                    _ = try await cluster.submitIdempotent(revoke, deadline: deadline)
+                    try await cluster.revokeClaims(
+                        of: name, in: drive, keeping: teams, deadline: deadline)
                 }
             }
         } catch {

@@ -6,6 +6,7 @@ public struct HeldClaims: Sendable {
     public let holder: UserName
     let drive: BucketName
     private var bases: [ClaimBasis] = []
+    private var ids: Set<UInt64> = []
     /// The uploads whose destination has left the item whose grant allowed them.
     private var moved: [FileUpload] = []
 
@@ -35,12 +36,16 @@ public struct HeldClaims: Sendable {
             let found = try drive.find(
                 ItemPath(from: ItemNumber(rawValue: UInt64(clamping: number))))
             let all = try view.get(Tables.locks[name, ItemLocks.path(found.items)])?.locks ?? []
-            self.bases += all.filter { $0.holder == holder }.map(\.basis)
+            for lock in all where lock.holder == holder {
+                self.bases.append(lock.basis)
+                self.ids.insert(lock.claimID)
+            }
         }
         // `RevokeClaims` spares the owner's uploads.
         guard try drive.owner() != holder.owner else { return }
         for upload in try view.fileUploads(of: holder, in: name) {
             self.bases.append(upload.basis)
+            self.ids.insert(upload.claimID)
             guard upload.basis.grantedOn != .none else { continue }
             let items = try Self.destinations(of: upload, in: drive).joined()
             if !items.contains(where: { $0.number == upload.basis.grantedOn }) {
@@ -56,10 +61,12 @@ public struct HeldClaims: Sendable {
     /// - Parameter user: The holder's account, read after the claims. An earlier copy could lack a
     ///   team that they have just joined, and a valid claim would be released.
     /// - Throws: `StoreError` if a row can't be read.
-    public func releases(given user: User, in view: CatalogView) throws(StoreError) -> [AnyCommand]
+    public func releases(given user: User, in view: CatalogView, version: ClusterVersion)
+        throws(StoreError) -> [AnyCommand]
     {
         let revoke = RevokeClaims(
-            of: self.holder, in: self.drive, keeping: user.isActive ? user.teams : nil)
+            of: self.holder, in: self.drive, keeping: user.isActive ? user.teams : nil,
+            only: version >= .secondRelease ? self.ids.sorted() : nil)
         guard self.bases.allSatisfy(revoke.remains) else { return [AnyCommand(revoke)] }
         let drive = view.drive(self.drive)
         let subject = Subject(self.holder, teams: user.teams)

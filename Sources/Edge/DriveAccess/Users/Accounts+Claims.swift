@@ -13,7 +13,6 @@ extension Accounts {
     ///   the user and all their teams.
     func revokeClaims(of name: UserName, through teams: [UserName]? = nil) async {
         var brief = self
-        brief.credential = .clusterOperator
         brief.deadline = min(self.deadline, self.environment.now + Self.revocationTimeout)
         do {
             let user = try await brief.find(UserQuery(name))
@@ -22,7 +21,8 @@ extension Accounts {
                 let drives = try await brief.cluster.drives(
                     reachableBy: principal, deadline: brief.deadline)
                 _ = await drives.concurrentResults(limit: DriveAccess.maxCalls) { [brief] drive in
-                    try await brief.submit(RevokeClaims(of: name, in: drive, keeping: remaining))
+                    try await brief.cluster.revokeClaims(
+                        of: name, in: drive, keeping: remaining, deadline: brief.deadline)
                 }
             }
         } catch {
