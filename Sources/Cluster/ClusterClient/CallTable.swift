@@ -130,11 +130,12 @@ package enum CallTable {
     ///
     /// - Throws: `FormatError` if the command names the node that proposes it, but is malformed.
     package static func allows(command: [UInt8], from caller: Caller) throws(FormatError) -> Bool {
-        let (tag, hasStream) = CatalogCommand.peek(command)
+        let (tag, isBare) = CatalogCommand.peek(command)
         guard caller.hasAny(of: Self.callersByCommand[tag]) else { return false }
         // Command streams have no owner. With an edge's stream and sequence number, any command
-        // would return the stored outcome of the edge's command, or take its place.
-        if hasStream, !caller.hasAny(of: Self.callersByCommand[OpenCommandStream.rules.tag]) {
+        // would return the stored outcome of the edge's command, or take its place. And with audit
+        // entries, it would write to any drive's log.
+        if !isBare, !caller.hasAny(of: Self.callersByCommand[OpenCommandStream.rules.tag]) {
             return false
         }
         // Only a node that reads chunks for users may report the copies of others.

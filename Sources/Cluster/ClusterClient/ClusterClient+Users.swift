@@ -17,13 +17,16 @@ extension ClusterClient {
     /// - Throws: `ClusterError.unavailable` at the deadline, `.diskFull` if the group has no space,
     ///   or `.exceedsLimit` or `.malformed` if the result is a refusal.
     package func submit<C: Command>(
-        _ command: C, with secret: String, deadline: Instant, check: CommandGuard? = nil
+        _ command: C, with secret: String, audit: CommandAudit? = nil, deadline: Instant,
+        check: CommandGuard? = nil
     ) async throws(ClusterError) -> C.Outcome? {
         guard let slot = command.slot, C.rules.isIdempotent else {
             brokenInvariant("a user's command belongs to a slot and is idempotent")
         }
-        try ClusterError.checkLimits(of: command)
-        let bytes = CatalogCommand(command).encoded
+        var request = CatalogCommand(command)
+        request.audit = audit
+        try ClusterError.checkLimits(of: request)
+        let bytes = request.encoded
         let answer = try await self.callOwner(of: slot, as: CallClass(C.rules), deadline: deadline)
         {
             (group, timeouts) async throws(ClusterError) in
@@ -41,6 +44,13 @@ extension ClusterClient {
     package func deliver(_ notice: ShareNotice, deadline: Instant) async throws(ClusterError) {
         _ = try await self.submit(RecordShare(notice), deadline: deadline)
         _ = try await self.submit(ConfirmNotice(notice), deadline: deadline)
+    }
+
+    /// Moves entries that have the same slot and drive from their queue to the drive's audit log.
+    package func deliver(_ batch: [QueuedAudit], deadline: Instant) async throws(ClusterError) {
+        guard let first = batch.first else { return }
+        _ = try await self.submit(DeliverAudit(batch, to: first.drive), deadline: deadline)
+        _ = try await self.submit(ConfirmAudit(batch, of: first.slot), deadline: deadline)
     }
 
     /// Signs a user in at the leader of the user's group. Throws as `query` does.
@@ -138,7 +148,8 @@ extension ClusterClient {
     ) async throws(ClusterError) {
         var find = RevokeClaims(of: name, in: drive, keeping: teams)
         if self.versions?.current ?? .first >= .secondRelease { find.only = [] }
-        guard case .claimsSpared(let ids) = try await self.submitIdempotent(find, deadline: deadline),
+        guard
+            case .claimsSpared(let ids) = try await self.submitIdempotent(find, deadline: deadline),
             let user = try await self.query(UserQuery(name), deadline: deadline).found
         else { return }
         let revoke = RevokeClaims(

@@ -26,7 +26,11 @@ package enum ClusterError: Error, Equatable, Sendable {
     /// Creates the error for a command that its group has refused.
     init(refusal: CommandRefusal) {
         let reason = "a command was refused: \(refusal)"
-        self = refusal == .overBudget ? .exceedsLimit(reason) : .malformed(reason)
+        if refusal == .auditQueueFull {
+            self = .unavailable(reason)
+        } else {
+            self = refusal == .overBudget ? .exceedsLimit(reason) : .malformed(reason)
+        }
     }
 
     /// Throws `.exceedsLimit` unless a message of this node can be decoded. Only decoders check

@@ -239,29 +239,6 @@ struct FilesRequest: DriveRequest {
         }
     }
 
-    /// Records a change to an account in the audit log, asynchronously.
-    ///
-    /// - Parameter drive: The drive whose log gets the entry, or `nil` for the account's own.
-    func audit(
-        _ action: AuditAction, _ account: UserName, _ changes: [AccountChange] = [],
-        in drive: BucketName? = nil, details: AuditDetails = [:]
-    ) {
-        self.audit(
-            action, name: AccountChange.text(changes, of: account.text), in: drive ?? account.drive,
-            details: details)
-    }
-
-    /// Adds an entry to a drive's audit log, asynchronously.
-    func audit(
-        _ action: AuditAction, name: String, in drive: BucketName, details: AuditDetails = [:]
-    ) {
-        guard let user = self.signedIn?.user.name else { return }
-        let entry = AuditEntry(
-            action, by: user, from: self.origin, at: self.drives.environment.wallClock, name: name,
-            details: details)
-        self.drives.reads.note(entry, in: drive, on: self.exchange.loop)
-    }
-
     // MARK: Request body
 
     private static let documentLimitBytes = 64 << 10

@@ -13,7 +13,7 @@ import Wire
         let commands: [any Command] = [
             work.advance, work.report, FingerprintTests.recordHash, FingerprintTests.recordIDs,
             DeliverAudit([QueuedAuditTests.sample], to: ada.drive),
-            ConfirmAudit([QueuedAuditTests.sample], of: photos),
+            ConfirmAudit([QueuedAuditTests.sample], of: photos.slot),
             OpenCommandStream(client),
             create(photos), DeleteBucket(photos), RaiseURLEpoch(of: photos),
             SetBucketTags(bucket: photos, value: [1, 2]),

@@ -12,7 +12,7 @@ import Wire
         ClusterVersion.bucketTags.rawValue: ["command 116 ", "query 115 ", "row 72"],
         ClusterVersion.secondRelease.rawValue: [
             "grantee 4 ", "encrypted-url ", "unknown-age 101 ",
-            "command 85 ", "command 86 ", "row 183",
+            "command 85 ", "command 86 ", "row 183", "row 186", "row 187",
             "command 147 ", "command 228 ", "command 237 ", "command 238 ", "command 239 ",
             "command 243 ", "command 244 ", "query 243 ", "query 244 ", "row 180", "row 181",
             "row 182", "command 157 ", "user-lock 200 ", "folder-mode 92 ",
@@ -38,6 +38,8 @@ import Wire
         let revoke = RevokeClaims(of: ada, in: ada.drive, keeping: nil, only: [7])
         let audited = QueuedAuditTests.carriers.map { Self.format("audited", $0.encoded) }
         return audited + [
+            Self.format("audited", QueuedAuditTests.deletion.encoded),
+            Self.format("audited", CommandRefusal.auditQueueFull.encoded),
             Self.format("named-claims", AnyCommand(revoke).encoded),
             Self.format("named-claims", RevokeClaims.Outcome.claimsSpared([7]).encoded),
             Self.format("settings-changed", Array(refusal.bytes)),

@@ -68,6 +68,22 @@ import Testing
         try expectEqual(world.query(UserQuery(ada)).found?.keyEpoch, before.keyEpoch + 1)
     }
 
+    @Test func `the sign-in that takes a team away queues the entry for its log`() throws {
+        let (world, crew) = (try DriveWorld(), user("crew"))
+        try world.group.apply(operation: UsersTests.signIn(1))
+        try world.send(Self.link)
+        for teams in [[Membership(.editor, in: crew)], []] {
+            var create = CreateIdentitySession(
+                user: ada, identity: Self.id, token: UsersTests.token(6 + UInt8(teams.count)),
+                lifetimeSeconds: 60, options: SessionOptions(),
+                rights: MappedRights(isAdministrator: false, teams: teams))
+            create.auditsTeams = true
+            try world.send(create)
+        }
+        let queued = try world.group.view.queuedAudit(limit: 9)
+        expectEqual(queued.map { "\($0.event.action) \($0.drive)" }, ["memberRemoved crew"])
+    }
+
     @Test func `an outage of the provider extends the grace period by its length`() throws {
         let world = try DriveWorld()
         try world.send(ChangeUser(ada, UserChanges(isAdministrator: false)))

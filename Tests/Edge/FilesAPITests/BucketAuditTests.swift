@@ -31,6 +31,29 @@ import Testing
         }
     }
 
+    @Test func `an account event is recorded although its edge never learns of it`() throws {
+        try APIClient.run(nodeCount: 4, hasAllSlots: true) { ada, _ in
+            let testbed = ada.testbed
+            let leader = try await testbed.leader()
+            let edge = testbed[3] === leader ? 2 : 3
+            try await ada.at(edge).expect(204, "PUT branding", ["name": "Old"])
+            try await ada.wait(.seconds(2))
+            try await ada.at(edge).expect(200, "GET me")
+            testbed.simulator.network.partition(
+                testbed.others(than: testbed[edge]), from: [testbed[edge]], .oneWay)
+            let address = SimulatedClient.edge(of: testbed[edge])
+            async let lost = ada.at(edge).exchange(
+                "PUT", "/v1/branding", headers: [("Content-Type", "application/json")],
+                body: Array(#"{"name": "New"}"#.utf8), with: address)
+            try await ada.wait(.milliseconds(200))
+            testbed[edge].crash()
+            _ = try? await lost
+            try await ada.wait(.seconds(3))
+            expectEqual(try await ada.get("branding").string("name"), "New")
+            expectEqual(try await ada.auditLog("ada").count { $0.hasSuffix("all users") }, 2)
+        }
+    }
+
     @Test(arguments: [false, true])
     func `the newest entry of a published bucket says that it is public`(isUpgraded: Bool) throws {
         var settings = SimulatedClusterSettings()

@@ -12,8 +12,8 @@ struct AuditDelivery: DeliveryQueue {
     private static let timeout: Duration = .seconds(5)
 
     private let lead: LeaderContext
-    /// The bucket after which the next page begins, so that a long queue blocks no other.
-    private var last: BucketName?
+    /// The entry after whose queue the next page begins, so that a long queue blocks no other.
+    private var last: QueuedAudit?
 
     init(_ lead: LeaderContext) { self.lead = lead }
 
@@ -25,22 +25,18 @@ struct AuditDelivery: DeliveryQueue {
             try view.queuedAudit(after: last, limit: Self.rowsPerPage)
         }
         guard let rows else { return DeliveryPage() }
-        self.last = rows.count == Self.rowsPerPage ? rows.last?.bucket : nil
+        self.last = rows.count == Self.rowsPerPage ? rows.last : nil
         let batches = Dictionary(grouping: rows) { self.key(of: [$0]).id }.sorted {
             $0.key < $1.key
         }
         return DeliveryPage(items: batches.map(\.value), hasMore: last != nil || self.last != nil)
     }
 
-    /// A bucket has entries for several drives if its owner has changed.
     func key(of batch: [QueuedAudit]) -> (id: String, holder: String, target: String) {
-        ("\(batch[0].bucket) to \(batch[0].drive)", batch[0].drive.text, "")
+        ("\(batch[0].slot.rawValue) to \(batch[0].drive)", batch[0].drive.text, "")
     }
 
     func deliver(_ batch: [QueuedAudit]) async throws {
-        let cluster = self.lead.cluster
-        let deadline = self.lead.now + Self.timeout
-        _ = try await cluster.submit(DeliverAudit(batch, to: batch[0].drive), deadline: deadline)
-        _ = try await cluster.submit(ConfirmAudit(batch, of: batch[0].bucket), deadline: deadline)
+        try await self.lead.cluster.deliver(batch, deadline: self.lead.now + Self.timeout)
     }
 }

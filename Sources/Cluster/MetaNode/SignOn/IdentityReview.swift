@@ -104,17 +104,22 @@ struct IdentityReview: LeaderDuty {
     private func change(_ users: [User], maxAge: Duration, isUp: Bool, by clock: GroupClock) async {
         let meta = self.lead.meta
         let due = users.filter { $0.reviewed(maxAge: maxAge, isProviderUp: isUp, by: clock) != $0 }
+        let audits = self.lead.cluster.versions?.current ?? .first >= .secondRelease
         var rest = due[...]
         while !rest.isEmpty {
             let batch = rest.prefix(Self.usersPerEntry)
             rest = rest.dropFirst(batch.count)
             let seconds = UInt32(clamping: maxAge.components.seconds)
             let commands = batch.map {
-                AnyCommand(ReviewIdentity(of: $0.name, maxAgeSeconds: seconds, isProviderUp: isUp))
+                AnyCommand(
+                    ReviewIdentity(
+                        of: $0.name, maxAgeSeconds: seconds, isProviderUp: isUp, auditsTeams: audits
+                    ))
             }
             guard await self.lead.propose(commands, isUrgent: true) != nil else { return }
             for user in batch {
-                await ProviderSignIn.unlist(user, on: meta, deadline: self.lead.now + Self.timeout)
+                await ProviderSignIn.unlist(
+                    user, isAudited: audits, on: meta, deadline: self.lead.now + Self.timeout)
             }
         }
     }

@@ -69,9 +69,11 @@ struct ProviderSignIn {
             user: name, identity: self.id, token: token, lifetimeSeconds: lifetime,
             options: options, authenticated: authenticated,
             providerSession: self.record.session, rights: try await self.listInTeams(user),
-            profile: try await self.profile(of: user), isAgeUnknown: isAgeUnknown)
+            profile: try await self.profile(of: user), isAgeUnknown: isAgeUnknown,
+            auditsTeams: self.cluster.versions?.current ?? .first >= .secondRelease)
         guard try await self.submit(create) == .signedIn else { throw SignOnError.disabled }
-        await Self.unlist(user, on: self.provider.meta, deadline: self.deadline)
+        await Self.unlist(
+            user, isAudited: create.auditsTeams, on: self.provider.meta, deadline: self.deadline)
         if options.purpose == .reauthentication, authenticated == nil,
             self.flow.route == nil || isAgeUnknown && user.identity?.warned != nil
         {
@@ -264,7 +266,10 @@ struct ProviderSignIn {
 
     /// Takes a user off the lists of the teams that they have lost since `before`, and releases
     /// their locks and uploads there. None of these grants anything, so a failure is only logged.
-    static func unlist(_ before: User, on meta: MetaNode, deadline: Instant) async {
+    ///
+    /// - Parameter isAudited: Whether the command that removed them has recorded that.
+    static func unlist(_ before: User, isAudited: Bool, on meta: MetaNode, deadline: Instant) async
+    {
         guard let mapped = before.identity?.teams, !mapped.isEmpty else { return }
         let (cluster, name) = (meta.cluster, before.name)
         do {
@@ -272,6 +277,7 @@ struct ProviderSignIn {
             for team in mapped where teams?.contains(where: { $0.team == team }) == false {
                 let unlist = SetTeamMember(name, as: nil, in: team)
                 _ = try await cluster.submitIdempotent(unlist, deadline: deadline)
+                if isAudited { continue }
                 let event = AuditEntry(
                     .memberRemoved, by: .system, from: .provider, at: meta.clock.time,
                     name: name.text)

@@ -17,6 +17,15 @@ import Wire
     public private(set) var count: UInt32 = 1
     public internal(set) var details: AuditDetails = [:]
 
+    /// Returns the entry as a summary that also stands for the events of the previous one.
+    func replacing(_ last: AuditEntry?) -> AuditEntry {
+        guard let last else { return self }
+        var summary = self
+        let omitted = last.details[.omitted].flatMap { UInt64($0) } ?? 0
+        summary.details[.omitted] = "\(omitted &+ UInt64(last.count))"
+        return summary
+    }
+
     /// Whether the entry belongs to a change that the `ItemQuota` has charged, or undoes one.
     fileprivate var isPaidFor: Bool {
         let actions: [AuditAction] = [
@@ -140,23 +149,6 @@ extension OpenEntry {
         let hour = Timestamp(milliseconds: event.time.milliseconds / 3_600_000 * 3_600_000)
         let sender = ItemQuota.sender(event.user, kind: event.action.rawValue)
         let key = Tables.audit[drive, hour, (sender, .max)]
-        var summary = event
-        if let last = try self.view.get(key) {
-            let omitted = last.details[.omitted].flatMap { UInt64($0) } ?? 0
-            summary.details[.omitted] = "\(omitted &+ UInt64(last.count))"
-        }
-        try self.set(key, to: summary)
-    }
-
-    /// Queues the current command's entries for the audit log of the bucket's owner.
-    func queueAudit(_ events: [AuditEntry], about bucket: Bucket) {
-        guard let owner = UserName(bucket.owner.text) else { return }
-        for (ordinal, var event) in events.enumerated() {
-            event.time = self.now
-            let queued = QueuedAudit(
-                bucket: bucket.name, drive: owner.drive, position: self.version.position,
-                ordinal: UInt8(clamping: ordinal), event: event)
-            self.put(queued.key, queued)
-        }
+        try self.set(key, to: event.replacing(try self.view.get(key)))
     }
 }

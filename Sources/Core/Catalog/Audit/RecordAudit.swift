@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Appends events to a drive's audit log that no command in its group records itself: reads, which
-/// edges aggregate, copied links, and account changes.
+/// edges aggregate, copied links, and what must be logged before it happens.
 @Wire public struct RecordAudit: Command {
     public static let rules = CommandRules(tag: 83, scope: .dataGroups, proposer: .edge)
 

@@ -57,6 +57,12 @@ import Wire
         }
     }
 
+    /// Whether the command ends public access or deletes the policy.
+    var revokesAccess: Bool {
+        self.change == .publicAccessBlock(.all) || self.changes == [.acl(isPublic: false)]
+            || self.changes == [.policy(nil, isPublic: false)]
+    }
+
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var bucket = try entry.anyBucket(self.bucket),
             self.owner ?? bucket.owner == bucket.owner
@@ -78,7 +84,7 @@ import Wire
         entry.invalidateAccess(to: self.bucket)
         if bucket.settings.lifecycle != rules { try LifecycleScan.start(in: self.bucket, entry) }
         if self.reservesQuota { try entry.quotas.requireReservations(in: bucket) }
-        entry.queueAudit(self.audit, about: bucket)
+        try entry.auditQueue.add(self.audit, about: bucket)
         return .bucketConfigured
     }
 

@@ -50,7 +50,7 @@ import Wire
                 maxItems: self.maxItems))
         if self.reservesQuota { try entry.quotas.requireReservations(in: bucket) }
         entry.invalidate(.bucket(self.name))
-        entry.queueAudit(self.audit, about: bucket)
+        try entry.auditQueue.add(self.audit, about: bucket)
         return .bucketCreated
     }
 }

@@ -6,6 +6,8 @@ import Wire
     /// Lets the group detect a duplicate. It may be `nil` only if `operation.isIdempotent`.
     public let identity: CommandIdentity?
     public let operation: AnyCommand
+    /// What to record with the change. It needs `ClusterVersion.secondRelease`.
+    public var audit: CommandAudit?
 
     public init(identity: CommandIdentity? = nil, operation: AnyCommand) {
         self.identity = identity

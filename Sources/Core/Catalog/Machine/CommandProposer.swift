@@ -39,14 +39,14 @@ extension CatalogCommand {
         return try CatalogCommand(decoding: bytes).operation.proposer
     }
 
-    /// Returns an encoded command's tag, and whether an identity precedes it. If the input
-    /// is malformed, returns the unused tag 0.
-    public static func peek(_ bytes: [UInt8]) -> (tag: UInt8, hasStream: Bool) {
+    /// Returns an encoded command's tag, and whether it has neither identity nor audit entries. If
+    /// the input is malformed, returns the unused tag 0.
+    public static func peek(_ bytes: [UInt8]) -> (tag: UInt8, isBare: Bool) {
         var reader = ByteReader(bytes)
         do throws(FormatError) {
-            _ = try reader.readFieldCount(2, to: .max)
+            let fields = try reader.readFieldCount(2, to: .max)
             let identity = try reader.readOptionalMessage(CommandIdentity.self)
-            return (try reader.read(UInt8.self), identity != nil)
-        } catch { return (0, false) }
+            return (try reader.read(UInt8.self), identity == nil && fields == 2)
+        } catch { return (0, true) }
     }
 }

@@ -37,6 +37,8 @@ import Wire
     @Tag(3) case streamUnknown
     /// The group doesn't own the slot. The epoch is the latest it knows for the slot, or 0.
     @Tag(4) case slotNotOwned(Epoch)
+    /// Too many audit entries wait for a drive's group. See `AuditQueue`.
+    @Tag(252) case auditQueueFull
     /// The command's bucket must reserve quota first. Submit this, and then the command again.
     @Tag(253) case needsQuota(ReserveQuota)
     /// The command exceeded `CatalogLimits.rowsPerCommand`, `entryBytes` or a limit of a row, and
@@ -60,6 +62,7 @@ extension CommandRefusal: CustomStringConvertible {
         case .wrongGroup: "the command was sent to the wrong kind of group"
         case .streamUnknown: "the command stream is unknown or has expired"
         case .slotNotOwned(let epoch): "the group does not own the slot (epoch \(epoch.rawValue))"
+        case .auditQueueFull: "too many entries are waiting for the audit log"
         case .needsQuota: "the bucket has reserved too little quota"
         case .overBudget: "the command accessed too much data"
         case .invalidRow: "the command read or would have written an invalid row"

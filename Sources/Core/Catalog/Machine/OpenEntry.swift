@@ -91,6 +91,8 @@ public final class OpenEntry {
 
     // The per-domain writers. Each may call only those listed before it.
 
+    var notifications: Notifications { Notifications(entry: self) }
+    var auditQueue: AuditQueue { AuditQueue(entry: self) }
     var chunks: Chunks { Chunks(entry: self) }
     var quotas: Quotas { Quotas(entry: self) }
     var manifests: Manifests { Manifests(entry: self) }
@@ -98,7 +100,6 @@ public final class OpenEntry {
     var uploads: Uploads { Uploads(entry: self) }
     var secrets: Secrets { Secrets(entry: self) }
     var revocations: URLRevocations { URLRevocations(entry: self) }
-    var notifications: Notifications { Notifications(entry: self) }
     var slots: Slots { Slots(entry: self) }
     var slotRows: SlotRows { SlotRows(entry: self) }
     var system: SystemRows { SystemRows(entry: self) }
@@ -152,8 +153,7 @@ public final class OpenEntry {
         defer { self.charge(rows: self.rowsUsed - rowsBefore) }
         let result = try self.earlyResult(of: command)
         if let result { return self.output.results.append(result) }
-        let outcome =
-            if let rejection { rejection } else { try self.run(command.operation.command) }
+        let outcome = if let rejection { rejection } else { try self.run(command) }
         if let identity = command.identity { self.record(outcome, of: identity) }
         self.output.results.append(outcome)
     }
@@ -185,7 +185,8 @@ public final class OpenEntry {
         }
     }
 
-    private func run(_ command: any Command) throws(StoreError) -> CommandResult {
+    private func run(_ request: CatalogCommand) throws(StoreError) -> CommandResult {
+        let command = request.operation.command
         // Other commands access drive rows directly, so cached trees must be written first.
         try self.finishTrees(unless: command)
         self.versionBase = 0
@@ -199,6 +200,9 @@ public final class OpenEntry {
         if let refusal = command.scopeRefusal { return refusal }
         self.begin(command)
         let result = try command.result(in: self)
+        if let audit = request.audit, audit.result ?? result == result {
+            for new in audit.entries where new.slot == command.slot { try self.auditQueue.add(new) }
+        }
         if command is CopyObject { try self.runPlantedBug() }
         if CommandBug.dutyCrash.isPlanted, command is AuthorizeDeletions {
             throw .misuse("a planted bug crashes the leader")

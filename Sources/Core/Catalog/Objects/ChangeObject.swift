@@ -72,7 +72,7 @@ import Wire
             {
                 event.details[.changed]?.append(Self.bypassNote)
             }
-            entry.queueAudit([event], about: bucket)
+            try entry.auditQueue.add([event], about: bucket)
         }
         return .objectChanged
     }

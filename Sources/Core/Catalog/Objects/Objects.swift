@@ -37,7 +37,7 @@ struct Objects {
                     with: CommandResult(DeleteVersion.Outcome.bucketRefused(.versionLocked)))
             }
             if let event = deletion.audit, let row = try self.entry.bucket(bucket) {
-                self.entry.queueAudit([event], about: row)
+                try self.entry.auditQueue.add([event], about: row)
             }
         }
         try self.entry.manifests.releaseManifest(of: head, in: bucket)

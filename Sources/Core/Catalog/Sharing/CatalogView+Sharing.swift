@@ -25,11 +25,11 @@ extension CatalogView {
         return try self.ownedValues(Tables.notifications.all.from(start), limit: limit)
     }
 
-    /// Returns the first queued audit entries, of the buckets that follow `last`.
-    public func queuedAudit(after last: BucketName? = nil, limit: Int) throws(StoreError)
+    /// Returns the first queued audit entries, after those with the slot and drive of `last`.
+    public func queuedAudit(after last: QueuedAudit? = nil, limit: Int) throws(StoreError)
         -> [QueuedAudit]
     {
-        let start = last.flatMap { Tables.queuedAudit.prefix($0).keys.end }
+        let start = last.flatMap { Tables.queuedAudit.prefix($0.slot, $0.drive).keys.end }
         return try self.ownedValues(Tables.queuedAudit.all.from(start), limit: limit)
     }
 

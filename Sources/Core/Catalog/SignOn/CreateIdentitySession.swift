@@ -24,6 +24,8 @@ import Wire
     /// Whether the sign-in may stem from an old session at the provider, and so neither postpones
     /// nor ends a suspension. It needs `ClusterVersion.secondRelease`.
     public var isAgeUnknown: Bool = false
+    /// Whether lost teams are recorded in their logs. It needs `ClusterVersion.secondRelease`.
+    public var auditsTeams: Bool = false
 
     public typealias Outcome = CreateUserSession.Outcome
 
@@ -68,6 +70,7 @@ import Wire
         }
         try entry.audit(.signedIn, of: self.user, from: self.options.origin)
         try entry.auditProviderChanges(from: before, to: user)
+        if self.auditsTeams { try entry.auditLostTeams(from: before, to: user) }
         return .signedIn
     }
 }

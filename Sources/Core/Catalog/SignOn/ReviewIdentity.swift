@@ -10,6 +10,8 @@ import Wire
     @Label("of") public let name: UserName
     public let maxAgeSeconds: UInt32
     public let isProviderUp: Bool
+    /// Whether lost teams are recorded in their logs. It needs `ClusterVersion.secondRelease`.
+    public var auditsTeams: Bool = false
 
     public enum Outcome: UInt8, CommandOutcome {
         case userChanged = 52
@@ -25,6 +27,7 @@ import Wire
         guard user != before else { return .userChanged }
         try entry.set(user)
         try entry.auditProviderChanges(from: before, to: user)
+        if self.auditsTeams { try entry.auditLostTeams(from: before, to: user) }
         if before.identity?.warned == nil, user.identity?.warned != nil, user.isActive {
             let deadline = entry.now + LinkedIdentity.gracePeriod(ofMaxAge: maxAge)
             entry.notify(self.name, .signInDue, deadline: deadline)
@@ -43,6 +46,18 @@ extension OpenEntry {
             name: user.text, actors: [], time: self.now, first: self.version, last: self.version,
             count: 1, deadline: deadline)
         self.put(notification.topic, notification)
+    }
+
+    /// Records a user's removal in the log of each team that they have lost.
+    func auditLostTeams(from before: User, to user: User) throws(StoreError) {
+        let event = AuditEntry(
+            .memberRemoved, by: .system, from: .provider, at: self.now, name: user.name.text)
+        for old in before.teams where !user.teams.contains(where: { $0.team == old.team }) {
+            try self.auditQueue.add(
+                QueuedAudit(
+                    slot: user.name.slot, drive: old.team.drive, position: self.version.position,
+                    ordinal: 0, event: event))
+        }
     }
 
     /// Logs a suspension, its end, and a change of the administrator's right.

@@ -25,6 +25,7 @@ public enum RowSchema {
         Tables.listedUploads.kind, Tables.completedUploads.kind,
         Tables.chunks.kind, Tables.chunkQueues.kind, Tables.deletions.kind,
         Tables.pendingCopies.kind, Tables.fingerprints.kind, Tables.queuedAudit.kind,
+        Tables.auditBacklogs.kind, Tables.auditBacklogsByDrive.kind,
         // Drives.
         Tables.drives.kind, Tables.items.kind, Tables.itemLocations.kind,
         Tables.filesByContent.kind, Tables.thumbnails.kind, Tables.itemChanges.kind,

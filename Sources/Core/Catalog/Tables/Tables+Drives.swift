@@ -69,8 +69,14 @@ extension Tables {
         0x6a, section: 29, lifespan: { Lifespan(from: $0.time, for: CatalogLimits.auditLifetime) })
     /// A time, the `VersionID.position` of a command, and an ordinal among that command's entries.
     typealias AuditKey = Key3<InBucket, Descending<Timestamp>, Key2<Descending<UInt64>, UInt16>>
-    /// The entries about buckets that their owners' audit logs may not have yet.
-    static let queuedAudit = Table<Key3<InBucket, UInt64, UInt8>, QueuedAudit>(0xb7, section: 63)
+    /// The entries that drives' audit logs may not have yet. See `AuditQueue`.
+    static let queuedAudit = Table<
+        Key3<Slot, Escaped<BucketName>, Key2<UInt64, UInt8>>, QueuedAudit
+    >(0xb7, section: 63)
+    static let auditBacklogs = Table<Key2<Slot, Escaped<BucketName>>, AuditQueue.Backlog>(
+        0xba, section: 64,
+        indexes: { IndexEntries(keys: [Self.auditBacklogsByDrive[$0.1, $0.0, $1.sizeBytes]]) })
+    static let auditBacklogsByDrive = IndexTable<Key3<Escaped<BucketName>, Slot, UInt64>>(0xbb)
 
     // MARK: Background work
 

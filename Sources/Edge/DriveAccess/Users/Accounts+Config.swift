@@ -21,6 +21,9 @@ extension Accounts {
         let secret = field.flatMap { changes[$0] } ?? ""
         var change = ChangeConfig(
             section.name, values: changes.filter { $0.key != field || secret.isEmpty })
+        let names = changes.keys.sorted().joined(separator: ", ")
+        let events =
+            names.isEmpty ? [] : self.events(.configChanged, name: section.name, [.changed: names])
         for _ in 0..<Self.wrappingAttempts {
             if !secret.isEmpty {
                 change.wrappedSecret = try await self.cluster.generate(
@@ -28,12 +31,8 @@ extension Accounts {
                     deadline: self.deadline
                 ).wrapped
             }
-            switch try await self.submit(change) {
-            case .configChanged:
-                guard let user, !changes.isEmpty else { return }
-                let names = changes.keys.sorted().joined(separator: ", ")
-                return try await self.audit(
-                    .configChanged, name: section.name, [.changed: names], in: [user.drive])
+            switch try await self.submit(change, recording: events, on: .configChanged) {
+            case .configChanged: return
             case .invalidConfig(let problem): throw problem
             case .wrongMasterKey: continue
             case .limitReached: throw AccountError.masterKeyRotating

@@ -43,14 +43,12 @@ extension Accounts {
             let key = AccessKey(
                 id: id, owner: owner, state: .active, wrappedSecret: made.wrapped,
                 epoch: user?.keyEpoch ?? 0, scope: scope)
-            switch try await self.submit(CreateAccessKey(key)) {
-            case .accessKeyCreated:
-                let drives = self.user.map { [$0.drive] } ?? []
-                let expires = scope?.expires.map { "\($0.milliseconds)" }
-                try await self.audit(
-                    .accessKeyCreated, name: name, [.scope: scope?.summary, .expires: expires],
-                    in: drives)
-                return (id, String(repairing: made.revealed))
+            let expires = scope?.expires.map { "\($0.milliseconds)" }
+            let events = self.events(
+                .accessKeyCreated, name: name, [.scope: scope?.summary, .expires: expires])
+            let create = CreateAccessKey(key)
+            switch try await self.submit(create, recording: events, on: .accessKeyCreated) {
+            case .accessKeyCreated: return (id, String(repairing: made.revealed))
             case .wrongMasterKey: continue
             case .accessKeyTaken, .limitReached: throw AccountError.masterKeyRotating
             }
@@ -63,7 +61,8 @@ extension Accounts {
     /// - Throws: `.noSuchKey` unless it belongs to the owner.
     package func deleteAccessKey(_ id: AccessKeyID, of owner: OwnerID) async throws {
         let delete = DeleteOwnAccessKey(id, of: owner)
-        guard try await self.submit(delete) == .accessKeyDeleted
-        else { throw AccountError.noSuchKey }
+        let events = self.events(.accessKeyDeleted, name: id.text)
+        let outcome = try await self.submit(delete, recording: events, on: .accessKeyDeleted)
+        guard outcome == .accessKeyDeleted else { throw AccountError.noSuchKey }
     }
 }

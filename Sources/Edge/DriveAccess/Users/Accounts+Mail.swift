@@ -56,17 +56,27 @@ extension Accounts {
 
     /// Sends a share link to any addresses, or to none of them.
     ///
+    /// - Parameter title: The name of the link's item, for the audit log.
     /// - Throws: `.badEmail`, or `.tooMuchMail`.
-    package func send(_ link: ShareLink, from name: UserName, to emails: [String]) async throws {
+    package func send(
+        _ link: ShareLink, titled title: String, from name: UserName, to emails: [String]
+    ) async throws {
         try await self.requireMail()
-        try await self.queue(.shareLink(link.token, link.item), for: name, to: emails)
+        let item = link.item
+        let events = emails.flatMap {
+            self.events(.linkMailed, item: item.number, name: title, [.user: $0], in: [item.drive])
+        }
+        try await self.queue(.shareLink(link.token, item), for: name, to: emails, recording: events)
     }
 
-    private func queue(_ content: MailContent, for name: UserName, to emails: [String]) async throws
-    {
+    private func queue(
+        _ content: MailContent, for name: UserName, to emails: [String],
+        recording events: [Event] = []
+    ) async throws {
         let addresses = emails.compactMap { EmailAddress($0) }.filter { $0.mailbox != nil }
         guard !emails.isEmpty, addresses.count == emails.count else { throw AccountError.badEmail }
-        guard try await self.submit(QueueMail(content, for: name, to: addresses)) == .mailQueued
+        let mail = QueueMail(content, for: name, to: addresses)
+        guard try await self.submit(mail, recording: events, on: .mailQueued) == .mailQueued
         else { throw AccountError.tooMuchMail }
     }
 }

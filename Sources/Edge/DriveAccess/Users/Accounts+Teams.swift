@@ -53,17 +53,19 @@ extension Accounts {
     }
 
     /// Sets whether a team's editors may have share links, in each of its drives.
-    ///
-    /// - Returns: The drives.
-    package func allowMemberLinks(_ isOn: Bool, in team: UserName) async throws -> [BucketName] {
-        // The first command authorizes the caller, before anything reveals that the team exists.
-        _ = try await self.submit(AllowMemberLinks(isOn, in: team.drive, of: team))
-        _ = try await self.team(team)
-        let drives = try await self.drives(of: team)
-        for drive in drives where drive != team.drive {
-            _ = try await self.submit(AllowMemberLinks(isOn, in: drive, of: team))
+    package func allowMemberLinks(_ isOn: Bool, in team: UserName) async throws {
+        let text = AccountChange.text([isOn ? .memberLinksOn : .memberLinksOff], of: team.text)
+        func allow(in drive: BucketName) async throws {
+            _ = try await self.submit(
+                AllowMemberLinks(isOn, in: drive, of: team),
+                recording: self.events(.userChanged, name: text, in: [drive]), on: .memberLinksSet)
         }
-        return drives
+        // The first command authorizes the caller, before anything reveals that the team exists.
+        try await allow(in: team.drive)
+        _ = try await self.team(team)
+        for drive in try await self.drives(of: team) where drive != team.drive {
+            try await allow(in: drive)
+        }
     }
 
     /// Returns the setting of the team's first drive.
@@ -123,7 +125,8 @@ extension Accounts {
                 notifiesManagers: self.notifiesManagers())
         }
         let set = SetMembership(of: user, in: team, as: role)
-        switch try await self.submit(set) {
+        let events = try await self.events(of: set)
+        switch try await self.submit(set, recording: events, on: .membershipSet) {
         case .membershipSet: break
         // A removed user may still be on the team's list.
         case .noSuchUser: if role != nil { throw AccountError.noSuchUser(user) }
@@ -135,6 +138,46 @@ extension Accounts {
         if role == nil {
             try await self.list(user, as: nil, in: team)
         }
+    }
+
+    /// Releases the locks and uploads that a user's current account and teams no longer allow.
+    ///
+    /// Revoking access must not depend on the groups of other drives, so errors are ignored. A
+    /// claim that is missed can't be used, and its group's `ClaimReview` releases it.
+    ///
+    /// - Parameter teams: The teams whose drives and shares to visit, or `nil` to visit those of
+    ///   the user and all their teams.
+    func revokeClaims(of name: UserName, through teams: [UserName]? = nil) async {
+        var brief = self
+        brief.deadline = min(self.deadline, self.environment.now + Self.revocationTimeout)
+        do {
+            let user = try await brief.find(UserQuery(name))
+            let remaining = user.flatMap { $0.isDisabled || $0.isRemoved ? nil : $0.teams }
+            for principal in teams ?? [name] + (user?.teams.map(\.team) ?? []) {
+                let drives = try await brief.cluster.drives(
+                    reachableBy: principal, deadline: brief.deadline)
+                _ = await drives.concurrentResults(limit: DriveAccess.maxCalls) { [brief] drive in
+                    try await brief.cluster.revokeClaims(
+                        of: name, in: drive, keeping: remaining, deadline: brief.deadline)
+                }
+            }
+        } catch {
+            // `ClaimReview` releases the remaining claims.
+        }
+    }
+
+    static let revocationTimeout: Duration = .seconds(2)
+
+    /// Describes a new role for the user's log, and a removal also for the team's.
+    private func events(of set: SetMembership) async throws -> [Event] {
+        let own = self.events(
+            .userChanged, name: set.team.text, [.role: AuditDetails.text(set.role)],
+            in: [set.user.drive])
+        guard set.role == nil, !own.isEmpty else { return own }
+        // Anybody may leave any team, which must not let them write to any drive's log.
+        let teams = try await self.find(UserQuery(set.user))?.teams ?? []
+        guard teams.contains(where: { $0.team == set.team }) else { return own }
+        return own + self.events(.memberRemoved, name: set.user.text, in: [set.team.drive])
     }
 
     /// Returns whether a team's managers are notified of the roles that the caller gives.

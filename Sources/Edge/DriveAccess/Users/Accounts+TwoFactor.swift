@@ -36,7 +36,9 @@ extension Accounts {
                 wrappedSecret: made.wrapped, recoveryCodes: recovery.map { TokenHash(of: $0) },
                 lastStep: step)
             let set = SetTwoFactor(factor, of: user)
-            switch try await self.submit(set) {
+            let events = self.events(
+                .twoFactorChanged, name: user.text, [.twoFactor: "on"], in: [user.drive])
+            switch try await self.submit(set, recording: events, on: .twoFactorSet) {
             case .twoFactorSet: return recovery
             case .noSuchUser: throw AccountError.noSuchUser(user)
             case .wrongMasterKey: continue

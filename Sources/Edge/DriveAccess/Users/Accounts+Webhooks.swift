@@ -52,10 +52,9 @@ extension Accounts {
                 id, on: folder.number, by: subject, epoch: epoch,
                 url: encrypted == nil ? url : Webhook.origin(of: url), wrappedSecret: wrapped,
                 encryptedURL: encrypted)
-            switch try await self.submit(create) {
-            case .webhookCreated:
-                try await self.audit(.webhookCreated, of: id, to: url, by: subject.user)
-                return (id, "whsec_" + Base64.encode(secret))
+            let events = self.events(.webhookCreated, of: id, to: url, by: subject.user)
+            switch try await self.submit(create, recording: events, on: .webhookCreated) {
+            case .webhookCreated: return (id, "whsec_" + Base64.encode(secret))
             case .wrongMasterKey: continue
             case .noSuchFolder: throw DriveRefusal.noSuchItem
             case .tooManyWebhooks: throw AccountError.tooManyWebhooks
@@ -94,21 +93,23 @@ extension Accounts {
     package func change(_ webhook: Webhook, _ action: ChangeWebhook.Action) async throws
         -> VersionID?
     {
-        let outcome = try await self.submit(ChangeWebhook(action, webhook.id, of: webhook.creator))
+        let change = ChangeWebhook(action, webhook.id, of: webhook.creator)
         if action == .delete {
-            // A repeated command finds nothing to delete.
-            try await self.audit(
+            let events = self.events(
                 .webhookDeleted, of: webhook.id, to: webhook.url, by: webhook.creator)
+            // A repeated command finds nothing to delete.
+            _ = try await self.submit(change, recording: events, on: nil)
             return nil
         }
+        let outcome = try await self.submit(change)
         guard case .webhookChanged(let test) = outcome else { throw AccountError.noSuchWebhook }
         return test
     }
 
-    private func audit(
+    private func events(
         _ action: AuditAction, of id: WebhookID, to url: String, by creator: UserName
-    ) async throws {
-        try await self.audit(
+    ) -> [Event] {
+        self.events(
             action, name: Webhook.host(of: url), in: Set([creator.drive, id.drive]).sorted())
     }
 }

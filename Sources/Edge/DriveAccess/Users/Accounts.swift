@@ -54,13 +54,13 @@ package struct Accounts: Sendable {
         try await self.cluster.query(query, deadline: self.deadline).found
     }
 
-    func submit<C: Command>(_ command: C) async throws -> C.Outcome {
+    func submit<C: Command>(_ command: C, audit: CommandAudit? = nil) async throws -> C.Outcome {
         switch self.credential {
         case .clusterOperator:
             return try await self.cluster.submitIdempotent(command, deadline: self.deadline)
         case .signedInUser(let secret):
             let outcome = try await self.cluster.submit(
-                command, with: secret, deadline: self.deadline
+                command, with: secret, audit: audit, deadline: self.deadline
             ) { [authorization] () throws(ClusterError) in try authorization?.requireClient() }
             if let outcome {
                 self.authorization?.noteWrite()
@@ -68,25 +68,6 @@ package struct Accounts: Sendable {
             }
         }
         throw AccountError.forbidden
-    }
-
-    /// Writes an entry to the audit log of each drive, and waits until all are committed.
-    ///
-    /// Operations that grant access to a drive call this before the role or secret is handed out,
-    /// so that no such access goes unlogged. The operator's actions are not logged.
-    func audit(
-        _ action: AuditAction, name: String, _ details: AuditDetails = [:], in drives: [BucketName],
-        notifiesManagers: Bool = false
-    ) async throws {
-        guard let user, let origin else { return }
-        let entry = AuditEntry(
-            action, by: user, from: origin, at: self.environment.wallClock, name: name,
-            details: details)
-        for drive in drives {
-            _ = try await self.cluster.submit(
-                RecordAudit([entry], in: drive, notifiesManagers: notifiesManagers),
-                deadline: self.deadline)
-        }
     }
 
     /// Returns the drives that a user or team owns, including transferred ones.
@@ -137,7 +118,8 @@ package struct Accounts: Sendable {
             let create = CreateUser(
                 name: name, isAdministrator: user.isAdministrator, password: record,
                 wrappedKey: key, quotaBytes: user.quotaBytes)
-            switch try await self.submit(create) {
+            let events = self.events([.created], of: name)
+            switch try await self.submit(create, recording: events, on: .userCreated) {
             case .userCreated: return true
             case .nameTaken: throw AccountError.nameTaken(name)
             case .limitReached: throw AccountError.masterKeyRotating
@@ -179,7 +161,9 @@ package struct Accounts: Sendable {
             try await self.audit(.emailChanged, name: name.text, in: [name.drive])
         }
         let change = ChangeUser(name, changes)
-        guard try await self.submit(change) == .userChanged else {
+        let events = isNew ? [] : self.events(AccountChange.all(in: changes), of: name)
+        guard try await self.submit(change, recording: events, on: .userChanged) == .userChanged
+        else {
             throw AccountError.noSuchUser(name)
         }
         if changes.isDisabled == true { await self.revokeClaims(of: name) }
@@ -205,20 +189,27 @@ package struct Accounts: Sendable {
     }
 
     package func setBranding(_ branding: Branding) async throws {
-        _ = try await self.submit(SetBranding(branding))
+        let events = self.events([.branding], of: nil)
+        _ = try await self.submit(SetBranding(branding), recording: events, on: .brandingSet)
     }
 
     package func changePolicy(_ change: ChangeAccountPolicy) async throws {
-        _ = try await self.submit(change)
+        var noted: [AccountChange] = []
+        if let isOn = change.hasDirectory { noted.append(isOn ? .directoryOn : .directoryOff) }
+        if let isOn = change.requiresTwoFactor {
+            noted.append(isOn ? .twoFactorRequired : .twoFactorOptional)
+        }
+        let events = self.events(noted, of: nil)
+        _ = try await self.submit(change, recording: events, on: .policyChanged)
     }
 
     /// Sets the quota of a user's drive in bytes, or removes it if `quotaBytes` is `nil`.
     ///
     /// - Throws: `.noSuchUser`.
     package func setQuota(_ quotaBytes: UInt64?, of name: UserName) async throws {
-        do {
-            try await self.setQuota(quotaBytes, of: name.drive)
-        } catch AccountError.noSuchDrive {
+        let set = SetQuota(quotaBytes, of: name.drive)
+        let events = self.events([.quota], of: name, [.quota: AuditDetails.text(quotaBytes)])
+        guard try await self.submit(set, recording: events, on: .quotaSet) == .quotaSet else {
             throw AccountError.noSuchUser(name)
         }
     }
@@ -265,7 +256,10 @@ package struct Accounts: Sendable {
         }
         let transferred = try await self.transferBuckets(of: name, to: newOwner)
         let remove = RemoveUser(name, newOwner: newOwner)
-        guard try await self.submit(remove) == .userRemoved else {
+        // The account's own log is deleted or transferred with its drive.
+        let events = self.events(.userRemoved, name: name.text)
+        guard try await self.submit(remove, recording: events, on: .userRemoved) == .userRemoved
+        else {
             throw AccountError.noSuchUser(name)
         }
         await self.revokeClaims(of: name)
@@ -286,12 +280,12 @@ package struct Accounts: Sendable {
         let buckets = try await self.cluster.buckets(of: name.owner, deadline: self.deadline)
         var transferred: [(BucketName, UserName)] = []
         for bucket in buckets.filter({ !$0.isDrive }).map(\.name) {
-            if newOwner == nil,
-                try await self.submit(TransferBucket(bucket, from: name, to: nil))
-                    != .bucketNotEmpty
-            {
-                try await self.audit(.bucketDeleted, name: bucket.text, in: logs)
-                continue
+            if newOwner == nil {
+                let outcome = try await self.submit(
+                    TransferBucket(bucket, from: name, to: nil),
+                    recording: self.events(.bucketDeleted, name: bucket.text, in: logs),
+                    on: .bucketTransferred)
+                if outcome != .bucketNotEmpty { continue }
             }
             try await self.audit(
                 .bucketTransferred, name: bucket.text, [.user: recipient.text], in: logs)
@@ -380,7 +374,8 @@ package struct Accounts: Sendable {
     package func setPassword(_ password: String, of name: UserName) async throws {
         try await self.requirePasswordUser(name)
         let set = SetPassword(try await self.record(of: password), of: name)
-        switch try await self.submit(set) {
+        let events = self.events(.passwordChanged, name: name.text, in: [name.drive])
+        switch try await self.submit(set, recording: events, on: .passwordSet) {
         case .passwordSet: break
         case .noSuchUser: throw AccountError.noSuchUser(name)
         case .hasIdentity: throw AccountError.noPassword
@@ -402,17 +397,30 @@ package struct Accounts: Sendable {
             random: self.environment.randomBytes(BearerToken.randomBytes))
         let invite = InviteUser(
             name, token: TokenHash(of: secret.text), lifetimeSeconds: Self.invitationSeconds)
-        switch try await self.submit(invite) {
+        // A new user has no password to reset.
+        let known = isReset && self.user != nil ? await self.knownDrives(of: name) : []
+        let events = self.events(.passwordReset, name: name.text, in: known)
+        switch try await self.submit(invite, recording: events, on: .userInvited) {
         case .userInvited: break
         case .noSuchUser: throw AccountError.noSuchUser(name)
         case .hasIdentity: throw AccountError.noPassword
         }
-        // A new user has no password to reset.
         if isReset {
-            let drives = try await self.drives(of: name)
+            let drives = try await self.drives(of: name).filter { !known.contains($0) }
             try await self.audit(.passwordReset, name: name.text, in: drives)
         }
         return secret
+    }
+
+    /// Returns a user's drives, or only their own if another group is unavailable, which must not
+    /// prevent a revocation.
+    private func knownDrives(of name: UserName) async -> [BucketName] {
+        var brief = self
+        brief.deadline = min(self.deadline, self.environment.now + Self.revocationTimeout)
+        do {
+            let drives = try await brief.drives(of: name)
+            return Array(drives.prefix(CatalogLimits.auditEntriesPerCommand))
+        } catch { return [name.drive] }
     }
 
     /// Sets the password of an invited user.

@@ -1,4 +1,5 @@
 import Catalog
+import DriveAccess
 import Formats
 import Primitives
 

@@ -138,16 +138,8 @@ enum ShareLinkOperations {
             $0.text ?? ""
         }
         let (item, subject) = (try await request.find(file).item, try request.subject)
-        try await request.accounts.send(listed.link, from: subject.user, to: emails)
-        let entries = emails.map {
-            AuditEntry(
-                .linkMailed, by: subject.user,
-                from: subject.origin ?? RequestOrigin(address: request.address, label: ""),
-                at: request.drives.environment.wallClock, item: item.number,
-                name: item.number == .root ? file.drive.text : item.name.description,
-                details: [.user: $0])
-        }
-        _ = try await request.submit(RecordAudit(entries, in: file.drive))
+        let title = item.number == .root ? file.drive.text : item.name.description
+        try await request.accounts.send(listed.link, titled: title, from: subject.user, to: emails)
         await request.respond(.noContent)
     }
 

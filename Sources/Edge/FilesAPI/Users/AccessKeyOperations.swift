@@ -63,7 +63,6 @@ enum AccessKeyOperations {
             throw AccountError.noSuchKey
         }
         try await request.accounts.deleteAccessKey(id, of: user.owner)
-        request.audit(.accessKeyDeleted, name: id.text, in: user.drive)
         await request.respond(.noContent)
     }
 }

@@ -37,9 +37,6 @@ enum BrandingOperations {
         }
         try await request.accounts.setBranding(branding)
         request.users.directory.forgetBrand()
-        request.audit(
-            .userChanged, name: AccountChange.text([.branding], of: "all users"),
-            in: try request.user.drive)
         await request.respond(.noContent)
     }
 }

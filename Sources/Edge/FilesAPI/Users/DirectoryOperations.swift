@@ -53,16 +53,6 @@ enum DirectoryOperations {
         try await request.accounts.changePolicy(change)
         request.users.directory.forgetPolicy()
         if let session = request.signedIn?.session { request.users.forget(session.token) }
-        var noted: [AccountChange] = []
-        if let isOn = change.hasDirectory { noted.append(isOn ? .directoryOn : .directoryOff) }
-        if let isOn = change.requiresTwoFactor {
-            noted.append(isOn ? .twoFactorRequired : .twoFactorOptional)
-        }
-        if !noted.isEmpty {
-            request.audit(
-                .userChanged, name: AccountChange.text(noted, of: "all users"),
-                in: try request.user.drive)
-        }
         await request.respond(.noContent)
     }
 }

@@ -53,7 +53,6 @@ enum MailOperations {
         let secret = try await request.document().requiredText("token", limitBytes: 256)
         try await request.accounts.confirmEmail(of: signedIn.user.name, token: secret)
         request.users.forget(signedIn.session.token)
-        request.audit(.userChanged, signedIn.user.name, [.profile])
         await request.respond(.noContent)
     }
 

@@ -87,12 +87,7 @@ enum TeamOperations {
             throw Refusal.invalid("display_name", "display_name or member_links is required")
         }
         if let title { try await request.accounts.renameTeam(name, to: title) }
-        if let isOn = memberLinks {
-            let text = AccountChange.text([isOn ? .memberLinksOn : .memberLinksOff], of: name.text)
-            for drive in try await request.accounts.allowMemberLinks(isOn, in: name) {
-                request.audit(.userChanged, name: text, in: drive)
-            }
-        }
+        if let memberLinks { try await request.accounts.allowMemberLinks(memberLinks, in: name) }
         await request.respond(.noContent)
     }
 
@@ -121,9 +116,6 @@ enum TeamOperations {
         _ role: DriveRole?, of user: UserName, in team: UserName, _ request: FilesRequest
     ) async throws {
         try await request.accounts.setRole(role, of: user, in: team)
-        // Log it in both the team's drive, for its managers, and the user's.
-        if role == nil { request.audit(.memberRemoved, user, in: team.drive) }
-        request.audit(.userChanged, team, in: user.drive, details: [.role: AuditDetails.text(role)])
         await request.respond(.noContent)
     }
 

@@ -33,7 +33,6 @@ enum TwoFactorOperations {
         }
         let code = try document.requiredText("code", limitBytes: 64)
         let recovery = try await request.accounts.setTwoFactor(secret, code: code, of: user)
-        request.audit(.twoFactorChanged, user, details: [.twoFactor: "on"])
         await request.respond(.ok, RecoveryCodesDocument(recoveryCodes: recovery))
     }
 

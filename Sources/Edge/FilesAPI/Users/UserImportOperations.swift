@@ -24,9 +24,6 @@ enum UserImportOperations {
             file = await file.added(
                 to: request.accounts, until: request.exchange.loop.now + Self.maxTime)
         }
-        for row in file.rows where row.status == .created {
-            if let name = UserName(row.name) { request.audit(.userChanged, name, [.created]) }
-        }
         let rows = file.rows.map {
             UserImportDocument.Row(
                 row: $0.number, username: $0.name, status: "\($0.status)", detail: $0.detail,

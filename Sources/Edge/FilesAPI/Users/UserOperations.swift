@@ -31,7 +31,6 @@ enum UserOperations {
         let name = user.name
         try await request.accounts.change(name, changes)
         request.users.forget(signedIn.session.token)
-        request.audit(.userChanged, name, [.profile])
         changes.apply(to: &user)
         await request.respond(.ok, self.describe(user))
     }
@@ -43,7 +42,6 @@ enum UserOperations {
         let password = try document.requiredText("password")
         try await SessionOperations.reauthenticate(request, by: "current_password", in: document)
         try await request.accounts.setPassword(password, of: user)
-        request.audit(.passwordChanged, user)
         // The two-factor code is now used up, so the client must sign in with the next one.
         guard try document.text("code") == nil else { return await request.respond(.noContent) }
         let signIn = UserAuthenticator.SignIn(
@@ -72,7 +70,6 @@ enum UserOperations {
         try await request.accounts.create(user)
         let invitation =
             user.password == nil ? try await self.invite(user.name, isReset: false, request) : nil
-        request.audit(.userChanged, user.name, [.created])
         await request.respond(
             .created, NewUserDocument(username: user.name.text, invitation: invitation))
     }
@@ -107,23 +104,8 @@ enum UserOperations {
         }
         let quota = try document.number("quota_bytes")
         try await request.accounts.change(name, changes)
-        let hasQuota = document.has("quota_bytes")
-        if hasQuota { try await request.accounts.setQuota(quota, of: name) }
-        request.audit(
-            .userChanged, name, self.noted(changes) + (hasQuota ? [.quota] : []),
-            details: [.quota: hasQuota ? AuditDetails.text(quota) : nil])
+        if document.has("quota_bytes") { try await request.accounts.setQuota(quota, of: name) }
         await request.respond(.noContent)
-    }
-
-    private static func noted(_ changes: UserChanges) -> [AccountChange] {
-        var noted: [AccountChange] = []
-        if let isAdministrator = changes.isAdministrator {
-            noted.append(isAdministrator ? .promoted : .demoted)
-        }
-        if let isDisabled = changes.isDisabled { noted.append(isDisabled ? .disabled : .enabled) }
-        if changes.mayCreateBuckets != nil { noted.append(.buckets) }
-        if changes.displayName != nil || changes.email != nil { noted.append(.profile) }
-        return noted
     }
 
     static func remove(_ request: FilesRequest) async throws {
@@ -133,8 +115,6 @@ enum UserOperations {
         }
         let newOwner = try self.newOwner(request)
         try await request.accounts.remove(name, newOwner: newOwner)
-        // The account's own log is deleted or transferred with its drive.
-        request.audit(.userRemoved, name, in: try request.user.drive)
         await request.respond(.noContent)
     }
 
