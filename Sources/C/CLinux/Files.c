@@ -68,8 +68,7 @@ int holdfast_disable_atime(int descriptor) {
     return flags < 0 || fcntl(descriptor, F_SETFL, flags | O_NOATIME) < 0 ? -errno : 0;
 }
 
-// In Linux 5.9 to 6.10, RWF_NOWAIT starts no I/O at all, so it is safe without cachestat.
-static bool nowait_may_start_io(void) {
+bool holdfast_nowait_may_start_io(void) {
     struct utsname name;
     int major, minor;
     if (uname(&name) != 0 || sscanf(name.release, "%d.%d", &major, &minor) != 2) return true;
@@ -80,7 +79,7 @@ bool holdfast_lacks_pages(int descriptor, uint64_t offset, uint64_t length) {
     // cachestat(2), which Debian 12's headers lack. The first count is of cached pages.
     enum { cachestat_number = 451 };
     uint64_t range[2] = {offset, length}, counts[5], page = (uint64_t)getpagesize();
-    if (syscall(cachestat_number, descriptor, range, counts, 0) < 0) return nowait_may_start_io();
+    if (syscall(cachestat_number, descriptor, range, counts, 0) < 0) return false;
     return counts[0] < (offset + length + page - 1) / page - offset / page;
 }
 

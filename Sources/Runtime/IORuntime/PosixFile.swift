@@ -7,8 +7,6 @@ import Synchronization
 final class PosixFile: File {
     /// The maximum number of buffers per system call (IOV_MAX on Linux).
     private static let buffersPerWrite = 1024
-    /// How far ahead the kernel is assumed to read. Its defaults are 128 KiB to a few MiB.
-    private static let maxReadAheadBytes: UInt64 = 64 << 20
     private static let maxVisitedRanges = 1024
 
     private let number: Int32
@@ -18,8 +16,7 @@ final class PosixFile: File {
     private let direct = Mutex(Direct())
     /// Whether the file can be read without blocking, or `nil` before the first attempt.
     private let allowsCachedReads = Mutex<Bool?>(nil)
-    /// The pages that `read` has passed since they were cached. Any other page may carry the
-    /// kernel's mark for read-ahead, which makes its reader submit I/O, even with RWF_NOWAIT.
+    /// The pages that `read` has passed, which are probably cached.
     private let visited = Mutex(RangeSet<UInt64>())
 
     /// A second descriptor for the file, opened with O_DIRECT. Buffered reads stay coherent,
@@ -55,7 +52,6 @@ final class PosixFile: File {
         into buffer: UnsafeMutableRawBufferPointer, at offset: UInt64
     ) throws(FileError) -> Int {
         self.checkOpen()
-        self.forgetEvictedPages(beforeReading: offset..<offset + UInt64(buffer.count))
         var done = 0
         while done < buffer.count, let base = buffer.baseAddress {
             let count = pread(
@@ -72,28 +68,18 @@ final class PosixFile: File {
         return done
     }
 
-    /// A miss starts read-ahead, which may bring evicted pages back with a mark.
-    private func forgetEvictedPages(beforeReading range: Range<UInt64>) {
-        guard self.lacksPages(range) else { return }
-        let reach = RangeSet(range.lowerBound..<range.upperBound + Self.maxReadAheadBytes)
-        let ahead = self.visited.withLock { $0.intersection(reach) }
-        let evicted = RangeSet(ahead.ranges.filter(self.lacksPages))
-        self.visited.withLock { $0.subtract(evicted) }
-    }
-
-    private func lacksPages(_ range: Range<UInt64>) -> Bool {
-        holdfast_lacks_pages(self.number, range.lowerBound, UInt64(range.count))
-    }
-
     func mayBeCached(_ range: Range<UInt64>) -> Bool {
         self.checkOpen()
         let isAllowed = self.allowsCachedReads.withLock { allows -> Bool in
-            // Updating the access time could wait for the file system's journal.
-            if allows == nil { allows = holdfast_disable_atime(self.number) == 0 }
+            // Submitting I/O could wait for a hung disk's queue, and updating the access time for
+            // the file system's journal. No check of the cache helps: an eviction may follow it.
+            if allows == nil {
+                allows = !holdfast_nowait_may_start_io() && holdfast_disable_atime(self.number) == 0
+            }
             return allows == true
         }
-        // Even with RWF_NOWAIT, a miss may submit I/O, and then wait for a hung disk's queue.
-        return isAllowed && !self.lacksPages(range)
+        return isAllowed
+            && !holdfast_lacks_pages(self.number, range.lowerBound, UInt64(range.count))
             && self.visited.withLock { RangeSet(range).isSubset(of: $0) }
     }
 

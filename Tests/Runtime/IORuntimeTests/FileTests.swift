@@ -29,6 +29,17 @@ import Testing
         }
     }
 
+    @Test func `a loop may read a cached page only if the kernel would start no I/O`() async throws {
+        let kernel = ProcessInfo.processInfo.operatingSystemVersion
+        let isSafe = (509...610).contains(kernel.majorVersion * 100 + kernel.minorVersion)
+        try await Self.inDirectory { files, directory in
+            let file = try files.open("\(directory)/a", .create)
+            try file.write([1, 2, 3], at: 0)
+            _ = try file.read(3, at: 0)
+            #expect(file.mayBeCached(0..<3) == isSafe)
+        }
+    }
+
     @Test func `any number of buffers is written consecutively`() async throws {
         try await Self.inDirectory { files, directory in
             let file = try files.open("\(directory)/a", .openOrCreate)

@@ -98,6 +98,8 @@ void holdfast_unlock(int descriptor);
 int holdfast_preallocate(int descriptor, off_t offset, off_t length);
 int holdfast_punch_hole(int descriptor, off_t offset, off_t length);
 int holdfast_disable_atime(int descriptor);
+/// Whether a read with RWF_NOWAIT may submit I/O, which only Linux 5.9 to 6.10 rule out.
+bool holdfast_nowait_may_start_io(void);
 /// Whether the page cache is known to lack some of a range. Always false before Linux 6.5.
 bool holdfast_lacks_pages(int descriptor, uint64_t offset, uint64_t length);
 ssize_t holdfast_read_nowait(int descriptor, void *_Nullable bytes, size_t count, off_t offset);
