@@ -9,10 +9,11 @@ import Synchronization
 /// The admin listener of a process. A node that waits for its peers opens it early, and it stays
 /// open while that node starts, so that no liveness probe fails in between.
 package final class AdminPort: Sendable {
-    /// Until there is an API, the process is alive and everything else is unavailable.
+    /// Until there is an API, only `/healthz` passes, and only while the start makes progress.
     private final class Responder: HTTPResponder {
         let api = Mutex<AdminAPI?>(nil)
         let reason = Mutex<String>("starting")
+        let isStuck = Mutex<@Sendable () -> Bool>({ false })
 
         func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async {
             // A node may have an address that the cluster doesn't know, such as behind NAT. A URL
@@ -23,11 +24,18 @@ package final class AdminPort: Sendable {
             if let api = self.api.withLock({ $0 }) {
                 return await api.respond(to: request, exchange)
             }
+            if self.isStuck.withLock({ $0() }) {
+                return await HealthEndpoints.respond(
+                    notReady: "the start is stuck; check this node's disks", exchange)
+            }
             let isLiveness = String(repairing: request.head.path) == "/healthz"
             let reason = self.reason.withLock { $0 }
             await HealthEndpoints.respond(notReady: isLiveness ? nil : reason, exchange)
         }
     }
+
+    /// How long an empty node may work on its own disks before it counts as hung.
+    private static let maxLocalWork = Duration.seconds(600)
 
     private let responder = Responder()
     private let server = Mutex<HTTPServer?>(nil)
@@ -51,6 +59,13 @@ package final class AdminPort: Sendable {
         }
         self.server.withLock { $0 = started }
         return started
+    }
+
+    /// Fails the liveness probe after `maxLocalWork`, unless this is called again or there is an
+    /// API by then. An open port has passed the startup probe, so nothing else limits the start.
+    func noteProgress(in environment: any Environment) {
+        let deadline = environment.now + Self.maxLocalWork
+        self.responder.isStuck.withLock { $0 = { environment.now > deadline } }
     }
 
     /// Why there is no API yet.

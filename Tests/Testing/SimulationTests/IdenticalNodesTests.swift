@@ -102,6 +102,24 @@ struct IdenticalNodesTests {
         }
     }
 
+    @Test func `a disk that hangs in the first start fails only its own node's liveness`() throws {
+        try IdenticalNodes.run(count: 3, seed: 1) { nodes in
+            let (hung, waiting) = (nodes.machines[0], nodes.machines[1])
+            try nodes.start([hung])
+            try nodes.pass(.seconds(1))
+            hung.disk.state = .hung
+            try nodes.start(nodes.machines)
+            try nodes.pass(.seconds(5))
+            nodes.machines[2].crash()
+            nodes.isolate([waiting])
+            try nodes.pass(.seconds(500))
+            expectEqual(try nodes.probe("/healthz", of: hung), nil)
+            try nodes.pass(.seconds(120))
+            #expect(try nodes.probe("/healthz", of: hung)?.contains("stuck") == true)
+            expectEqual(try nodes.probe("/healthz", of: waiting), nil)
+        }
+    }
+
     /// Checks that machines are alive but get no identity, and that they name a peer.
     private static func expectWaiting(
         _ machines: ArraySlice<SimulatedNode>, for peer: String, _ nodes: IdenticalNodes

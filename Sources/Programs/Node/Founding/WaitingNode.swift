@@ -173,7 +173,9 @@ final class WaitingNode: Sendable {
     }
 
     private func send(_ request: FoundingRequest, to peer: SocketAddress) async -> FoundingAnswer {
-        await self.secret.send(request, to: peer, self.security, in: self.environment)
+        // Every call has a timeout, so waiting for peers never fails the liveness probe.
+        self.setup.admin.noteProgress(in: self.environment)
+        return await self.secret.send(request, to: peer, self.security, in: self.environment)
     }
 
     private func report(_ reason: String) {
