@@ -102,6 +102,20 @@ struct LongPassTests {
         }
     }
 
+    @Test(.long) func `an old snapshot ends when half of the disk's free space is gone`() throws {
+        try SyncStory.run { story in
+            let disk = story.ada.cluster.machines[0].disk
+            let (free, old) = (disk.freeBytes, try await story.holdSnapshot(forSeconds: 600))
+            let young = try await story.listDrive(from: 0)
+            for isKept in [true, false] {
+                disk.capacityBytes -= free / 3
+                try await story.pause(.seconds(10))
+                expectEqual(try await story.listDrive(from: old) == old, isKept)
+                #expect(try await story.listDrive(from: young) == young)
+            }
+        }
+    }
+
     @Test func `a snapshot waits for the reader of a large page`() throws {
         try SyncStory.run { story in
             _ = try await story.createFolders(100, in: story.openDrive())
@@ -154,6 +168,16 @@ extension SyncStory {
     fileprivate func listDrive(from snapshot: UInt64) async throws -> UInt64 {
         let page = try await self.send("GET", "tree/ada:1?snapshot=\(snapshot)")
         return try #require(UInt64(page.document?["snapshot"]?.text ?? ""))
+    }
+
+    /// Takes a snapshot, and keeps reading from it.
+    fileprivate func holdSnapshot(forSeconds seconds: Int) async throws -> UInt64 {
+        let snapshot = try await self.listDrive(from: 0)
+        for _ in 0..<seconds / 50 {
+            try await self.pause(.seconds(50))
+            try #require(await self.listDrive(from: snapshot) == snapshot)
+        }
+        return snapshot
     }
 
     fileprivate func openDrive() async throws -> RemoteFolder {

@@ -7,8 +7,9 @@ import Synchronization
 /// Keeps the snapshots of `SnapshotQuery`s, so that writers can't prolong a reader's pass.
 ///
 /// A snapshot keeps the store from reclaiming space, so it lasts only as long as a slow reader of
-/// its folder needs it. Dropping one is always safe: its reader goes on with a newer one.
-final class ReaderSnapshots: Sendable {
+/// its folder needs it, and the disk can spare the space. Dropping one is always safe: its reader
+/// goes on with a newer one.
+package final class ReaderSnapshots: Sendable {
     private struct Kept: Sendable {
         let id: UInt64
         let rows: any OrderedSnapshot
@@ -29,7 +30,8 @@ final class ReaderSnapshots: Sendable {
     private static let baseIdleTime = Duration.seconds(60)
     private static let idleTimePerRow = Duration.milliseconds(250)
     /// Beyond this age, only a user's oldest `maxOldPerUser` are kept. So one user can't keep many
-    /// versions of each row, and their slow devices finish in turn.
+    /// versions of each row, and their slow devices finish in turn. None is kept once half of the
+    /// space that the disk could spare at its creation is gone.
     private static let oldAge = Duration.seconds(600)
     private static let maxOldPerUser = 4
     private static let checkPeriod = Duration.seconds(2)
@@ -70,9 +72,13 @@ final class ReaderSnapshots: Sendable {
             Kept(
                 id: id, rows: rows, drive: query.drive, subject: query.subject, created: now,
                 itemCount: itemCount, expiry: now + Self.baseIdleTime))
-        meta.loop.spawn {
+        meta.spawn { meta in
+            // Bytes written would be the wrong measure: rewriting a row pins nothing more, so a
+            // co-editor could end snapshots that do no harm.
+            let floorBytes = meta.disk.spareBytes / 2
             while meta.states[group]?.generation == generation,
-                self.mayKeep(id, at: meta.environment.now)
+                self.mayKeep(
+                    id, at: meta.environment.now, hasSpace: meta.disk.spareBytes > floorBytes)
             {
                 do { try await meta.loop.sleep(for: Self.checkPeriod) } catch { break }
             }
@@ -99,15 +105,22 @@ final class ReaderSnapshots: Sendable {
         return page.folder.item.sums.map { Int(clamping: $0.files &+ $0.folders) }
     }
 
-    private func mayKeep(_ id: UInt64, at now: Instant) -> Bool {
+    private func mayKeep(_ id: UInt64, at now: Instant, hasSpace: Bool) -> Bool {
         let all = self.kept.withLock { $0 } ?? []
         guard let index = all.firstIndex(where: { $0.id == id }) else { return false }
         let kept = all[index]
-        let age = now - kept.created
-        let lifetime = Self.baseLifetime + Self.lifetimePerItem * kept.itemCount
-        guard now < kept.expiry, age < lifetime else { return false }
-        return age < Self.oldAge
-            || all[..<index].count { $0.subject.user == kept.subject.user } < Self.maxOldPerUser
+        let olderCount = all[..<index].count { $0.subject.user == kept.subject.user }
+        let lifetime = Self.lifetime(
+            itemCount: kept.itemCount, olderCount: olderCount, hasSpace: hasSpace)
+        return now < kept.expiry && now - kept.created < lifetime
+    }
+
+    /// Returns the age at which a snapshot ends even if it is being read.
+    ///
+    /// - Parameter olderCount: How many older snapshots its user has.
+    package static func lifetime(itemCount: Int, olderCount: Int, hasSpace: Bool) -> Duration {
+        guard hasSpace, olderCount < Self.maxOldPerUser else { return Self.oldAge }
+        return Self.baseLifetime + Self.lifetimePerItem * itemCount
     }
 
     private func find(_ id: UInt64?, for query: any SnapshotQuery) -> Kept? {

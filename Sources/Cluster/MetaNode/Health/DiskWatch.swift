@@ -39,6 +39,12 @@ final class DiskWatch {
 
     var space: DiskSpace { self.rule.space }
 
+    /// How much more the disk can take before writes are refused.
+    var spareBytes: UInt64 {
+        let (free, low) = (self.rule.freeBytes, self.rule.settings.lowSpaceBytes)
+        return self.space == .ample ? free - min(free, low) : 0
+    }
+
     func wrote(_ bytes: Int) { self.bytesSinceMeasured += UInt64(bytes) }
 
     func reported(_ space: DiskSpace, by peer: NodeID) { self.spaceOfPeers[peer] = space }
