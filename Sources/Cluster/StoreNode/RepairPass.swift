@@ -18,24 +18,38 @@ package struct RepairPass {
         var cost: Int { max(self.bytes, self.copies.count * (128 << 10)) }
     }
 
+    /// Where in the order of pending copies a pass begins. Only `all` includes conversions.
+    package enum Scope {
+        case all
+        case moves
+        /// Chunks that can't be read from their listed holders.
+        case searches
+
+        fileprivate var start: PendingCopyCursor? {
+            switch self {
+            case .all: nil
+            case .moves: .moves
+            case .searches: PendingCopyCursor(copyCount: .max - 1, key: PendingCopyCursor.moves.key)
+            }
+        }
+    }
+
     /// The copies that are listed but not started.
     package var batches: ArraySlice<Batch> = []
     /// When the pass restarts, because more urgent chunks may have appeared.
-    package let end: Instant
+    package var end: Instant
     /// The nodes that did not answer. They are skipped for the rest of the pass, so that they don't
     /// delay other repairs.
     package var silent: Set<NodeID> = []
     /// The listed chunks without any margin. They are looked up only if space is short.
     var urgent: Set<ChunkKey> = []
-    /// Whether the pass leaves out repairs and conversions.
-    let onlyMoves: Bool
+    let scope: Scope
     /// The unfinished groups and their cursors.
     private var cursors: [(group: GroupID, after: PendingCopyCursor?)]
 
-    package init(over groups: [GroupID], until end: Instant, onlyMoves: Bool = false) {
-        (self.end, self.onlyMoves) = (end, onlyMoves)
-        let start: PendingCopyCursor? = onlyMoves ? .moves : nil
-        self.cursors = groups.map { ($0, start) }
+    package init(over groups: [GroupID], until end: Instant, scope: Scope = .all) {
+        (self.end, self.scope) = (end, scope)
+        self.cursors = groups.map { ($0, scope.start) }
     }
 
     /// The next page to fetch, or `nil` if the pass is complete.
@@ -97,7 +111,7 @@ package struct RepairPass {
     /// Advances a group's cursor. `nil` finishes the group, after its last page or an error.
     package mutating func passed(_ group: GroupID, through place: PendingCopyCursor?) {
         self.cursors.removeAll { $0.group == group }
-        guard let place, !self.onlyMoves || place.copyCount != .max else { return }
+        guard let place, self.scope == .all || place.copyCount != .max else { return }
         self.cursors.append((group, place))
     }
 }

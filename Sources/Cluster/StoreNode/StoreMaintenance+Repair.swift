@@ -39,7 +39,13 @@ extension StoreMaintenance {
         if !pass.hasRepairs || pass.end <= environment.now {
             pass = RepairPass(
                 over: groups, until: environment.now + self.settings.repairPassDuration,
-                onlyMoves: pass.onlyMoves)
+                scope: pass.scope)
+        }
+        // If searches started over, lost chunks could use up every pass.
+        defer {
+            if pass.scope == .searches {
+                pass.end = environment.now + self.settings.repairPassDuration
+            }
         }
         window.limit(
             disks: self.store.onlineDisks.count { !$0.isDraining },

@@ -117,7 +117,8 @@ package final class StoreMaintenance: Sendable {
         var jitter = jitter
         var pause = Self.spread(self.settings.pullPeriod, &jitter)
         var pass = RepairPass(over: [], until: self.environment.now)
-        var moves = RepairPass(over: [], until: self.environment.now, onlyMoves: true)
+        var moves = RepairPass(over: [], until: self.environment.now, scope: .moves)
+        var searches = RepairPass(over: [], until: self.environment.now, scope: .searches)
         var window = RepairWindow(notBefore: self.environment.now)
         // The cluster isn't healthy until the first holdings check, which these polls request.
         var eagerUntil = self.environment.now + self.settings.pullPeriod * 2
@@ -148,10 +149,14 @@ package final class StoreMaintenance: Sendable {
                 }
             }
             if isQuiet { pause = Self.spread(self.settings.quietPullPeriod, &jitter) }
-            if await self.makeCopies(for: pending, &pass, &window) { pause = .zero }
+            let hasAdvanced = await self.makeCopies(for: pending, &pass, &window)
+            if hasAdvanced { pause = .zero }
             // Only moves free space on other stores, so they can't wait for hours of repairs.
-            if pass.canYield, HealthMonitor(self.cluster).isNearlyFull {
-                if await self.makeCopies(for: pending, &moves, &window) { pause = .zero }
+            let yields = pass.canYield && HealthMonitor(self.cluster).isNearlyFull
+            if yields, await self.makeCopies(for: pending, &moves, &window) { pause = .zero }
+            // Unreadable chunks come last, so a backlog that doesn't shrink would hide them.
+            if yields || !hasAdvanced && pass.hasRepairs {
+                if await self.makeCopies(for: pending, &searches, &window) { pause = .zero }
             }
         }
     }

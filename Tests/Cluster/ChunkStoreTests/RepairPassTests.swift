@@ -34,7 +34,7 @@ struct RepairPassTests {
         repairs.passed(group, through: Self.place(2, 1))
         #expect(repairs.canYield)
 
-        var moves = RepairPass(over: [group], until: end, onlyMoves: true)
+        var moves = RepairPass(over: [group], until: end, scope: .moves)
         #expect(moves.next?.after?.copyCount == 3)
         moves.passed(group, through: .conversions)
         #expect(moves.next?.group == nil)

@@ -1,4 +1,6 @@
 import Catalog
+import ChunkStore
+import Node
 import Placement
 import Primitives
 import SimulatedAPI
@@ -46,6 +48,38 @@ struct UnlistedRecordTests {
             for holder in holders { try Self.corrupt(object, on: holder) }
             try await object.sleep(12)
             #expect(!object.copies.isEmpty)
+        }
+    }
+
+    @Test func `a full store searches for a chunk although its backlog outlasts a pass`() throws {
+        var settings = CodedObject.settings(nodeCount: 4)
+        settings.chunkDisks = [13 << 20]
+        settings.maintenance.scanPeriod = .seconds(3_600)
+        settings.maintenance.holdingsCheckPeriod = .seconds(2)
+        // A pass has time for about two copies.
+        settings.maintenance.copiesPerPage = 1
+        settings.maintenance.repairRoundDuration = .microseconds(1)
+        settings.maintenance.repairPassDuration = .milliseconds(750)
+        try CodedObject.run(settings, isCoded: false, body: bytes(100_000)) { object in
+            let (cluster, holders) = (object.cluster, object.copies)
+            let disks = holders.map { $0.chunkDisks[0] }
+            disks[2].capacityBytes = disks[2].usedBytes
+            try await object.sleep(3)
+            _ = try await object.testbed.putLarge(28)
+            _ = try await Self.addCopy(of: object)
+            for disk in disks { disk.capacityBytes = disk.usedBytes + 500 << 10 }
+            try await object.sleep(3)
+            for holder in holders {
+                let store = try #require(cluster.node(on: holder)?.store)
+                _ = await cluster.run(on: holder) { try? await store.delete([object.chunk]) }
+                try await object.wait("the loss is noticed") {
+                    try await !object.row().holders.contains(cluster.nodeID(of: holder))
+                }
+            }
+            // The backlog takes what it may of this, and leaves the headroom.
+            disks[2].capacityBytes = disks[2].usedBytes + 1_500 << 10
+            try await object.wait("the chunk is found") { try await object.row().margin == 0 }
+            try await object.expectRead()
         }
     }
 
