@@ -55,6 +55,9 @@ let bans: [Ban] = [
             "Sources/Edge/EdgeNode/CacheNodeGate.swift",
         ]),
     Ban(pattern: #"@testable"#, reason: "tests see what `package` shows"),
+    Ban(
+        pattern: #"@_spi\(Testing\) import"#, reason: "only its owner may change that state",
+        allowedIn: ["Sources/Testing/"]),
     Ban(pattern: #"\b(TODO|FIXME|XXX|HACK)\b"#, reason: "nothing is left to do in the code"),
     Ban(
         pattern:

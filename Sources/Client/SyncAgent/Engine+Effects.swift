@@ -130,7 +130,6 @@ extension Engine {
         case .nameLater(let place): self.folder.unscanned.append(place)
         case .listing(let id): self.scanner.mark(id, .listing)
         case .subtree(let id): self.scanner.mark(id, .subtree)
-        case .contents: self.scanner.verify()
         }
     }
 
@@ -145,7 +144,7 @@ extension Engine {
         let hasRules = try onFolder { () throws(FileError) in try self.reloadRules() }
         guard self.scanner.isDirty else { return nil }
         let isFull = self.scanner.willScanAll
-        let changes = try self.scanner.scan { self.setup.inbox.isCancelled }
+        try self.scanner.scan { self.setup.inbox.isCancelled }
         // What an unmounted folder shows must never be committed.
         try Self.checkMounted(self.folder.tree, self.setup)
         let hasUnsynced = try onFolder { () throws(FileError) in
@@ -153,8 +152,8 @@ extension Engine {
             return try self.folder.tree.status(Array(SyncCore.unsynced.utf8)) != nil
         }
         return ScanResult(
-            changes: changes, fullDuration: isFull ? self.now - start : nil, hasRules: hasRules,
-            hasMissedLinks: self.scanner.hasMissedLinks, hasUnsynced: hasUnsynced)
+            fullDuration: isFull ? self.now - start : nil, hasRules: hasRules,
+            hasUnsynced: hasUnsynced)
     }
 
     /// Reads the ignore file if it may have changed, unless an editor is in the middle of a save.
@@ -184,7 +183,7 @@ extension Engine {
         self.ignoreFile = .some(status)
         let rules = SyncRules(patterns: patterns, excludedPaths: self.setup.excludedPaths)
         guard rules != self.trees.rules else { return true }
-        self.trees.setRules(rules)
+        self.core.observe(.rulesChanged(rules))
         self.scanner.mark(.root, .subtree)
         return true
     }

@@ -15,8 +15,7 @@ extension Engine {
             let name = try onFolder(setup.deviceName)
             setup.options.log(.notice("this device seems to have a clone, and is now \(name)"))
         }
-        self.trees.position.writer = writer
-        self.trees.position.cloneTag = try onFolder(setup.cloneTag)
+        self.core.observe(.cloned(writer: writer, tag: try onFolder(setup.cloneTag)))
         // After a crash, the next run must be able to fence what is sent under the new number.
         try self.commit()
     }

@@ -8,15 +8,13 @@ extension Engine {
     ///
     /// - Parameter keepsFolder: Whether the remote folder's number is still valid.
     func reset(keepsFolder: Bool, isRevoked: Bool = false) throws(SyncError) {
-        var position = self.trees.position
-        position.cursor = ""
-        position.wasRevoked = position.wasRevoked || isRevoked
-        if !keepsFolder { position.number = 0 }
         try onFolder { () throws(FileError) in
             try self.folder.cleanUp()
             try self.folder.flush()
         }
-        try onState { () throws(StoreError) in try SyncTrees.reset(self.store, to: position) }
+        try onState { () throws(StoreError) in
+            try self.trees.reset(keepsFolder: keepsFolder, isRevoked: isRevoked)
+        }
     }
 
     /// Moves the synced files to the trash, and everything else to `Unsynced`. The engine

@@ -47,7 +47,7 @@ final class Engine {
     let scanner: Scanner
     let store: any OrderedStore
     let isContinuous: Bool
-    private(set) var core: SyncCore
+    var core: SyncCore
     var scratch = Scratch()
     /// The block hashes of the large files that wait for their upload.
     var blockHashes: [EntryID: BlockHashes] = [:]
@@ -89,25 +89,23 @@ final class Engine {
             tree.close()
             throw error
         }
-        if self.trees.position.writer == 0 {
-            self.trees.position.writer = setup.environment.randomNumber()
-        }
         self.setup = setup
         self.scanner = Scanner(
             self.folder, watcher: isContinuous ? tree.watcher(on: setup.loop) : nil)
         self.isContinuous = isContinuous
         let options = SyncCore.Options(
             isContinuous: isContinuous, hasChangeTimes: self.folder.features.hasChangeTimes,
+            hasPermissions: self.folder.features.hasPermissions,
+            createsPrivateFolders: self.folder.features.createsPrivateFolders,
             isInGroup: setup.group != nil, isShare: setup.isShare)
         self.core = SyncCore(
             self.trees, options, author: self.folder.author, now: setup.environment.now)
         self.scanner.shares = setup.isShare ? nil : setup.group
-        let known = exchange(&self.trees.position.localIdentity, with: self.folder.identity)
-        guard known != self.folder.identity, known != 0 else { return }
+        self.folder.report = { [unowned self] in self.core.observe($0) }
+        self.core.observe(
+            .opened(identity: self.folder.identity, randomNumber: setup.environment.randomNumber))
+        guard self.core.isCopy else { return }
         setup.options.log(.notice("the folder is a copy of a synced one; comparing all files"))
-        self.trees.position.writer = setup.environment.randomNumber()
-        self.trees.position.mayBeIncomplete = true
-        self.scanner.isCopy = true
     }
 
     func close() {
@@ -196,7 +194,7 @@ final class Engine {
             return true
         }
         guard ours == digest else { throw self.outdated("the digests differ") }
-        self.trees.position.digestChecked = self.setup.environment.wallClock
+        self.core.observe(.digestMatched(at: self.setup.environment.wallClock))
         try self.commit()
     }
 

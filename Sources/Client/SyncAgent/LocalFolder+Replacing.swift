@@ -51,12 +51,12 @@ extension LocalFolder {
         if new.isOwnerOnly, entry.synced?.attributes.isOwnerOnly == true {
             node.attributes.isOwnerOnly = true
         }
-        self.trees.didWriteLocal(entry.id, node, stamp: LocalStamp(installed ?? new))
+        self.report(.wrote(entry.id, node, LocalStamp(installed ?? new)))
         // A write since the rename shows in the modification time only if that was in the past.
         if installed.map(Self.fingerprint) != Self.fingerprint(new)
             || new.modifiedNanoseconds >= clock
         {
-            self.trees.update(entry.id) { $0.local?.content?.hash = nil }
+            self.report(.mayHaveChanged(entry.id))
             self.unscanned.append(place)
         }
         self.log(.downloaded(text))
@@ -99,7 +99,7 @@ extension LocalFolder {
                 return try self.contentHash(of: bytes, status)
             }
             guard hash == entry.local?.content?.hash else {
-                self.trees.update(entry.id) { $0.local?.content?.hash = nil }
+                self.report(.mayHaveChanged(entry.id))
                 throw .changed
             }
         }

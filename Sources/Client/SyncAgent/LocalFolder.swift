@@ -28,11 +28,13 @@ enum StatePath {
 
 /// Changes the user's folder without ever discarding a change that has not been scanned.
 ///
-/// Each operation checks that the disk is as the local tree says, and records its outcome in the
-/// trees. `flush` must be called before they are committed.
+/// Each operation checks that the disk is as the local tree says, and reports its outcome.
+/// `flush` must be called before the trees are committed.
 final class LocalFolder {
     let tree: any FolderTree
     let trees: SyncTrees
+    /// Passes an observation to the core, after which `trees` show it.
+    var report: (Observation) -> Void = { _ in brokenInvariant("the engine connects its core") }
     let features: DiskFeatures
     /// A number that a remount keeps, and that differs in a copy of the folder.
     let identity: UInt64
@@ -137,7 +139,7 @@ final class LocalFolder {
             throw .changed
         }
         self.didChange(Array(path.utf8))
-        self.trees.didWriteLocal(entry.id, node, stamp: LocalStamp(status))
+        self.report(.wrote(entry.id, node, LocalStamp(status)))
     }
 
     func move(_ entry: SyncEntry, to place: Place, isAside: Bool) throws(ItemError) {
@@ -153,10 +155,10 @@ final class LocalFolder {
             try self.tree.rename(Array(from.utf8), to: Array(to.utf8))
         } catch {
             guard error.isCrossDevice, !isAside else { throw ItemError(error) }
-            return self.trees.didFailToMove(entry.id)
+            return self.report(.failedToMove(entry.id))
         }
         for path in [from, to] { self.didChange(Array(path.utf8)) }
-        self.trees.didMoveLocal(entry.id, to: place, isAside: isAside)
+        self.report(.moved(entry.id, to: place, isAside: isAside))
         self.unscanned.append(place)
         self.log(isAside ? .conflict(from, copy: to) : .moved(from, to: to, isLocal: true))
     }
@@ -175,12 +177,12 @@ final class LocalFolder {
         if entry.isFolder {
             guard try onItem({ () throws(FileError) in try self.tree.removeFolder(bytes) }) else {
                 self.unscanned += entry.local.map { [$0.place] } ?? []
-                return self.trees.didKeepFolder(entry.id)
+                return self.report(.keptFolder(entry.id))
             }
         } else {
             try self.removeFile(entry, at: bytes)
         }
-        self.trees.untrack(entry.id)
+        self.report(.untracked(entry.id))
         self.log(.deleted(path, isLocal: true))
     }
 
@@ -196,13 +198,8 @@ final class LocalFolder {
         }
         self.didChange(path)
         self.unscanned.append(old.place)
-        self.trees.didSetAttributes(entry.id, new)
-        guard isTouched, let status else { return }
-        // The file system may have rounded the time, and setting it may have hidden a write.
-        self.trees.update(entry.id) {
-            $0.localStamp?.modified = status.modifiedNanoseconds
-            $0.local?.content?.hash = nil
-        }
+        let modified = isTouched ? status?.modifiedNanoseconds : nil
+        self.report(.setAttributes(entry.id, new, modified: modified))
     }
 
     /// Changes an item's mode where it contradicts `new`. A private one stays so unless `mayOpen`.

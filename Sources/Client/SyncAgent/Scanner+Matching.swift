@@ -20,17 +20,17 @@ extension Scanner {
             let isFolder = item.status.kind == .directory
             var budget = IgnoreRules.maxSteps
             if rules.ignores(itemPath, isFolder: isFolder, budget: &budget) {
-                if let entry { self.trees.untrack(entry.id) }
+                if let entry { self.folder.report(.untracked(entry.id)) }
                 self.ignore(item, at: place, itemPath)
                 if budget < 0 { self.skip(item.name, in: folder, item.status, .complexPatterns) }
             } else if item.status.isMountPoint {
                 // Its files would look deleted once it is unmounted, and those below it do now.
                 if let covered = entry ?? missing.removeValue(forKey: item.name) {
-                    self.trees.untrack(covered.id)
+                    self.folder.report(.untracked(covered.id))
                 }
                 self.skip(item.name, in: folder, item.status, .mountPoint)
             } else if let entry {
-                self.update(entry, at: place, item.status)
+                self.report(entry, at: place, item.status)
                 if entry.isFolder, self.mustDescend(into: entry.id, at: itemPath, scope) {
                     self.work.append((entry.id, .subtree))
                 }
@@ -54,7 +54,7 @@ extension Scanner {
             if entry.isFolder, let name = entry.local?.place.name {
                 self.missingFolders[folder, default: [:]][name] = entry.id
             }
-            self.trees.update(entry.id) { $0.local?.place = Place(.detached, "\($0.id.rawValue)") }
+            self.folder.report(.missing(entry.id))
         }
         for (place, status) in arrivals { self.identify(place, status, scope) }
     }
@@ -95,7 +95,7 @@ extension Scanner {
         self.skipped[folder, default: [:]][name] = (error, isRenamed == true ? stamp.inode : nil)
     }
 
-    /// Finds or creates the entry for a name that the local tree doesn't have.
+    /// Finds the entry, if any, for a name that the local tree doesn't have.
     private func identify(_ place: Place, _ status: EntryStatus, _ scope: Scope) {
         let name = Array(place.name.utf8)
         guard self.trees.entry(at: place, on: .local) == nil else {
@@ -119,21 +119,22 @@ extension Scanner {
             if let old = owner.local?.place { self.visitLater(old) }
             entry = owner
         }
-        guard let entry = entry ?? self.trees[self.trees.create(isFolder: isFolder)] else { return }
-        self.update(entry, at: place, status)
-        guard isFolder else { return }
+        self.report(entry, at: place, status)
+        guard isFolder, let id = (entry ?? self.trees.entry(at: place, on: .local))?.id else {
+            return
+        }
         if !self.folder.former.rules.records.isEmpty,
-            let from = self.trees.path(of: entry.id, on: .remote),
+            let from = self.trees.path(of: id, on: .remote),
             let to = self.trees.path(to: place, on: .local)
         {
             self.folder.former.rules.move(from, to: to, under: nil)
         }
         // The watches below a moved folder stay valid, so its contents needn't be scanned.
-        var isOnlyMoved = entry.local != nil && entry.isSame(as: status)
+        var isOnlyMoved = entry?.local != nil && entry?.isSame(as: status) == true
         if case .subtree = scope { isOnlyMoved = false }
         self.work.append(
-            (entry.id, isOnlyMoved && !self.trees.rules.dependOnFolders ? .listing : .subtree))
-        self.hasMovedFolder = self.hasMovedFolder || entry.local != nil
+            (id, isOnlyMoved && !self.trees.rules.dependOnFolders ? .listing : .subtree))
+        self.hasMovedFolder = self.hasMovedFolder || entry?.local != nil
     }
 
     /// Returns the folder that was at `place` with another inode, as in a copy or before a remount,
@@ -191,81 +192,20 @@ extension Scanner {
             .contains(folder)
     }
 
-    /// Returns an item's attributes, with what has changed on disk since its last stamp.
-    private func attributes(of entry: SyncEntry, _ status: EntryStatus) -> NodeAttributes {
-        let known = (entry.local ?? entry.synced)?.attributes
-        let stamp = known == nil ? nil : entry.localStamp
-        var new = known ?? NodeAttributes()
-        if !entry.isFolder, status.modifiedNanoseconds != stamp?.modified {
-            new.modified = status.modifiedNanoseconds
-        }
-        guard self.folder.features.hasPermissions || status.kind == .symbolicLink else {
-            return new
-        }
-        new.isExecutable = status.isExecutable
-        // A download or a copy may be private only because of the umask, which must not be sent.
-        var isByUmask = stamp.map { $0.isOwnerOnly || self.isCopy } ?? false
-        if entry.isFolder, let stamp, stamp.changed != LocalStamp.folderWithMode {
-            isByUmask = isByUmask || self.folder.features.createsPrivateFolders
-            // After a rollback, 0.1.0 has cleared the local flag, which must not open the folder.
-            if entry.synced?.attributes.isOwnerOnly == true { isByUmask = false }
-        }
-        new.isOwnerOnly = status.isOwnerOnly && (new.isOwnerOnly || !isByUmask)
-        return new
-    }
-
-    /// Returns whether a file is shorter or older than the one that it should be a copy of.
-    private func looksMiscopied(_ entry: SyncEntry, _ status: EntryStatus) -> Bool {
-        guard let old = entry.localStamp, let content = entry.local?.content else { return false }
-        // Archives drop fractions of a second, and FAT's times also shift with the time zone.
-        let isOlder = status.modifiedNanoseconds / 1_000_000_000 < old.modified / 1_000_000_000
-        return status.sizeBytes < content.sizeBytes
-            || (isOlder && self.folder.features.hasChangeTimes)
-    }
-
-    private func update(_ entry: SyncEntry, at place: Place, _ status: EntryStatus) {
-        var status = status
-        if self.trees.refusedModes.contains(entry.id), entry.local?.attributes.isOwnerOnly != true {
-            status.isOwnerOnly = false
-        }
-        let stamp = LocalStamp(status)
-        var node = TreeNode(place, attributes: self.attributes(of: entry, status))
-        if !entry.isFolder {
-            let old = entry.local?.content
-            let isUnchanged =
-                entry.localStamp == stamp && old?.sizeBytes == status.sizeBytes
-                && entry.local?.place == place
-            if self.isCopy, self.looksMiscopied(entry, status) {
-                // Any difference from the server is now a conflict.
-                self.trees.update(entry.id) { $0.synced?.content?.hash = nil }
-            }
-            node.content = Content(
-                hash: isUnchanged ? old?.hash : nil, sizeBytes: status.sizeBytes,
-                isLink: status.kind == .symbolicLink)
-        }
-        guard node != entry.local || stamp != entry.localStamp else { return }
+    private func report(_ entry: SyncEntry?, at place: Place, _ status: EntryStatus) {
+        let (stamp, isFolder) = (LocalStamp(status), status.kind == .directory)
         // If this file came from another name, the planner must see both halves of the move.
-        if entry.localStamp.map({ $0.inode != stamp.inode }) == true, !entry.isFolder,
+        if let old = entry?.localStamp, old.inode != stamp.inode, !isFolder,
             let source = self.trees.entry(withInode: stamp.inode)?.local?.place
         {
             self.visitLater(source)
         }
-        self.trees.update(entry.id) { ($0.local, $0.localStamp) = (node, stamp) }
-        // Replacing a folder isn't a chmod, and must not expose what other devices have put in it.
-        if entry.isFolder, !entry.isSame(as: status), !node.attributes.isOwnerOnly {
-            self.trees.update(entry.id) { $0.synced?.attributes = node.attributes }
-        }
-        if self.isCopy {
-            self.trees.update(entry.id) {
-                $0.distrustAttributes()
-                // A copy from a disk without permissions makes every file executable.
-                $0.synced?.attributes.isExecutable = node.attributes.isExecutable
-            }
-        }
-        guard !entry.isFolder else { return }
-        if status.hasHardLinks { self.hasMissedLinks = true }
-        let isMoved = entry.synced.map { $0.place != place && entry.local?.place != place } == true
-        self.changes.append((entry.id, isMoved ? .moved : .written))
+        let content = Content(
+            hash: nil, sizeBytes: status.sizeBytes, isLink: status.kind == .symbolicLink)
+        let item = LocalItem(
+            stamp: stamp, content: isFolder ? nil : content, isExecutable: status.isExecutable,
+            hasHardLinks: status.hasHardLinks)
+        self.folder.report(.found(item, at: place, as: entry))
     }
 }
 
@@ -287,9 +227,6 @@ extension SyncEntry {
 }
 
 extension LocalStamp {
-    /// A folder's `changed`. Release 0.1.0 stored 0, and didn't record `isOwnerOnly` for folders.
-    fileprivate static let folderWithMode: Int64 = 1
-
     /// A folder's stamp omits the times, which change with its contents.
     init(_ status: EntryStatus) {
         let isFolder = status.kind == .directory

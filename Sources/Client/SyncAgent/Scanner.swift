@@ -3,7 +3,7 @@ import IORuntime
 import Primitives
 import SyncPlan
 
-/// Brings the local tree up to date with the folder. Events only say where to look.
+/// Reports how the folder differs from the local tree. Events only say where to look.
 final class Scanner {
     /// Deeper folders are skipped. It exceeds what a drive allows, so the server reports the rest.
     static let maxDepth = 100
@@ -27,8 +27,6 @@ final class Scanner {
         }
     }
 
-    typealias Change = ScanResult.Change
-
     let folder: LocalFolder
     let trees: SyncTrees
     let watcher: (any FolderWatcher)?
@@ -38,14 +36,10 @@ final class Scanner {
     var skipped: [EntryID: [[UInt8]: (error: ItemError, inode: UInt64?)]] = [:]
     /// The names that the rules ignore, by folder.
     var ignored: [EntryID: Set<[UInt8]>] = [:]
-    /// Whether a file with hard links has changed since the last full scan.
-    var hasMissedLinks = false
     /// The shares at the top of the folder, if it has any.
     var shares: ShareGroup?
     /// The identities of the folders that have had a share's marker, which `rm -rf` may take first.
     var markedFolders: Set<String> = []
-    /// Whether this is the first scan of a copy of the folder that the trees describe.
-    var isCopy = false
     private var watches: [Int32: EntryID] = [:]
     private var dirty: [EntryID: Scope] = [.root: .subtree]
 
@@ -58,7 +52,6 @@ final class Scanner {
     var hasMovedFolder = false
     /// New folders with the name of a missing one, which may still turn up elsewhere.
     var undecided: [(folder: EntryID, scope: Scope)]? = []
-    var changes: [(id: EntryID, change: Change)] = []
 
     init(_ folder: LocalFolder, watcher: (any FolderWatcher)?) {
         self.folder = folder
@@ -91,7 +84,7 @@ final class Scanner {
                 if !self.folder.features.hasChangeTimes,
                     let entry = self.trees.entry(at: place, on: .local)
                 {
-                    self.trees.update(entry.id) { $0.local?.content?.hash = nil }
+                    self.folder.report(.mayHaveChanged(entry.id))
                 }
                 return self.mark(id, .names([name]))
             }
@@ -100,22 +93,12 @@ final class Scanner {
         }
     }
 
-    /// Has all files hashed again if their stamps can't prove that they are unchanged.
-    func verify() {
-        guard !self.folder.features.hasChangeTimes else { return }
-        self.trees.walk(.root, on: .local) { entry in
-            self.trees.update(entry.id) { $0.local?.content?.hash = nil }
-            return true
-        }
-    }
-
     // MARK: Scanning
 
-    /// Scans what has been marked, and returns the changes of files and the deletions.
-    func scan(isCancelled: () -> Bool) throws(SyncError) -> [(id: EntryID, change: Change)] {
+    /// Scans what has been marked.
+    func scan(isCancelled: () -> Bool) throws(SyncError) {
         var oldWatches: [Int32] = []
-        let isFull = self.willScanAll
-        if isFull {
+        if self.willScanAll {
             oldWatches = self.watches.keys.sorted()
             self.ignored = [:]
             (self.watches, self.skipped, self.isWatching) = ([:], [:], self.watcher != nil)
@@ -136,15 +119,14 @@ final class Scanner {
         }
         self.removeDetached()
         self.noteUnreadableFolders()
-        (self.missingFolders, self.isCopy) = ([:], false)
-        if isFull { self.hasMissedLinks = false }
+        self.missingFolders = [:]
         for (id, scope) in self.work + Self.ordered(self.stalled) + (self.undecided ?? [])
         where id == .root || self.trees.path(of: id, on: .local) != nil {
             self.mark(id, scope)
         }
         for watch in oldWatches where self.watches[watch] == nil { self.watcher?.remove(watch) }
-        defer { (self.work, self.stalled, self.changes) = ([], [:], []) }
-        return self.changes
+        self.work = []
+        self.stalled = [:]
     }
 
     /// Returns the folders with the oldest, which tend to be the topmost, at the end.
@@ -161,7 +143,7 @@ final class Scanner {
             if self.untracksShare(id, listing) { return }
             if let watch = listing.watch { self.watches[watch] = id }
             if listing.isWhole { (self.skipped[id], self.ignored[id]) = (nil, nil) }
-            if listing.isWhole, listing.found.isEmpty { self.trees.didFindEmpty(id) }
+            if listing.isWhole, listing.found.isEmpty { self.folder.report(.foundEmpty(id)) }
             if self.folder.features.hidesMappedWrites { self.checkContents(&listing, at: path) }
             // A settled file is known not to be ignored, but only under its remote path.
             if self.trees.path(of: id, on: .remote) == path { listing.removeUnchanged() }
@@ -284,22 +266,18 @@ final class Scanner {
     /// Keeps the planner out of the folders that can't be read, and lists only the topmost.
     private func noteUnreadableFolders() {
         let denied = self.skipped.filter { $0.value[[]]?.error == .permissionDenied }.keys
-        self.trees.unreadable = Set(denied)
+        self.folder.report(.unreadable(Set(denied)))
         for id in denied.sorted() {
             guard let parent = self.trees[id]?.local?.place.parent else { continue }
             if self.trees.isUnreadable(parent) { self.skipped[id]?[[]] = nil }
         }
     }
 
-    /// Records the deletion of what the scan has missed and not found elsewhere.
+    /// Reports the deletion of what the scan has missed and not found elsewhere.
     private func removeDetached() {
         self.trees.walk(.detached, on: .local) { entry in
-            self.trees.update(entry.id) {
-                $0.local = nil
-                if $0.synced == nil, $0.sent.isEmpty { $0.localStamp = nil }
-            }
+            self.folder.report(.deleted(entry.id))
             self.ignored[entry.id] = nil
-            self.changes.append((entry.id, .deleted))
             return true
         }
         self.skipped = self.skipped.filter {

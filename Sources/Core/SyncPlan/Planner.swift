@@ -78,7 +78,7 @@ public struct Planner {
     /// Records in the synced tree what the sides agree on, and returns what can be done next.
     ///
     /// It takes time proportional to the number of entries that differ.
-    public func plan() -> Plan {
+    @_spi(Testing) public func plan() -> Plan {
         self.trees.moved = self.trees.moved.reviewed(in: self.trees)
         for _ in 0..<Self.maxPasses {
             if let plan = self.pass() { return plan }
@@ -88,7 +88,7 @@ public struct Planner {
 
     /// Records what the sides agree on, although the remote tree may lack the outcomes of the
     /// changes that were sent. A temporary name is never the user's.
-    public static func recordAgreements(in trees: SyncTrees) {
+    @_spi(Testing) public static func recordAgreements(in trees: SyncTrees) {
         for id in trees.openIDs where trees[id]?.isMoved(on: .local) == true {
             guard let place = trees[id]?.local?.place, Self.entry(movedAsideAs: place.name) == id
             else { continue }
@@ -101,7 +101,7 @@ public struct Planner {
     }
 
     /// Returns whether a step from an earlier plan is still the right one.
-    public func isCurrent(_ step: Step) -> Bool {
+    @_spi(Testing) public func isCurrent(_ step: Step) -> Bool {
         guard !self.context.busy.contains(step.id), !self.context.isHeld(step.id),
             let entry = self.trees[step.id]
         else { return false }

@@ -55,6 +55,9 @@ public enum Side: Hashable, Sendable {
     public var changed: Int64
     public var isOwnerOnly: Bool = false
 
+    /// A folder's `changed`. Release 0.1.0 stored 0, and didn't record `isOwnerOnly` for folders.
+    public static let folderWithMode: Int64 = 1
+
     /// Returns whether `other` describes the same file, rather than a new one that reuses the
     /// inode. A mistake would give the new file the old one's shares.
     public func isSameFile(as other: LocalStamp) -> Bool {

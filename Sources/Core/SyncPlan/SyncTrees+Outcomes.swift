@@ -5,7 +5,7 @@ extension SyncTrees {
     // MARK: Operations on the server
 
     /// Notes what an operation on the server is about to change. Commit before sending it.
-    public func willSend(_ step: Step) -> SentChange? {
+    @_spi(Testing) public func willSend(_ step: Step) -> SentChange? {
         guard let entry = self[step.id] else { return nil }
         if let old = entry.synced?.content, old != entry.local?.content,
             let hash = old.hash,
@@ -35,7 +35,7 @@ extension SyncTrees {
     }
 
     /// Records that the server has applied `change` to the item with `stamp`.
-    public func didSend(_ id: EntryID, _ change: SentChange, stamp: RemoteStamp) {
+    @_spi(Testing) public func didSend(_ id: EntryID, _ change: SentChange, stamp: RemoteStamp) {
         let owner = self.entry(withNumber: stamp.number)
         self.update(id) { entry in
             guard entry.sent.contains(change) else { return }
@@ -50,7 +50,7 @@ extension SyncTrees {
     }
 
     /// Records that the server is too old to store a folder's mode, which then stays local.
-    public func didRefuseFolderMode(_ id: EntryID) {
+    func didRefuseFolderMode(_ id: EntryID) {
         self.refusedModes.insert(id)
         self.update(id) { entry in
             entry.local?.attributes.isOwnerOnly = false
@@ -59,18 +59,20 @@ extension SyncTrees {
     }
 
     /// Records a deletion on the server, so that an item restored from the trash counts as new.
-    public func didDeleteRemote(_ id: EntryID) {
+    @_spi(Testing) public func didDeleteRemote(_ id: EntryID) {
         self.unsync(id, missingOn: .local, isRecursive: true)
     }
 
     /// Records the hash of a version, if that is still the current one.
-    public func didHashRemote(_ id: EntryID, version: String, hash: [UInt8]?) {
+    @_spi(Testing) public func didHashRemote(_ id: EntryID, version: String, hash: [UInt8]?) {
         guard self[id]?.remoteStamp?.version == version else { return }
         self.update(id) { $0.remote?.content?.hash = hash }
     }
 
     /// Advances a file's synced content as far as its versions allow, which are given newest first.
-    public func didCheckHistory(_ id: EntryID, versions: [(version: String, hash: [UInt8]?)]) {
+    @_spi(Testing) public func didCheckHistory(
+        _ id: EntryID, versions: [(version: String, hash: [UInt8]?)]
+    ) {
         self.update(id) { entry in
             let applied = entry.sent.last { change in
                 guard let hash = change.content?.hash else { return false }
@@ -99,10 +101,12 @@ extension SyncTrees {
     // MARK: Operations on the local folder
 
     /// Notes that the current version is about to be downloaded. Commit before installing it.
-    public func willDownload(_ id: EntryID) { self.update(id) { $0.incoming = $0.remote } }
+    @_spi(Testing) public func willDownload(_ id: EntryID) {
+        self.update(id) { $0.incoming = $0.remote }
+    }
 
     /// Records that a folder was created or a download installed as `node`.
-    public func didWriteLocal(_ id: EntryID, _ node: TreeNode, stamp: LocalStamp) {
+    @_spi(Testing) public func didWriteLocal(_ id: EntryID, _ node: TreeNode, stamp: LocalStamp) {
         self.update(id) { entry in
             (entry.local, entry.localStamp) = (node, stamp)
             entry.receive(node)
@@ -111,7 +115,7 @@ extension SyncTrees {
 
     /// Records that a file was given attributes from the server. The synced tree gets them too, or
     /// they would look like the user's change if the server's changed back before the next plan.
-    public func didSetAttributes(_ id: EntryID, _ new: NodeAttributes) {
+    @_spi(Testing) public func didSetAttributes(_ id: EntryID, _ new: NodeAttributes) {
         self.update(id) { entry in
             guard let old = entry.local?.attributes, let base = entry.synced?.attributes else {
                 return
@@ -122,7 +126,7 @@ extension SyncTrees {
     }
 
     /// Records a local `move`, or a `renameAside`, which has yet to be sent.
-    public func didMoveLocal(_ id: EntryID, to place: Place, isAside: Bool) {
+    @_spi(Testing) public func didMoveLocal(_ id: EntryID, to place: Place, isAside: Bool) {
         self.update(id) { entry in
             entry.local?.place = place
             if !isAside { entry.synced?.place = place }
@@ -131,7 +135,7 @@ extension SyncTrees {
 
     /// Records that a deleted or excluded folder can't be removed, because it has untracked
     /// contents. It becomes a leftover, so that the next scan doesn't take it for a new folder.
-    public func didKeepFolder(_ id: EntryID) {
+    @_spi(Testing) public func didKeepFolder(_ id: EntryID) {
         if self[id]?.remote != nil { self.moveRemote(from: id, to: self.create(isFolder: true)) }
         self.update(id) { entry in
             entry.unsync()
@@ -141,7 +145,7 @@ extension SyncTrees {
 
     /// Records that the file system can't make a local `move`. The item is then downloaded to its
     /// new place and deleted at the old one, unless it has been edited there.
-    public func didFailToMove(_ id: EntryID) {
+    func didFailToMove(_ id: EntryID) {
         guard let old = self[id] else { return }
         let new = self.create(isFolder: old.isFolder)
         self.update(id) { ($0.remote, $0.remoteStamp, $0.sent) = (nil, nil, []) }
@@ -152,14 +156,14 @@ extension SyncTrees {
     }
 
     /// Records that a folder is empty. If it is a leftover, its deletion can now be completed.
-    public func didFindEmpty(_ id: EntryID) {
+    func didFindEmpty(_ id: EntryID) {
         guard self[id]?.isLeftover == true else { return }
         self.update(id) { ($0.synced, $0.isExcluded) = ($0.local, false) }
     }
 
     /// Forgets a local entry and its contents without deleting them on the server, because they
     /// were deleted by the agent or are now ignored.
-    public func untrack(_ id: EntryID) {
+    @_spi(Testing) public func untrack(_ id: EntryID) {
         func forget(_ entry: inout SyncEntry) {
             entry.local = nil
             entry.unsync()
@@ -176,10 +180,12 @@ extension SyncTrees {
     // MARK: Deletions
 
     /// Lets the planner send a local deletion.
-    public func approveDeletion(_ id: EntryID) { self.update(id) { $0.localStamp = nil } }
+    @_spi(Testing) public func approveDeletion(_ id: EntryID) {
+        self.update(id) { $0.localStamp = nil }
+    }
 
     /// Undoes a local deletion, so that the planner downloads the item again.
-    public func undoDeletion(_ id: EntryID) {
+    func undoDeletion(_ id: EntryID) {
         self.unsync(id, missingOn: .local, isRecursive: false)
     }
 

@@ -50,7 +50,7 @@ extension SyncTrees {
     ///
     /// - Returns: `false` if the result is not a tree of valid names. The trees must then be
     ///   discarded without a commit.
-    public func apply(_ update: RemoteUpdate) -> Bool {
+    @_spi(Testing) public func apply(_ update: RemoteUpdate) -> Bool {
         let ignoreFile = self.remoteIgnoreFile
         let anchors = self.rules.excludedPaths.map(self.anchor)
         var removed: [EntryID] = []
@@ -115,7 +115,7 @@ extension SyncTrees {
     }
 
     /// Replaces the paths that selective sync leaves on the server.
-    public func setExcludedPaths(_ paths: [String]) {
+    func setExcludedPaths(_ paths: [String]) {
         guard paths != self.rules.excludedPaths else { return }
         self.setRules(SyncRules(patterns: self.rules.patterns, excludedPaths: paths))
     }
@@ -128,7 +128,7 @@ extension SyncTrees {
     }
 
     /// Replaces the rules, and works out again which remote items they exclude.
-    public func setRules(_ rules: SyncRules) {
+    @_spi(Testing) public func setRules(_ rules: SyncRules) {
         self.header.rules = rules
         self.walk(.root, on: .remote) { entry in
             self.review(entry)

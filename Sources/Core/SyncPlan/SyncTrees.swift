@@ -7,6 +7,8 @@ import Wire
 /// Entries on which the three trees agree are only in the store. The others are also in memory, so
 /// memory and planning time grow with the number of changes, not of files.
 ///
+/// Other modules can read, commit and drop the trees. Only `SyncCore` and its planner change them.
+///
 /// Lookups don't throw. One that the store fails finds nothing, and the next `check` or `commit`
 /// throws, so the caller must call one of them before it acts on the absence of an entry.
 public final class SyncTrees {
@@ -43,9 +45,9 @@ public final class SyncTrees {
     private var newDisplaced = WriteBatch()
     var moved = MovedContents()
     /// The private folders whose mode the server can't store. The next run tries again.
-    public internal(set) var refusedModes: Set<EntryID> = []
+    var refusedModes: Set<EntryID> = []
     /// The local folders that the user may not read. Nothing is planned for them or their contents.
-    public var unreadable: Set<EntryID> = []
+    public internal(set) var unreadable: Set<EntryID> = []
     private var failure: StoreError?
     /// Whether a local item has become excluded since the last commit. Commit before removing it,
     /// or a crash could make that look like the user's deletion.
@@ -93,7 +95,7 @@ public final class SyncTrees {
         try self.check()
     }
 
-    public var position: FolderPosition {
+    public internal(set) var position: FolderPosition {
         get { self.header.position }
         set { self.header.position = newValue }
     }
@@ -195,7 +197,7 @@ public final class SyncTrees {
     // MARK: Changes
 
     /// Creates an entry that is in no tree yet.
-    public func create(isFolder: Bool) -> EntryID {
+    @_spi(Testing) public func create(isFolder: Bool) -> EntryID {
         let id = EntryID(rawValue: self.header.nextID)
         self.header.nextID += 1
         self.changed[id] = .some(nil)
@@ -204,7 +206,7 @@ public final class SyncTrees {
     }
 
     /// Changes an entry, if it exists. Any place that it moves to must be free.
-    public func update(_ id: EntryID, _ change: (inout SyncEntry) -> Void) {
+    @_spi(Testing) public func update(_ id: EntryID, _ change: (inout SyncEntry) -> Void) {
         guard let old = self[id] else { return }
         var new = old
         change(&new)
@@ -221,8 +223,12 @@ public final class SyncTrees {
         }
     }
 
+    @_spi(Testing) public func updatePosition(_ change: (inout FolderPosition) -> Void) {
+        change(&self.position)
+    }
+
     /// Makes those of the entries that still need work the last in the next plans.
-    public func postpone(_ ids: [EntryID]) {
+    @_spi(Testing) public func postpone(_ ids: [EntryID]) {
         let pending = Set(ids.filter { self.open[$0]?.isSettled == false })
         guard !pending.isEmpty else { return }
         self.openIDs = self.openIDs.filter { !pending.contains($0) } + pending.sorted()
@@ -295,16 +301,18 @@ public final class SyncTrees {
         if let failure { throw failure }
     }
 
-    /// Durably replaces the state in `store` with an empty one. The next pass merges both sides and
-    /// deletes nothing.
-    public static func reset(
-        _ store: any OrderedStore, to position: FolderPosition
-    ) throws(StoreError) {
+    /// Durably replaces the stored state with an empty one, after which these trees must not be
+    /// committed. The next run merges both sides and deletes nothing.
+    public func reset(keepsFolder: Bool, isRevoked: Bool) throws(StoreError) {
+        var position = self.position
+        position.cursor = ""
+        position.wasRevoked = position.wasRevoked || isRevoked
+        if !keepsFolder { position.number = 0 }
         var batch = WriteBatch()
         batch.delete(Format.family, in: KeyRange(start: [], end: [.max]))
         batch.put(
             Format.family, Format.key(.header), Format.encode(StateHeader(position: position)))
-        try store.write(batch, .synced)
+        try self.store.write(batch, .synced)
     }
 
     // MARK: Indexes

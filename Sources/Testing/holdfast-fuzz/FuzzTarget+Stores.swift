@@ -4,7 +4,7 @@ import Consensus
 import MetaNode
 import OrderedStorage
 import Primitives
-import SyncPlan
+@_spi(Testing) import SyncPlan
 
 extension FuzzTarget {
     private typealias Row = (family: Int, key: [UInt8], value: [UInt8])

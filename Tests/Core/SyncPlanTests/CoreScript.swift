@@ -13,7 +13,8 @@ final class CoreScript {
     private(set) var started: [Intent] = []
     private let store = MemoryStore(families: SyncTrees.storeOptions.families, isLogged: true)
     private let options: SyncCore.Options
-    private var changes: [(id: EntryID, change: ScanResult.Change)] = []
+    /// What the next scan finds.
+    var observations: [Observation] = []
     private var lines: [String] = []
 
     init(_ options: SyncCore.Options = .init()) throws {
@@ -65,12 +66,12 @@ final class CoreScript {
     /// Runs a round whose scan finds that the user has edited `a`, or else deleted it.
     @discardableResult
     func edit(to version: UInt8?) throws -> String {
-        guard let id = self.entry?.id else { return "no file" }
-        self.trees.update(id) {
-            $0.local?.content = version.map(Self.content)
-            if version == nil { $0.local = nil }
-        }
-        self.changes = [(id, version == nil ? .deleted : .written)]
+        guard let entry = self.entry, let stamp = entry.localStamp else { return "no file" }
+        var item = LocalItem(stamp: stamp, content: version.map(Self.content))
+        item.stamp.changed += 1
+        self.observations = [
+            version == nil ? .deleted(entry.id) : .found(item, at: Place(.root, "a"), as: entry)
+        ]
         return try self.round()
     }
 
@@ -114,7 +115,9 @@ final class CoreScript {
 
     private func perform(_ effect: SyncEffect) throws -> SyncInput? {
         switch effect {
-        case .scan: return .scanned(ScanResult(changes: exchange(&self.changes, with: [])))
+        case .scan:
+            for found in exchange(&self.observations, with: []) { self.core.observe(found) }
+            return .scanned(ScanResult())
         case .commit: try self.trees.commit()
         case .prepare(let intent, _): return .prepared(intent)
         case .askGroup(let intent, _, _): return .groupAnswered(intent, unsent: self.unsent)
@@ -123,8 +126,8 @@ final class CoreScript {
             self.started = intents
         case .install(let intent, let entry, let content, let attributes):
             let node = TreeNode(Place(.root, "a"), content: content, attributes: attributes)
-            self.trees.didWriteLocal(
-                entry.id, node, stamp: LocalStamp(inode: 7, created: 1, modified: 0, changed: 1))
+            self.core.observe(
+                .wrote(entry.id, node, LocalStamp(inode: 7, created: 1, modified: 0, changed: 1)))
             return .installed(intent)
         default: break
         }

@@ -1,4 +1,4 @@
-import SyncPlan
+@_spi(Testing) import SyncPlan
 import Testing
 
 /// What another user writes costs a device a bounded amount of work.

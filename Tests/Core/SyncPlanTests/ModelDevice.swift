@@ -1,6 +1,6 @@
 import OrderedStorage
 import Primitives
-import SyncPlan
+@_spi(Testing) import SyncPlan
 
 /// A broken property.
 struct Violation: Error, CustomStringConvertible {
@@ -24,8 +24,8 @@ final class ModelDevice {
     init(_ name: String) throws {
         self.name = name
         self.trees = try SyncTrees(self.store)
-        self.trees.position.number = ModelTree.root
-        self.trees.position.cursor = "0"
+        self.trees.updatePosition { $0.number = ModelTree.root }
+        self.trees.updatePosition { $0.cursor = "0" }
         self.exclude([])
         try self.trees.commit()
     }
@@ -110,7 +110,7 @@ final class ModelDevice {
             }
         }
         guard self.trees.apply(update) else { throw Violation("a valid update was rejected") }
-        self.trees.position.cursor = "\(self.snapshots.count)"
+        self.trees.updatePosition { $0.cursor = "\(self.snapshots.count)" }
         self.snapshots.append(server)
         let totals = self.trees.totals
         guard totals.files + totals.folders == server.items.count else {

@@ -1,5 +1,5 @@
 import Primitives
-import SyncPlan
+@_spi(Testing) import SyncPlan
 
 /// A step with what the agent knew when it was planned, which is what its conditions test.
 struct ModelStep {

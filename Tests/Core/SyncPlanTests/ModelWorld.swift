@@ -1,5 +1,5 @@
 import Primitives
-import SyncPlan
+@_spi(Testing) import SyncPlan
 
 /// A server and devices that sync with it. It checks each plan as it runs it.
 final class ModelWorld {

@@ -1,5 +1,5 @@
 import Primitives
-import SyncPlan
+@_spi(Testing) import SyncPlan
 import TestSupport
 import Testing
 

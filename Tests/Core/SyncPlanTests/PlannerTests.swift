@@ -1,5 +1,5 @@
 import Primitives
-import SyncPlan
+@_spi(Testing) import SyncPlan
 import Testing
 
 /// The decision rules by example. Scripts and listings are those of `ModelTree`.

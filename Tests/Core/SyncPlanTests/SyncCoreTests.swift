@@ -81,6 +81,22 @@ struct SyncCoreTests {
         #expect(try script.round(after: .seconds(1)) == "scan commit start")
     }
 
+    @Test(arguments: [false, true])
+    func `a shorter file is an edit, except in a copy of the folder`(isCopy: Bool) throws {
+        let script = try CoreScript().synced()
+        let stamp = LocalStamp(inode: 8, created: 2, modified: 0, changed: 2)
+        let item = LocalItem(stamp: stamp, content: Content(hash: nil, sizeBytes: 0))
+        script.observations = [
+            .opened(identity: 1, randomNumber: { 10 }),
+            .opened(identity: isCopy ? 2 : 1, randomNumber: { 20 }),
+            .found(item, at: Place(.root, "a"), as: script.entry),
+        ]
+        try script.round()
+        #expect(script.entry?.synced?.content?.hash == (isCopy ? nil : [1]))
+        #expect(script.trees.position.writer == (isCopy ? 20 : 10))
+        #expect(!script.core.isCopy)
+    }
+
     @Test func `a revocation is committed before any file is removed`() throws {
         #expect(try CoreScript().synced().run(.revoked) == "scan commitRevocation clearFolder")
     }

@@ -1,6 +1,6 @@
 import OrderedStorage
 import Primitives
-import SyncPlan
+@_spi(Testing) import SyncPlan
 import Testing
 
 /// The stored state, and what the remote tree accepts.
@@ -34,9 +34,7 @@ struct SyncTreesTests {
     /// Commits a folder `a` with a settled file `f` and an unconfirmed upload of `g`.
     private func committedTrees() throws -> SyncTrees {
         let trees = try SyncTrees(self.store)
-        (trees.position.number, trees.position.cursor, trees.position.restoreGeneration) = (
-            1, "cursor", "1"
-        )
+        trees.updatePosition { ($0.number, $0.cursor, $0.restoreGeneration) = (1, "cursor", "1") }
         trees.setRules(SyncRules(patterns: Array("*.o".utf8), excludedPaths: ["b"]))
         #expect(
             self.apply([self.item(2, in: 1, "a"), self.item(3, in: 2, "f", value: 1)], to: trees))
@@ -73,7 +71,7 @@ struct SyncTreesTests {
 
     @Test func `each side keeps its own spelling of a name`() throws {
         let trees = try SyncTrees(self.store)
-        trees.position.number = 1
+        trees.updatePosition { $0.number = 1 }
         #expect(self.apply([self.item(2, in: 1, "\u{fc}")], to: trees))
         let (id, stamp) = (
             trees.openIDs[0], LocalStamp(inode: 7, created: 1, modified: 0, changed: 0)

@@ -72,7 +72,7 @@ extension Scanner {
         guard listing.found.contains(where: { $0.name == marker }),
             let place = self.trees[folder]?.local?.place
         else { return false }
-        self.trees.untrack(folder)
+        self.folder.report(.untracked(folder))
         self.mark(place)
         return true
     }

@@ -19,9 +19,13 @@ extension SyncCore {
             })
         effects.append(.mark(.events))
         if isRequested { self.holds.retryAll(at: self.now) }
-        if requests.verifies {
-            self.schedule.busyFiles = BusyFiles()
-            effects.append(.mark(.contents))
+        if requests.verifies { self.schedule.busyFiles = BusyFiles() }
+        // Without change times, a stamp can't prove that a file is unchanged.
+        if requests.verifies, !self.options.hasChangeTimes {
+            self.trees.walk(.root, on: .local) { entry in
+                self.observe(.mayHaveChanged(entry.id))
+                return true
+            }
         }
         self.progress.isPlanFresh = isRequested || self.schedule.isPlanDue(at: self.now)
         self.dueBeforeScan = self.progress.isPlanFresh ? self.dueDeletions() : []
@@ -40,10 +44,12 @@ extension SyncCore {
 
     /// Holds what has changed until it is quiet, and schedules the next full scan.
     mutating func review(_ scan: ScanResult, into effects: inout [SyncEffect]) {
-        for (id, change) in scan.changes where self.options.isContinuous {
+        let changes = exchange(&self.changes, with: [])
+        self.isCopy = false
+        for (id, change) in changes where self.options.isContinuous {
             self.hold(id, after: change)
         }
-        let deleted = scan.changes.filter {
+        let deleted = changes.filter {
             $0.change == .deleted && self.trees[$0.id]?.synced != nil
         }
         if !deleted.isEmpty {
@@ -54,7 +60,8 @@ extension SyncCore {
         let isFull = scan.fullDuration != nil
         self.fullScanDuration = scan.fullDuration ?? self.fullScanDuration
         var interval = self.folder.isWatching ? Self.scanInterval : Self.unwatchedScanInterval
-        if scan.hasMissedLinks { interval = Self.hardLinkScanDelay }
+        if isFull { self.hasMissedLinks = false }
+        if self.hasMissedLinks { interval = Self.hardLinkScanDelay }
         let next = self.now + max(interval, self.fullScanDuration * Self.scanShare)
         self.nextFullScan = isFull ? next : min(self.nextFullScan, next)
         if isFull { self.progress.hasScannedAll = true }
@@ -65,7 +72,7 @@ extension SyncCore {
         if !scan.hasUnsynced { self.trees.position.wasRevoked = false }
     }
 
-    private mutating func hold(_ id: EntryID, after change: ScanResult.Change) {
+    private mutating func hold(_ id: EntryID, after change: LocalChange) {
         guard change == .written, let content = self.trees[id]?.local?.content, !content.isLink
         else { return self.holds.hold(id, until: self.now + change.delay) }
         let (due, isLagging) = self.schedule.busyFiles.didChange(
@@ -99,7 +106,10 @@ extension SyncCore {
     }
 }
 
-extension ScanResult.Change {
+/// What a scan has found that the user did to an item.
+enum LocalChange {
+    case written, moved, deleted
+
     /// How long to wait for more changes. An editor may move or delete a file in order to save it.
     fileprivate var delay: Duration {
         switch self {

@@ -2,7 +2,7 @@ import Primitives
 
 /// Decides what the agent of one folder does, and in which order.
 ///
-/// The core has no clock, file, lock or task. It reads and changes the trees, but only an effect
+/// The core has no clock, file, lock or task. It alone changes the trees, but only an effect
 /// makes them durable. The shell passes `roundBegan`, and then `ready` until `isBetweenRounds`.
 /// Each `ready` runs one `Stage`, which sees the results of all earlier effects.
 public struct SyncCore {
@@ -12,6 +12,9 @@ public struct SyncCore {
         public var isContinuous = true
         /// Whether the disk has change times, which FAT lacks.
         public var hasChangeTimes = true
+        public var hasPermissions = true
+        /// Whether the umask makes new folders owner-only.
+        public var createsPrivateFolders = false
         /// Whether other agents sync other drives in the same folder.
         public var isInGroup = false
         /// Whether the folder is that of a share inside a synced folder.
@@ -54,6 +57,10 @@ public struct SyncCore {
     var nextFullScan: Instant
     var nextExpiry = Instant(nanoseconds: 0)
     var fullScanDuration = Duration.zero
+    /// Whether a file with hard links has changed since the last full scan.
+    var hasMissedLinks = false
+    /// Whether the folder is a copy of the one that the trees describe, until it has been scanned.
+    public internal(set) var isCopy = false
 
     // The current round.
     private(set) var now: Instant
@@ -61,6 +68,8 @@ public struct SyncCore {
     private(set) var folder = FolderView()
     /// The deletions that were due before the scan, which must confirm them.
     var dueBeforeScan: [EntryID] = []
+    /// The changes of files and the deletions that the current scan has found.
+    var changes: [(id: EntryID, change: LocalChange)] = []
     /// The stages that are left, with the next one at the end.
     private var stages: [Stage] = []
 

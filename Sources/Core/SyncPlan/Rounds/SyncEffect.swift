@@ -7,7 +7,7 @@ import Primitives
 public enum SyncEffect {
     /// Tells the next scan where to look.
     case mark(ScanTarget)
-    /// Updates the local tree. The answer is `scanned`, unless nothing was marked.
+    /// Observes what is marked. The answer is `scanned`, unless nothing was marked.
     case scan
     /// Makes the folder's changes durable, and then the trees.
     case commit
@@ -67,8 +67,6 @@ public enum ScanTarget {
     case nameLater(Place)
     case listing(EntryID)
     case subtree(EntryID)
-    /// The contents of the files whose stamps can't prove that they are unchanged.
-    case contents
 }
 
 /// An operation that runs in the background, once the trees that record it are committed.

@@ -86,17 +86,12 @@ public enum SyncInput {
     public var stranded: [String: ItemError] = [:]
 }
 
-/// What a scan has found. The local tree already shows it.
+/// How a scan has ended. What it found has been observed already.
 @Memberwise public struct ScanResult {
-    public enum Change { case written, moved, deleted }
-
-    public var changes: [(id: EntryID, change: Change)]
     /// How long the scan took, if it covered the whole folder.
     public var fullDuration: Duration?
     /// Whether the rules are those of the ignore file, which isn't read during a save.
     public var hasRules = true
-    /// Whether a file with hard links has changed since the last full scan.
-    public var hasMissedLinks = false
     /// Whether the folder in which a revocation leaves unsent edits is still there.
     public var hasUnsynced = false
 }

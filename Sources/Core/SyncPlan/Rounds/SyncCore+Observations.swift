@@ -1,0 +1,115 @@
+import Primitives
+
+extension SyncCore {
+    /// Records an observation at once, so that the rest of the current effect sees it in the trees.
+    public mutating func observe(_ observation: Observation) {
+        let trees = self.trees
+        switch observation {
+        case .opened(let identity, let randomNumber):
+            let known = exchange(&trees.position.localIdentity, with: identity)
+            self.isCopy = known != identity && known != 0
+            if self.isCopy || trees.position.writer == 0 { trees.position.writer = randomNumber() }
+            if self.isCopy { trees.position.mayBeIncomplete = true }
+        case .cloned(let writer, let tag):
+            trees.position.writer = writer
+            trees.position.cloneTag = tag
+        case .digestMatched(let time): trees.position.digestChecked = time
+        case .rulesChanged(let rules): trees.setRules(rules)
+        case .found(let item, let place, let known):
+            if let entry = known ?? trees[trees.create(isFolder: item.content == nil)] {
+                self.update(entry, at: place, item)
+            }
+        case .foundEmpty(let id): trees.didFindEmpty(id)
+        case .missing(let id):
+            trees.update(id) { $0.local?.place = Place(.detached, "\(id.rawValue)") }
+        case .deleted(let id):
+            trees.update(id) {
+                $0.local = nil
+                if $0.synced == nil, $0.sent.isEmpty { $0.localStamp = nil }
+            }
+            self.changes.append((id, .deleted))
+        case .untracked(let id): trees.untrack(id)
+        case .mayHaveChanged(let id): trees.update(id) { $0.local?.content?.hash = nil }
+        case .unreadable(let ids): trees.unreadable = ids
+        case .wrote(let id, let node, let stamp): trees.didWriteLocal(id, node, stamp: stamp)
+        case .moved(let id, let place, let isAside):
+            trees.didMoveLocal(id, to: place, isAside: isAside)
+        case .failedToMove(let id): trees.didFailToMove(id)
+        case .keptFolder(let id): trees.didKeepFolder(id)
+        case .setAttributes(let id, let new, let modified):
+            trees.didSetAttributes(id, new)
+            guard let modified else { return }
+            // The file system may have rounded the time, and setting it may have hidden a write.
+            trees.update(id) {
+                $0.localStamp?.modified = modified
+                $0.local?.content?.hash = nil
+            }
+        }
+    }
+
+    private mutating func update(_ entry: SyncEntry, at place: Place, _ item: LocalItem) {
+        var item = item
+        if self.trees.refusedModes.contains(entry.id), entry.local?.attributes.isOwnerOnly != true {
+            item.stamp.isOwnerOnly = false
+        }
+        var node = TreeNode(
+            place, content: item.content, attributes: self.attributes(of: entry, item))
+        if let old = entry.local?.content, entry.localStamp == item.stamp,
+            old.sizeBytes == item.content?.sizeBytes, entry.local?.place == place
+        {
+            node.content?.hash = old.hash
+        }
+        if self.isCopy, self.looksMiscopied(entry, item) {
+            // Any difference from the server is now a conflict.
+            self.trees.update(entry.id) { $0.synced?.content?.hash = nil }
+        }
+        guard node != entry.local || item.stamp != entry.localStamp else { return }
+        self.trees.update(entry.id) { ($0.local, $0.localStamp) = (node, item.stamp) }
+        // Replacing a folder isn't a chmod, and must not expose what other devices have put in it.
+        let isReplaced = entry.localStamp?.isSameFile(as: item.stamp) != true
+        if entry.isFolder, isReplaced, !node.attributes.isOwnerOnly {
+            self.trees.update(entry.id) { $0.synced?.attributes = node.attributes }
+        }
+        if self.isCopy {
+            self.trees.update(entry.id) {
+                $0.distrustAttributes()
+                // A copy from a disk without permissions makes every file executable.
+                $0.synced?.attributes.isExecutable = node.attributes.isExecutable
+            }
+        }
+        guard !entry.isFolder else { return }
+        if item.hasHardLinks { self.hasMissedLinks = true }
+        let isMoved = entry.synced.map { $0.place != place && entry.local?.place != place } == true
+        self.changes.append((entry.id, isMoved ? .moved : .written))
+    }
+
+    /// Returns an item's attributes, with what has changed on disk since its last stamp.
+    private func attributes(of entry: SyncEntry, _ item: LocalItem) -> NodeAttributes {
+        let known = (entry.local ?? entry.synced)?.attributes
+        let stamp = known == nil ? nil : entry.localStamp
+        var new = known ?? NodeAttributes()
+        if !entry.isFolder, item.stamp.modified != stamp?.modified {
+            new.modified = item.stamp.modified
+        }
+        guard self.options.hasPermissions || item.content?.isLink == true else { return new }
+        new.isExecutable = item.isExecutable
+        // A download or a copy may be private only because of the umask, which must not be sent.
+        var isByUmask = stamp.map { $0.isOwnerOnly || self.isCopy } ?? false
+        if entry.isFolder, let stamp, stamp.changed != LocalStamp.folderWithMode {
+            isByUmask = isByUmask || self.options.createsPrivateFolders
+            // After a rollback, 0.1.0 has cleared the local flag, which must not open the folder.
+            if entry.synced?.attributes.isOwnerOnly == true { isByUmask = false }
+        }
+        new.isOwnerOnly = item.stamp.isOwnerOnly && (new.isOwnerOnly || !isByUmask)
+        return new
+    }
+
+    /// Returns whether a file is shorter or older than the one that it should be a copy of.
+    private func looksMiscopied(_ entry: SyncEntry, _ item: LocalItem) -> Bool {
+        guard let stamp = entry.localStamp, let old = entry.local?.content, let new = item.content
+        else { return false }
+        // Archives drop fractions of a second, and FAT's times also shift with the time zone.
+        let isOlder = item.stamp.modified / 1_000_000_000 < stamp.modified / 1_000_000_000
+        return new.sizeBytes < old.sizeBytes || (isOlder && self.options.hasChangeTimes)
+    }
+}
