@@ -4,19 +4,10 @@ import OrderedStorage
 import Primitives
 import SyncPlan
 
-/// Syncs a folder from opening its state until the first error.
+/// Syncs a folder from opening its state until the first error. It is the shell of a `RunCore`.
 final class AgentRun {
-    private static let digestInterval = Duration.seconds(24 * 3_600)
-    /// How soon a digest is requested again after the folder changed during the server's walk.
-    private static let digestRetryDelay = Duration.seconds(600)
-    /// How many times a verification starts over because something has changed meanwhile.
-    private static let maxVerifications = 5
-    /// How long after the last change the run keeps a WebSocket open.
-    private static let activePeriod = Duration.seconds(300)
     /// The minimum time between two deliveries of folder events.
     private static let eventInterval = Duration.milliseconds(20)
-    /// How long rounds wait for the end of the feed.
-    private static let maxFeedWait = Duration.seconds(5)
 
     private let setup: SyncContext
     private let engine: SharedEngine
@@ -24,12 +15,7 @@ final class AgentRun {
     private let runner: JobRunner
     private let remoteWatcher: RemoteWatcher?
     private var isWatchingRemote = false
-    private var lastActivity: Instant
-    private var nextDigest: Instant
-    /// The last round's `wakeAt`, or `nil` before the first round.
-    private var nextRound: Instant?
-    /// How many more times a requested verification may start.
-    private var verificationsLeft = 0
+    private var core: RunCore
 
     /// Performs a run. Returns `nil` when a single pass is complete, and otherwise what ended it.
     static func run(_ setup: SyncContext, isContinuous: Bool) async -> SyncError? {
@@ -79,55 +65,55 @@ final class AgentRun {
         self.feed = feed
         self.runner = JobRunner(setup: setup, tree: engine.tree, remote: feed.folder)
         self.remoteWatcher = isContinuous ? RemoteWatcher(feed.folder) : nil
-        self.lastActivity = environment.now
-        let age = max(.zero, environment.wallClock - engine.position.digestChecked)
-        self.nextDigest = environment.now + max(.zero, Self.digestInterval - age)
+        let age = environment.wallClock - engine.position.digestChecked
+        self.core = RunCore(isContinuous: isContinuous, digestAge: age, now: environment.now)
         if !isContinuous { setup.inbox.request { $0.verifies = true } }
     }
 
     private func loop(_ group: inout DiscardingTaskGroup) async throws(SyncError) {
         let (inbox, environment) = (self.setup.inbox, self.setup.environment)
         self.watchFolder(&group)
-        var (isFirst, rescans) = (true, false)
         while !Task.isCancelled {
             var arrivals = inbox.take()
-            if arrivals.requests.verifies { self.verificationsLeft = Self.maxVerifications }
             if arrivals.hasRemoteChanged {
                 self.isWatchingRemote = false
                 arrivals.hasRemoteChanged = self.remoteWatcher?.takeAnnounced() != self.feed.change
             }
-            if rescans { arrivals.events.append(.overflow) }
+            let start = self.core.begin(
+                arrivals.requests, hasRemoteChanged: arrivals.hasRemoteChanged,
+                hasResults: arrivals.results.contains(where: \.needsPull), at: environment.now)
+            if start == .withFeedAndFullScan { arrivals.events.append(.overflow) }
             // The feed is read after the results were taken, so that it includes their effects.
-            let needsPull =
-                isFirst || rescans || arrivals.hasRemoteChanged || arrivals.requests != Requests()
-                || arrivals.results.contains(where: \.needsPull)
-            let pull = needsPull ? try await self.pull(for: &arrivals, &group) : nil
-            let report = try await self.advance(arrivals, pull, &group)
+            let pull = start == .withoutFeed ? nil : try await self.pull(for: &arrivals, &group)
+            var status = try await self.advance(arrivals, pull, &group)
             self.watchRemote(&group)
-            (isFirst, rescans) = (false, try await self.publish(report))
-            if rescans { continue }
-            if self.remoteWatcher == nil, report.isIdle { return }
-            await inbox.wait(atMost: report.wakeAt - environment.now)
+            let wasUpToDate = inbox.status.state == .upToDate
+            let digestMatched = try await self.checkDigestIfDue()
+            let next = self.core.finish(digestMatched: digestMatched, at: environment.now)
+            if next == .again { continue }
+            if next == .end(isVerified: false), status.state == .upToDate {
+                status.state = .syncing
+            }
+            if status.state == .upToDate, !wasUpToDate { status.verified = environment.wallClock }
+            inbox.publish(status)
+            guard case .wait(let due) = next else { return }
+            await inbox.wait(atMost: due - environment.now)
         }
         throw .remote(.cancelled)
     }
 
     /// Reads the feed to its end. If that takes long, rounds go on with the last remote tree, and
     /// entries whose results need the feed stay busy, as if their jobs were still running.
-    ///
-    /// The first round always waits, since only the feed has the outcomes of an earlier run.
     private func pull(
         for arrivals: inout InboxContents, _ group: inout DiscardingTaskGroup
     ) async throws(SyncError) -> RemoteChanges {
-        let (environment, results) = (self.setup.environment, arrivals.results)
-        let deadline = environment.now + Self.maxFeedWait
+        let results = arrivals.results
         // The rounds read `self.feed` meanwhile.
         var feed = self.feed
         defer { self.feed = feed }
         var failure: SyncError?
         do throws(SyncError) {
             return try await feed.pull(after: results) { () async throws(FileClientError) in
-                guard environment.now >= deadline else { return }
                 do throws(SyncError) {
                     try await self.advanceWithoutFeed(&arrivals, &group)
                 } catch {
@@ -141,12 +127,14 @@ final class AgentRun {
     private func advanceWithoutFeed(
         _ waiting: inout InboxContents, _ group: inout DiscardingTaskGroup
     ) async throws(SyncError) {
-        guard let due = self.nextRound else { return }
+        guard let due = self.core.nextRoundDuringPass(at: self.setup.environment.now) else {
+            return
+        }
         var arrivals = InboxContents()
         waiting.moveIndependent(to: &arrivals)
         self.setup.inbox.post { $0.moveIndependent(to: &arrivals) }
         guard !arrivals.isEmpty || self.setup.environment.now >= due else { return }
-        var status = try await self.advance(arrivals, nil, &group).status
+        var status = try await self.advance(arrivals, nil, &group)
         status.state = .syncing
         self.setup.inbox.publish(status)
     }
@@ -154,7 +142,7 @@ final class AgentRun {
     /// Runs a round, and starts its jobs.
     private func advance(
         _ arrivals: InboxContents, _ pull: RemoteChanges?, _ group: inout DiscardingTaskGroup
-    ) async throws(SyncError) -> RoundResult {
+    ) async throws(SyncError) -> SyncStatus {
         let client = self.setup.client
         let transferLimits = (
             client.transferLimits(for: .upload), client.transferLimits(for: .download)
@@ -175,34 +163,8 @@ final class AgentRun {
             }
         }
         if !report.questions.isEmpty { try await self.ask(report.questions) }
-        if !report.isIdle { self.lastActivity = self.setup.environment.now }
-        self.nextRound = report.wakeAt
-        return report
-    }
-
-    /// Publishes a round's status, after any verification that is due.
-    ///
-    /// - Returns: Whether the verification needs another round that scans everything.
-    private func publish(_ report: RoundResult) async throws(SyncError) -> Bool {
-        let (inbox, environment) = (self.setup.inbox, self.setup.environment)
-        var status = report.status
-        let wasUpToDate = inbox.status.state == .upToDate
-        if report.isIdle, self.verificationsLeft > 0 {
-            self.verificationsLeft -= 1
-            if report.hasScannedAll, try await self.checkDigest() {
-                self.verificationsLeft = 0
-            } else if self.verificationsLeft > 0 {
-                return true
-            } else if self.remoteWatcher == nil, status.state == .upToDate {
-                status.state = .syncing
-            }
-        } else if report.isIdle, environment.now >= self.nextDigest {
-            self.nextDigest = environment.now + Self.digestRetryDelay
-            _ = try await self.checkDigest()
-        }
-        if status.state == .upToDate, !wasUpToDate { status.verified = environment.wallClock }
-        inbox.publish(status)
-        return false
+        self.core.roundEnded(report.progress, at: self.setup.environment.now)
+        return report.status
     }
 
     /// Asks the server which contents the local trash may drop.
@@ -219,10 +181,12 @@ final class AgentRun {
         }
     }
 
-    private func checkDigest() async throws(SyncError) -> Bool {
-        guard let digest = try await self.feed.digest() else { return false }
+    /// Returns whether a digest was compared. If it differs, the run ends.
+    private func checkDigestIfDue() async throws(SyncError) -> Bool {
+        guard self.core.startsDigest(at: self.setup.environment.now),
+            let digest = try await self.feed.digest()
+        else { return false }
         try await self.engine.run { (engine) throws(SyncError) in try engine.check(digest) }
-        self.nextDigest = self.setup.environment.now + Self.digestInterval
         return true
     }
 
@@ -240,8 +204,8 @@ final class AgentRun {
     private func watchRemote(_ group: inout DiscardingTaskGroup) {
         guard let watcher = self.remoteWatcher, !self.isWatchingRemote else { return }
         self.isWatchingRemote = true
-        let isActive = self.setup.environment.now - self.lastActivity < Self.activePeriod
-        let (setup, change, period) = (self.setup, self.feed.change, Self.activePeriod)
+        let isActive = self.core.isActive(at: self.setup.environment.now)
+        let (setup, change, period) = (self.setup, self.feed.change, RunCore.activePeriod)
         group.addTask {
             await withTaskGroup { race in
                 race.addTask { await watcher.wait(after: change, isActive: isActive) }

@@ -19,12 +19,7 @@ struct RoundResult: Sendable {
     /// What the server must answer before the next round.
     let questions: [TrashLimit.Question]
     let status: SyncStatus
-    /// When the next round is due if nothing arrives.
-    let wakeAt: Instant
-    /// Whether the whole folder has been scanned since the last operation.
-    let hasScannedAll: Bool
-
-    var isIdle: Bool { self.status.state != .syncing }
+    let progress: SyncProgress
 }
 
 /// The shell of a `SyncCore`: it performs the core's effects on the folder and the store. Blocks.
@@ -133,7 +128,7 @@ final class Engine {
         if self.status.state == .upToDate { self.blockHashes = [:] }
         return RoundResult(
             jobs: self.scratch.jobs, questions: self.scratch.questions, status: self.status,
-            wakeAt: self.core.progress.wakeAt, hasScannedAll: self.core.progress.hasScannedAll)
+            progress: self.core.progress)
     }
 
     /// Takes an input through the core, and then all stages that it has caused.

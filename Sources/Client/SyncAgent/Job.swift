@@ -53,13 +53,8 @@ struct JobResult: Sendable {
         }.max()
     }
 
-    /// Whether the server may have changed, or may be unreachable.
     var needsPull: Bool {
-        switch self.job.lane {
-        case .local, .hash, .hashLarge: false
-        case .send, .upload: true
-        case .fetch, .download, .downloadHuge:
-            self.outcomes.contains { if case .failure = $0 { true } else { false } }
-        }
+        self.job.lane.needsFeed(
+            hasFailure: self.outcomes.contains { if case .failure = $0 { true } else { false } })
     }
 }

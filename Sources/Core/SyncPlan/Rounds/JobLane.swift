@@ -38,6 +38,16 @@ public enum JobLane: CaseIterable, Sendable {
         }
     }
 
+    /// Returns whether a job's results wait for the feed, because the server may have changed or
+    /// may be unreachable.
+    public func needsFeed(hasFailure: Bool) -> Bool {
+        switch self {
+        case .local, .hash, .hashLarge: false
+        case .send, .upload: true
+        case .fetch, .download, .downloadHuge: hasFailure
+        }
+    }
+
     /// Returns how many jobs may run at once, and how many items and bytes each may have.
     func limits(_ capacity: Capacity) -> (jobs: Int, items: Int, bytes: UInt64) {
         let requests = min(max(capacity.requestsInFlight, 2), 4)

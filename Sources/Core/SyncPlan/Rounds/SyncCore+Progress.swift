@@ -1,9 +1,9 @@
 import Primitives
 
 /// Where a folder stands after a round.
-public struct SyncProgress {
+public struct SyncProgress: Sendable {
     /// `incomplete` means that nothing can be done, although the sides differ.
-    public enum State { case syncing, incomplete, upToDate }
+    public enum State: Sendable { case syncing, incomplete, upToDate }
 
     public var state = State.syncing
     /// When the next round is due if nothing arrives.
