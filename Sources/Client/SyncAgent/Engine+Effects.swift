@@ -13,6 +13,7 @@ extension Engine {
         case .commit: try self.commit()
         case .checkStore: try onState(self.trees.check)
         case .flush(let path): folder.didChange(Array(path.utf8))
+        case .flushNow: try onFolder(folder.flush)
         case .saveExclusions(let old, let new): try self.saveExclusions(old, as: new)
         case .startOver(let reason): throw self.outdated(reason)
         case .change(let step):

@@ -109,7 +109,8 @@ final class CoreScript {
     }
 
     private static let shown: Set = [
-        "scan", "commit", "flush", "change", "install", "start", "startOver", "askGroup",
+        "scan", "commit", "flush", "flushNow", "change", "install", "start", "startOver",
+        "askGroup",
         "allowUpload", "commitRevocation", "clearFolder",
     ]
 

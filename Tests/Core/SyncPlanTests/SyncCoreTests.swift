@@ -1,5 +1,5 @@
 import Primitives
-import SyncPlan
+@_spi(Testing) import SyncPlan
 import Testing
 
 struct SyncCoreTests {
@@ -22,6 +22,18 @@ struct SyncCoreTests {
         var feed = script.feed(2)
         feed.totals.files += 1
         #expect(try script.round(SyncRound(feed: feed)).hasPrefix("flush scan startOver"))
+    }
+
+    @Test func `after a crash during a mass deletion, its paths are flushed in batches`() throws {
+        let script = try CoreScript()
+        for number in 0..<4_100 {
+            script.trees.update(script.trees.create(isFolder: false)) {
+                $0.local = TreeNode(Place(.root, "\(number)"), content: CoreScript.content(1))
+                $0.synced = $0.local
+            }
+        }
+        let effects = try script.round().split(separator: " ").prefix { $0 != "scan" }
+        #expect(effects.split(separator: "flushNow").map(\.count) == [4_096, 4])
     }
 
     @Test func `a remote deletion is committed before the file is removed`() throws {

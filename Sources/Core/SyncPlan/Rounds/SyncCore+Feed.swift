@@ -1,6 +1,9 @@
 import Primitives
 
 extension SyncCore {
+    /// How many entries of a mass change have their paths in memory at a time during recovery.
+    private static let maxFlushedEntries = 4_096
+
     private var isOwnDrive: Bool { self.trees.position.drive == self.trees.position.user }
     private var remoteRules: SyncEntry? {
         self.trees.entry(at: Place(.root, SyncRules.ignoreFile), on: .remote)
@@ -13,11 +16,14 @@ extension SyncCore {
     mutating func recover(into effects: inout [SyncEffect]) {
         let trees = self.trees
         let pending = trees.openIDs.filter { trees[$0]?.remote != trees[$0]?.synced }
-        guard !pending.isEmpty else { return }
-        // A process that was killed has not made them durable either.
-        for id in pending {
-            // A new file is installed only after `incoming` is committed. A first download may
-            // have a million others pending, whose effects would take much memory.
+        if !pending.isEmpty { self.flush(pending[...], into: &effects) }
+    }
+
+    /// Makes durable what a killed process may have done to these entries, and then scans.
+    mutating func flush(_ ids: ArraySlice<EntryID>, into effects: inout [SyncEffect]) {
+        let trees = self.trees
+        for id in ids.prefix(Self.maxFlushedEntries) {
+            // A new file is installed only after `incoming` is committed.
             guard let entry = trees[id],
                 entry.local != nil || entry.isFolder || entry.incoming != nil
             else { continue }
@@ -25,6 +31,11 @@ extension SyncCore {
                 guard let path = trees.path(to: node.place, on: .local) else { continue }
                 effects.append(.flush(path: path))
             }
+        }
+        let rest = ids.dropFirst(Self.maxFlushedEntries)
+        guard rest.isEmpty else {
+            effects.append(.flushNow)
+            return self.runNext([.flush(rest)])
         }
         effects.append(.scan)
         self.runNext([.recordAgreements])

@@ -28,6 +28,7 @@ public struct SyncCore {
     enum Stage {
         indirect case recordOutcome(SyncRound.Ended)
         case holdOverQuota, recover, recordAgreements, applyFeed
+        case flush(ArraySlice<EntryID>)
         case scan
         case reviewScan(ScanResult)
         case awaitQuiet([EntryID])
@@ -143,6 +144,7 @@ public struct SyncCore {
         case .recordOutcome(let ended): self.recordOutcome(ended, into: &effects)
         case .holdOverQuota: self.holdUploadsOverQuota()
         case .recover: self.recover(into: &effects)
+        case .flush(let ids): self.flush(ids, into: &effects)
         case .recordAgreements: Planner.recordAgreements(in: self.trees)
         case .applyFeed: if let feed = self.round.feed { self.apply(feed, into: &effects) }
         case .scan: self.scan(into: &effects)

@@ -15,6 +15,8 @@ public enum SyncEffect {
     case checkStore
     /// Has the next commit make a path durable.
     case flush(path: String)
+    /// Makes those paths durable without a commit, so that the shell can forget them.
+    case flushNow
     /// Durably replaces the excluded paths in the settings.
     case saveExclusions(old: [String], new: [String])
     /// Drops the trees, and ends the run.
