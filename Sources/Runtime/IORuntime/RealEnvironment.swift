@@ -111,6 +111,9 @@ public final class RealEnvironment: Environment {
         if lane == .compute { return await pool.run(work, within: self.computeThreads) }
         return await pool.run(work)
     }
+
+    /// Pauses the work inside `blocking`, for a system call that can't wait with a timeout.
+    public func blockThread(milliseconds: UInt32) { usleep(milliseconds * 1_000) }
 }
 
 // MARK: - Network

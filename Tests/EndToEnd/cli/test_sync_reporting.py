@@ -1,9 +1,11 @@
 """How `holdfast sync` informs its user: desktop notifications and the status."""
 
+import ctypes
 import fcntl
 import json
 import os
 import re
+import select
 import shutil
 import signal
 from concurrent import futures
@@ -163,3 +165,20 @@ def test_a_command_and_a_moved_exclusion_both_reach_the_settings(laptop, command
         path.write_text(moved)
     running.result()
     assert '"b"' in path.read_text() and json.loads(path.read_text()) != json.loads(moved)
+
+
+def test_a_single_pass_waits_for_the_settings_to_save_a_moved_exclusion(laptop):
+    laptop.put(f"{laptop.remote}/a/videos/film", "large")
+    laptop.sync("--exclude", "a/videos")
+    laptop.run("mv", f"{laptop.remote}/a", f"{laptop.remote}/b")
+    [path] = laptop.home.glob(".local/state/holdfast/sync/*/folder.json")
+    with futures.ThreadPoolExecutor() as pool, open(path.with_name("settings.lock"), "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        # The agent closes the file after each attempt to lock it.
+        libc, in_close = ctypes.CDLL(None), 0x18
+        with open(libc.inotify_init(), "rb") as events:
+            libc.inotify_add_watch(events.fileno(), os.fsencode(lock.name), in_close)
+            running = pool.submit(laptop.sync)
+            assert select.select([events], [], [], 60)[0]
+    running.result()
+    assert json.loads(path.read_text())["excludedPaths"] == ["b/videos"]

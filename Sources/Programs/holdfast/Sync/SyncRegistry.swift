@@ -86,10 +86,10 @@ struct SyncRegistry: Sendable {
 
     /// Replaces excluded paths, given by old path, in a folder's saved settings. Blocks.
     ///
-    /// - Throws: `EAGAIN` while a command changes them. The agent then finds the move again.
+    /// - Throws: `EAGAIN` if a command keeps them locked. The agent then finds the move again.
     func moveExclusions(_ moves: [String: String], of folder: SyncedFolder) throws(FileError) {
         let (files, path) = (self.environment.files, self.directory(of: folder) + Self.settingsFile)
-        guard let lock = try self.tryLock("settings.lock", of: folder) else {
+        guard let lock = try self.waitForSettings(of: folder) else {
             throw .system(call: "flock", path: path, errno: 11)
         }
         defer { lock.close() }
@@ -107,14 +107,19 @@ struct SyncRegistry: Sendable {
     }
 
     private func lockSettings(of folder: SyncedFolder) async throws -> any File {
+        let file = try await self.withFiles { _ in try self.waitForSettings(of: folder) }
+        if let file { return file }
+        throw CommandError.failed("another process is changing the settings of \(folder.path)")
+    }
+
+    /// Returns the lock on a folder's settings, or `nil` after `settingsLockTimeout`. Blocks.
+    private func waitForSettings(of folder: SyncedFolder) throws(FileError) -> (any File)? {
         let deadline = self.environment.now + Self.settingsLockTimeout
         while self.environment.now < deadline {
-            let file = try await self.withFiles { _ in try self.tryLock("settings.lock", of: folder)
-            }
-            if let file { return file }
-            try await self.environment.loops[0].sleep(for: .milliseconds(20))
+            if let file = try self.tryLock("settings.lock", of: folder) { return file }
+            self.environment.blockThread(milliseconds: 20)
         }
-        throw CommandError.failed("another process is changing the settings of \(folder.path)")
+        return nil
     }
 
     /// Returns the locked file, or `nil` if it is locked already. Blocks.
