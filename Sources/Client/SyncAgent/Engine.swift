@@ -70,7 +70,7 @@ final class Engine {
                 let records = try onFolder(ShareFolders(tree).records)
                 group.records.withLock { if $0.isEmpty { $0 = records } }
             }
-            let opened = try Self.openState(setup)
+            let opened = try Self.openState(in: tree, setup)
             (store, self.store, self.trees) = (opened.store, opened.store, opened.trees)
             let known = opened.trees.position.remotePath
             guard known.isEmpty || known == Self.normalized(setup.options.remotePath) else {
@@ -171,7 +171,7 @@ final class Engine {
         return FeedPass(
             update: pull.update, position: position,
             totals: (totals.files, totals.folders, totals.bytes), isWritable: pull.state.isWritable,
-            serverTime: pull.state.serverTime, device: try onFolder(self.setup.deviceName),
+            serverTime: pull.state.serverTime, device: try onFolder(self.deviceName),
             excludedPaths: self.setup.excludedPaths)
     }
 
@@ -211,9 +211,9 @@ final class Engine {
     }
 
     private static func openState(
-        _ setup: SyncContext
+        in tree: any FolderTree, _ setup: SyncContext
     ) throws(SyncError) -> (store: any OrderedStore, trees: SyncTrees) {
-        let directory = "\(setup.options.folder)/\(StatePath.store)"
+        let directory = "\(try onFolder(tree.pinnedPath))/\(StatePath.store)"
         var unsupportedVersion: Int?
         do throws(StoreError) {
             let store = try setup.stores.open(directory, SyncTrees.storeOptions)

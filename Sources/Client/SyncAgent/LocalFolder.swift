@@ -67,7 +67,7 @@ final class LocalFolder {
         self.trees = trees
         self.log = setup.options.log
         self.author = (
-            trees.position.user, try setup.deviceName(), setup.environment.wallClock
+            trees.position.user, try setup.deviceName(in: tree), setup.environment.wallClock
         )
     }
 

@@ -34,7 +34,7 @@ package final class SyncAgent: Sendable {
     ) {
         var setup = SyncContext(
             environment: environment, loop: loop, client: client, stores: stores, options: options,
-            inbox: AgentInbox(loop), cloneTagFile: "\(options.folder)/\(StatePath.cloneTag)")
+            inbox: AgentInbox(loop))
         if options.includesShares { setup.group = ShareGroup(setup.inbox, loop) }
         self.setup = setup
         self.shares = setup.group.map { ShareSupervisor(setup, $0) }
@@ -135,8 +135,6 @@ struct SyncContext: Sendable {
     let stores: any StoreFactory
     var options: SyncOptions
     var inbox: AgentInbox
-    /// The file with the suffix that tells this device from its clone, if it has noticed one.
-    let cloneTagFile: String
     var group: ShareGroup?
     /// Whether the folder is that of a share inside a synced folder.
     var isShare = false

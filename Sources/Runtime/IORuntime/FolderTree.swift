@@ -57,6 +57,9 @@ public protocol FolderTree: AnyObject, Sendable {
     func watcher(on loop: any EventLoop) -> (any FolderWatcher)?
     /// Releases the folder. Later calls fail.
     func close()
+    /// Returns an absolute path that leads to this folder until it is closed, even if it is moved
+    /// or unmounted. It is for code that needs a path, such as a store.
+    func pinnedPath() throws(FileError) -> String
 }
 
 /// Reports changes to the entries of folders. Events only say where to look.

@@ -41,6 +41,8 @@ final class PosixFolderTree: FolderTree {
 
     func close() { self.root.withLock { $0 = nil } }
 
+    func pinnedPath() throws(FileError) -> String { try self.folder([]).path }
+
     // MARK: Reading
 
     func status(_ path: [UInt8]) throws(FileError) -> EntryStatus? {

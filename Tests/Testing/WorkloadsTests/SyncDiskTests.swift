@@ -4,8 +4,26 @@ import SimulatedRuntime
 import SyncAgent
 import Testing
 
-/// Subvolumes, and inode numbers that change.
+/// Mounts, subvolumes, and inode numbers that change.
 struct SyncDiskTests {
+    @Test func `an unmount at any step of a start leaves the mount point empty`() throws {
+        try SyncStory.run { story in
+            let root = try story.laptop.openFolder("/")
+            let (folder, away) = (Array("synced".utf8), Array("away".utf8))
+            try root.createFolder(away)
+            for step in 1...20 {
+                var calls = 0
+                story.laptop.disk.beforeFolderCall = {
+                    calls += 1
+                    if calls == step { #expect((try? root.exchange(folder, away)) == true) }
+                }
+                await story.sync()
+                try #require(try story.listing("") == [])
+                try #require(try root.exchange(folder, away))
+            }
+        }
+    }
+
     @Test func `new inode numbers undo no deletion or move on the server`() throws {
         try SyncStory.run { story in
             story.laptop.disk.folderConditions.hasBirthTimes = false

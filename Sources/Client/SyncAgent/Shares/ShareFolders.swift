@@ -142,14 +142,12 @@ package struct ShareFolders {
         throw .exists(path: name)
     }
 
-    /// Moves a revoked share's trash to that of the synced folder, which is at `root`, and removes
-    /// its folder unless that has unsent edits.
-    func retire(_ record: ShareRecord, in root: String, _ environment: any Environment)
-        throws(FileError)
-    {
+    /// Moves a revoked share's trash to that of the synced folder, and removes its folder unless
+    /// that has unsent edits.
+    func retire(_ record: ShareRecord, _ environment: any Environment) throws(FileError) {
         let name = record.name
         guard self.tree.shareID(of: Array(name.utf8)) == record.id else { return }
-        let share = try environment.openFolder("\(root)/\(name)")
+        let share = try environment.openFolder("\(self.tree.pinnedPath())/\(name)")
         defer { share.close() }
         try LocalTrash(self.tree, environment).adopt(LocalTrash(share, environment), of: name)
         var temporary: [FolderEntry] = []
@@ -162,12 +160,12 @@ package struct ShareFolders {
         try self.tree.open(intent, .openOrCreate).close()
         try self.tree.sync([intent])
         try share.shareMarker(of: []).remove()
-        try self.finishRetiring(in: root, environment)
+        try self.finishRetiring(environment)
     }
 
     /// Removes the folders whose markers `retire` has removed, possibly before a crash. One into
     /// which the user has put anything since then stays.
-    func finishRetiring(in root: String, _ environment: any Environment) throws(FileError) {
+    func finishRetiring(_ environment: any Environment) throws(FileError) {
         try self.file.finishReplacing()
         for record in try self.records()
         where try self.tree.status(Self.removalIntent(for: record)) != nil {
@@ -176,6 +174,7 @@ package struct ShareFolders {
             where item.status.kind == .directory && record.claims(item, isAtTop: true) {
                 isGone = false
                 guard self.tree.shareID(of: item.name) == nil else { continue }
+                let root = try self.tree.pinnedPath()
                 try environment.files.removeTree("\(root)/\(item.text)/\(SyncRules.stateFolder)")
                 isGone = try self.tree.removeFolder(item.name)
             }

@@ -136,7 +136,7 @@ final class ShareSupervisor: Sendable {
         case .suspendAgents(let records): await self.suspendAgents(for: records)
         case .retire(let record):
             try await self.onDisk { [setup] (folders) throws(FileError) in
-                try folders.retire(record, in: setup.options.folder, setup.environment)
+                try folders.retire(record, setup.environment)
             }
             return .retired(record)
         case .survey(let names):
@@ -189,7 +189,7 @@ final class ShareSupervisor: Sendable {
     private func survey(_ folders: ShareFolders, _ names: [String: String]) throws(FileError)
         -> ShareCore.Input
     {
-        try folders.finishRetiring(in: self.setup.options.folder, self.setup.environment)
+        try folders.finishRetiring(self.setup.environment)
         let survey = try folders.survey(names) { (from, to) throws(FileError) in
             try self.moveExclusions(in: from) { "\(to)/\($0)" }
         }

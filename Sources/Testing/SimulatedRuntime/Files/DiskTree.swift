@@ -55,6 +55,19 @@ final class DiskDirectory: DiskInode {
     var store: StoreMedium?
     var watches: [(watcher: SimulatedFolderWatcher, number: Int32)] = []
 
+    static let pinnedPrefix = "/inode-"
+    /// A path that leads here after any move, like one in /proc/self/fd.
+    var pinnedPath: String { "\(Self.pinnedPrefix)\(self.number)-\(self.created)" }
+
+    /// Returns the relative path of the directory at or below this one that has `pinnedPath`.
+    fileprivate func path(to pinnedPath: String) -> String? {
+        if self.pinnedPath == pinnedPath { return "" }
+        for case (let name, .directory(let child)) in self.names {
+            if let rest = child.path(to: pinnedPath) { return "\(name)/\(rest)" }
+        }
+        return nil
+    }
+
     func notifyWatchers(of name: String) {
         for (watcher, number) in self.watches {
             watcher.report(.changed(watch: number, name: SimulatedFolderTree.bytes(of: name)))
@@ -113,7 +126,12 @@ struct DiskTree {
     }
 
     func names(of path: String) -> ArraySlice<String> {
-        Self.components(path).dropFirst(self.mountDepth)
+        guard path.hasBytePrefix(DiskDirectory.pinnedPrefix) else {
+            return Self.components(path).dropFirst(self.mountDepth)
+        }
+        let parts = path.splitBytes(separator: "/").map(String.init)
+        guard let start = self.root.path(to: "/" + parts[0]) else { return parts[...] }
+        return Self.components(start + parts.dropFirst().joined(separator: "/"))[...]
     }
 
     func entry(_ path: String) -> DiskEntry? { self.entry(self.names(of: path)) }

@@ -134,6 +134,8 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
             switch directory.names[name] {
             case .directory(let next): directory = next
             case .file: throw .exists(path: path)
+            case nil where "/\(name)".hasBytePrefix(DiskDirectory.pinnedPrefix):
+                throw .notFound(path: path)
             case nil:
                 let created = DiskDirectory(at: self.now)
                 disk.tree.setName(name, in: directory, to: .directory(created))

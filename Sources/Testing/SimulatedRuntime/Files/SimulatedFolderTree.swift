@@ -34,6 +34,8 @@ package final class SimulatedFolderTree: FolderTree, @unchecked Sendable {
 
     package func close() { self.isClosed = true }
 
+    package func pinnedPath() -> String { self.root.pinnedPath }
+
     // MARK: Reading
 
     package func status(_ path: [UInt8]) throws(FileError) -> EntryStatus? {
