@@ -52,7 +52,7 @@ final class LocalFolder {
 
     init(_ tree: any FolderTree, _ trees: SyncTrees, _ setup: SyncContext) throws(FileError) {
         try Self.repairLayout(tree, setup)
-        self.features = try DiskFeatures(tree, setup.environment.files)
+        self.features = try DiskFeatures(tree)
         let stamp = try tree.status(StatePath.identity).map(LocalStamp.init)
         self.identity = UInt64(
             bitPattern: stamp.map { $0.created != 0 ? $0.created : $0.changed } ?? 0)

@@ -60,6 +60,9 @@ public protocol FolderTree: AnyObject, Sendable {
     /// Returns an absolute path that leads to this folder until it is closed, even if it is moved
     /// or unmounted. It is for code that needs a path, such as a store.
     func pinnedPath() throws(FileError) -> String
+    /// Tests whether a write through a memory mapping can leave a synced file's times unchanged.
+    /// It writes to the file at `path`, and leaves it empty.
+    func hidesMappedWrites(probing path: [UInt8]) throws(FileError) -> Bool
 }
 
 /// Reports changes to the entries of folders. Events only say where to look.

@@ -266,6 +266,27 @@ final class PosixFolderTree: FolderTree {
         return try self.entry(path).changed
     }
 
+    func hidesMappedWrites(probing path: [UInt8]) throws(FileError) -> Bool {
+        let number = try self.regularFile(path, O_RDWR)
+        defer {
+            ftruncate(number, 0)
+            Glibc.close(number)
+        }
+        try self.check(Self.result(ftruncate(number, 2)), "ftruncate", path)
+        let page = mmap(nil, 1, PROT_READ | PROT_WRITE, MAP_SHARED, number, 0)
+        // Without shared mappings, there are no such writes.
+        guard page != MAP_FAILED else { return errno != ENODEV }
+        defer { munmap(page, 1) }
+        // The kernel does the write, so that a full or failing disk causes no SIGBUS.
+        func write() -> Bool { pread(number, page, 1, 1) == 1 && fsync(number) == 0 }
+        // The first write to a page can set the times even where later ones don't.
+        guard write() else { return true }
+        try self.setModified(path, nanoseconds: try self.entry(path).modified / 2)
+        let before = try self.entry(path).modified
+        guard write() else { return true }
+        return try self.entry(path).modified == before
+    }
+
     func sync(_ paths: [[UInt8]]) throws(FileError) {
         guard paths.count <= Self.maxSeparateSyncs else { return try self.syncAll() }
         var synced: Set<[UInt8]> = []

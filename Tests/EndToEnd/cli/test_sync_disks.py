@@ -30,6 +30,13 @@ def mounted(device, kind):
     image = device.home / "image"
     if kind == "tmpfs":
         run("mount", "-t", "tmpfs", "none", device.folder)
+    elif kind == "overlay":
+        image.mkdir()
+        run("mount", "-t", "tmpfs", "none", image)
+        layers = [image / name for name in ("lowerdir", "upperdir", "workdir")]
+        run("mkdir", *layers)
+        run("mount", "-t", "overlay", "-o", ",".join(f"{path.name}={path}" for path in layers), "none", device.folder)
+        run("umount", "--lazy", image)
     else:
         if not image.exists():
             run("truncate", "--size=400M", image)
@@ -273,9 +280,9 @@ def test_flags_and_times_survive_a_device_with_exfat(laptop, desktop):
 
 
 @mounts
-@pytest.mark.parametrize("is_running", [False, True])
-def test_writes_through_a_memory_mapping_on_tmpfs_are_sent_and_never_replaced(is_running, laptop, desktop):
-    with mounted(laptop, "tmpfs"):
+@pytest.mark.parametrize("kind, is_running", [("tmpfs", False), ("tmpfs", True), ("overlay", False)])
+def test_writes_through_a_memory_mapping_on_tmpfs_are_sent_and_never_replaced(kind, is_running, laptop, desktop):
+    with mounted(laptop, kind):
         laptop.save({"db": "0"})
         if is_running:
             laptop.start()

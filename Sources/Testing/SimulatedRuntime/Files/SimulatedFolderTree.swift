@@ -257,6 +257,11 @@ package final class SimulatedFolderTree: FolderTree, @unchecked Sendable {
         return self.fileSystem.now
     }
 
+    package func hidesMappedWrites(probing path: [UInt8]) throws(FileError) -> Bool {
+        try self.fileSystem.begin(.metadata, "mmap", self.shown(path))
+        return false
+    }
+
     private func change<Inode: DiskInode>(_ inode: Inode, _ change: (Inode) -> Void) {
         change(inode)
         inode.changed = self.fileSystem.now
