@@ -16,11 +16,13 @@ struct InboxContents: Sendable {
     var queries: [(path: String, answer: OneShot<FileState>)] = []
     /// When another agent of the `ShareGroup` asked what this one has yet to upload.
     var askedAt: Instant?
+    /// When the core asked for a new pass of the feed.
+    var feedAsOf: Instant?
 
     var isEmpty: Bool {
         self.requests == Requests() && self.events.isEmpty && self.results.isEmpty
             && self.freedLanes.isEmpty && !self.hasRemoteChanged && self.queries.isEmpty
-            && self.askedAt == nil
+            && self.askedAt == nil && self.feedAsOf == nil
     }
 
     /// Moves what a round can handle without the feed to `other`.
@@ -28,6 +30,7 @@ struct InboxContents: Sendable {
         // A confirmation that waited would also cover what later rounds find.
         other.requests.uploads += exchange(&self.requests.uploads, with: [])
         other.requests.decision = self.requests.decision.take() ?? other.requests.decision
+        other.askedAt = [other.askedAt, self.askedAt.take()].compactMap { $0 }.max()
         other.queries += exchange(&self.queries, with: [])
         other.events += exchange(&self.events, with: [])
         other.freedLanes += exchange(&self.freedLanes, with: [])

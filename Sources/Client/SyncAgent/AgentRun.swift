@@ -80,7 +80,8 @@ final class AgentRun {
                 arrivals.hasRemoteChanged = self.remoteWatcher?.takeAnnounced() != self.feed.change
             }
             let start = self.core.begin(
-                arrivals.requests, hasRemoteChanged: arrivals.hasRemoteChanged,
+                arrivals.requests,
+                hasRemoteChanged: arrivals.hasRemoteChanged || arrivals.feedAsOf != nil,
                 hasResults: arrivals.results.contains(where: \.needsPull), at: environment.now)
             if start == .withFeedAndFullScan { arrivals.events.append(.overflow) }
             // The feed is read after the results were taken, so that it includes their effects.

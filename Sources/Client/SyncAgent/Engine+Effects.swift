@@ -55,8 +55,11 @@ extension Engine {
         case .askGroup(let intent, let time, let waits):
             let unsent = setup.group?.unsent(asOf: time, besides: setup.inbox, waits: waits)
             return .groupAnswered(intent, unsent: unsent)
-        case .publishUnsent(let unsent, let time):
-            setup.group?.publish(unsent, asOf: time, by: setup.inbox)
+        case .publishUnsent(let unsent, let moves, let time):
+            setup.group?.publish(unsent, moves, asOf: time, by: setup.inbox)
+        case .askAboutMoves(let time):
+            return setup.group?.moves(asOf: time, for: setup.inbox, retries: self.isContinuous)
+        case .readFeed(let time): setup.inbox.post { $0.feedAsOf = time }
         case .commitRevocation: try self.reset(keepsFolder: true, isRevoked: true)
         case .clearFolder(let synced): try self.clearFolder(synced)
         }

@@ -117,7 +117,7 @@ final class Engine {
         var input = SyncRound(
             requests: arrivals.requests, freedLanes: arrivals.freedLanes,
             jobs: arrivals.results.map(self.outcomes), askedAt: arrivals.askedAt,
-            upload: (upload.requestsInFlight, upload.requestBytes),
+            feedAsOf: arrivals.feedAsOf, upload: (upload.requestsInFlight, upload.requestBytes),
             download: (download.requestsInFlight, download.requestBytes))
         if let pull = round.pull { input.feed = try self.feedPass(pull) }
         self.forwardToGroup(arrivals.events)

@@ -65,6 +65,8 @@ package final class SyncAgent: Sendable {
             if case .remote(.retriesExhausted(_, _, _, nil, _)) = error {
                 delay = min(delay, Self.maxOfflineDelay)
             }
+            // A question that no run has taken would end every wait at once. It will be repeated.
+            self.setup.inbox.post { $0.askedAt = nil }
             await self.setup.inbox.wait(atMost: delay)
             delay = min(delay * 2, Self.retryDelays.upperBound)
         }

@@ -17,13 +17,26 @@ struct MovedContents {
         var isCertain: Bool { !self.contents.isEmpty }
     }
 
+    /// A file whose content may have come from another drive. See SyncCore+Moves.swift.
+    struct Arrival {
+        /// When it was scanned, until the other agents have scanned too.
+        var unansweredSince: Instant?
+        /// The content, while it is protected because another drive has lost it.
+        var content: Content?
+        /// A time by which that drive no longer had it on the server.
+        var leftAt: Instant?
+
+        var isOpen: Bool { self.unansweredSince != nil || self.content != nil }
+    }
+
+    var arrivals: [EntryID: Arrival] = [:]
     /// The protected contents, by their target.
     var moves: [EntryID: Move] = [:]
     /// The moves as the store has them.
     var stored: [EntryID: Move] = [:]
     /// The files that the user has written or replaced. Any other file that has a source's content
     /// is only a duplicate.
-    private var written: Set<EntryID> = []
+    private(set) var written: Set<EntryID> = []
 
     /// Notes the change of an entry, or with `old` being `nil`, that it was loaded.
     mutating func note(_ new: SyncEntry, replacing old: SyncEntry?) {
@@ -38,15 +51,20 @@ struct MovedContents {
     func reviewed(in trees: SyncTrees) -> Self {
         var next = Self()
         next.stored = self.stored
-        guard !self.written.isEmpty || !self.moves.isEmpty else { return next }
+        next.arrivals = self.arrivals
+        let ids = self.written.union(self.moves.keys).union(self.arrivals.keys)
+        guard !ids.isEmpty else { return next }
         let sources = Self.sources(in: trees)
-        for id in self.written.union(self.moves.keys).sorted() {
+        for id in ids.sorted() {
             guard let entry = trees[id], let local = entry.local?.content else { continue }
             if local != entry.synced?.content { next.written.insert(id) }
             var kept = (self.moves[id]?.contents ?? []).filter {
                 $0 != entry.remote?.content && (local.hash == nil || local == $0)
             }
-            var isUndecided = false
+            let arrival = self.arrivals[id]
+            if let content = arrival?.content, !kept.contains(content) { kept.append(content) }
+            // A new file needs no row until it is hashed, since it counts as written when loaded.
+            var isUndecided = arrival != nil && (entry.synced != nil || local.hash != nil)
             // A file that isn't hashed yet may have got back a content that it had before.
             let candidates = local.hash == nil ? entry.formerContents : [local]
             for content in candidates where !kept.contains(content) {
@@ -62,7 +80,7 @@ struct MovedContents {
     }
 
     /// Returns the files that have lost each content on this device, and those that may have.
-    private static func sources(
+    static func sources(
         in trees: SyncTrees
     ) -> (certain: [Content: [EntryID]], unhashed: [Content: [EntryID]]) {
         var certain: [Content: [EntryID]] = [:]

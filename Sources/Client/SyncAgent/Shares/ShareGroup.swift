@@ -12,6 +12,15 @@ final class ShareGroup: Sendable {
         let inbox: AgentInbox
         /// What it has yet to upload, and the time up to which that covers the user's changes.
         var unsent: (contents: Set<Content>, asOf: Instant)?
+        var moves: MoveReport?
+        /// Whether it needs a round when another member's report changes.
+        var isListening = false
+
+        var isStopped: Bool { if case .stopped = self.inbox.status.state { true } else { false } }
+
+        func ask(asOf time: Instant) {
+            self.inbox.post { $0.askedAt = max($0.askedAt ?? time, time) }
+        }
     }
 
     /// The inbox of the `ShareSupervisor`.
@@ -37,13 +46,58 @@ final class ShareGroup: Sendable {
 
     func remove(_ inbox: AgentInbox) {
         self.members.withLock { $0.removeAll { $0.inbox === inbox } }
+        self.wakeListeners(besides: inbox)
     }
 
-    func publish(_ unsent: Set<Content>, asOf time: Instant, by inbox: AgentInbox) {
-        self.members.withLock { members in
-            for index in members.indices where members[index].inbox === inbox {
-                members[index].unsent = (unsent, time)
+    func publish(
+        _ unsent: Set<Content>, _ moves: MoveReport, asOf time: Instant, by inbox: AgentInbox
+    ) {
+        let hasChanged = self.members.withLock { members in
+            guard let index = members.firstIndex(where: { $0.inbox === inbox }) else {
+                return false
             }
+            defer { (members[index].unsent, members[index].moves) = ((unsent, time), moves) }
+            return members[index].unsent?.asOf != time || members[index].moves != moves
+        }
+        if hasChanged { self.wakeListeners(besides: inbox) }
+    }
+
+    private func wakeListeners(besides inbox: AgentInbox) {
+        let listeners = self.members.withLock { members in
+            let indices = members.indices.filter {
+                members[$0].isListening && members[$0].inbox !== inbox
+            }
+            for index in indices { members[index].isListening = false }
+            return indices.map { members[$0] }
+        }
+        for member in listeners { member.ask(asOf: Instant(nanoseconds: 0)) }
+    }
+
+    /// Returns the other agents' reports, and asks those that haven't looked since `time` to do so.
+    ///
+    /// - Parameter retries: Whether an agent that has stopped will start again.
+    func moves(asOf time: Instant, for inbox: AgentInbox, retries: Bool) -> SyncInput {
+        let others = self.members.withLock { members in
+            for index in members.indices where members[index].inbox === inbox {
+                members[index].isListening = true
+            }
+            return members.filter { $0.inbox !== inbox }
+        }.filter { !$0.inbox.status.hasEnded }
+        let awaited = others.filter { retries || !$0.isStopped }
+        for member in awaited where !member.isStopped && member.unsent?.asOf ?? time < time {
+            member.ask(asOf: time)
+        }
+        let times = awaited.compactMap(\.unsent?.asOf)
+        return .movesReported(
+            others.compactMap(\.moves),
+            asOf: times.count < awaited.count ? nil : times.min() ?? time)
+    }
+
+    /// Whether an agent still protects a content that its source has removed by now.
+    var hasUnconfirmedMoves: Bool {
+        let reports = self.members.withLock { $0.compactMap(\.moves) }
+        return reports.flatMap(\.protected).contains { content in
+            !reports.contains { $0.leaving.contains(content) }
         }
     }
 
@@ -54,7 +108,7 @@ final class ShareGroup: Sendable {
             $0.inbox !== inbox && $0.unsent.map { $0.asOf < time } != false
                 && !$0.inbox.status.hasEnded
         }
-        for member in late { member.inbox.post { $0.askedAt = max($0.askedAt ?? time, time) } }
+        for member in late { member.ask(asOf: time) }
         guard late.isEmpty || !waits else { return nil }
         return self.members.withLock {
             $0.filter { $0.inbox !== inbox }.compactMap(\.unsent?.contents)

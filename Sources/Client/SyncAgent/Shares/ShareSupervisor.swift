@@ -89,20 +89,21 @@ final class ShareSupervisor: Sendable {
     /// Makes a pass over the synced folder and each share.
     func runOnce() async -> SyncStatus {
         let isCurrent = await self.review()
-        // The source of a move may have ended its pass before the destination.
-        for _ in 0..<2 {
+        // The source of a move may have ended its pass before the destination, which in turn
+        // must read its feed after the source's deletion.
+        for pass in 0..<3 {
             await withDiscardingTaskGroup { tasks in
                 for child in self.children { tasks.addTask { _ = await child.agent.runOnce() } }
                 _ = await SyncAgent(self.setup).runOnce()
             }
-            guard self.status.problems.contains(where: { $0.code == ItemError.moving.code }) else {
-                break
-            }
+            let isMoving = self.status.problems.contains { $0.code == ItemError.moving.code }
+            guard (isMoving && pass == 0) || self.group.hasUnconfirmedMoves else { break }
         }
         let children = self.children
         if isCurrent { _ = await self.review() }
-        for child in self.children where !children.contains(where: { $0.agent === child.agent }) {
-            _ = await child.agent.runOnce()
+        let added = self.children.filter { new in !children.contains { $0.agent === new.agent } }
+        await withDiscardingTaskGroup { tasks in
+            for child in added { tasks.addTask { _ = await child.agent.runOnce() } }
         }
         for child in self.children { child.agent.setup.client.close() }
         return self.status

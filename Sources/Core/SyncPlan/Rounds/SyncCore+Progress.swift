@@ -43,7 +43,10 @@ extension SyncCore {
                 trees[$0].map { !$0.isSettled } ?? false
             }
             wakeAt = min(wakeAt, holds.next ?? wakeAt)
-            isWorking = isWorking || holds.isWorking
+            isWorking = isWorking || holds.isWorking || self.shares.awaitsMoves
+            if let time = self.shares.nextQuestion {
+                wakeAt = min(wakeAt, max(time, self.schedule.nextPlan))
+            }
             self.countPending()
             if !self.dueDeletions().isEmpty, !self.folder.isDirty {
                 self.schedule.isOutdated = true

@@ -31,9 +31,16 @@ extension SyncCore {
         self.dueBeforeScan = self.progress.isPlanFresh ? self.dueDeletions() : []
         // Without events, a deletion may be a move into a folder that was already scanned.
         var mayMissMove = !self.dueBeforeScan.isEmpty
-        if let time = self.round.askedAt, time > self.shares.scannedAsOf {
-            self.shares.scannedAsOf = time
-            mayMissMove = true
+        self.shares.askedAt = max(self.shares.askedAt, self.round.askedAt ?? self.shares.askedAt)
+        if self.shares.askedAt > self.shares.scannedAsOf {
+            if self.folder.isWatching || mayMissMove || isRequested
+                || self.now >= min(self.nextFullScan, self.shares.nextAnswer)
+            {
+                self.shares.scannedAsOf = self.shares.askedAt
+                mayMissMove = true
+            } else {
+                self.nextFullScan = min(self.nextFullScan, self.shares.nextAnswer)
+            }
         }
         if isRequested || self.now >= self.nextFullScan || (mayMissMove && !self.folder.isWatching)
         {
@@ -49,6 +56,7 @@ extension SyncCore {
         for (id, change) in changes where self.options.isContinuous {
             self.hold(id, after: change)
         }
+        self.noteArrivals(changes.lazy.filter { $0.change != .deleted }.map(\.id))
         let deleted = changes.filter {
             $0.change == .deleted && self.trees[$0.id]?.synced != nil
         }
@@ -64,7 +72,11 @@ extension SyncCore {
         if self.hasMissedLinks { interval = Self.hardLinkScanDelay }
         let next = self.now + max(interval, self.fullScanDuration * Self.scanShare)
         self.nextFullScan = isFull ? next : min(self.nextFullScan, next)
-        if isFull { self.progress.hasScannedAll = true }
+        if isFull {
+            self.progress.hasScannedAll = true
+            self.shares.nextAnswer =
+                self.now + min(self.fullScanDuration * Self.scanShare, Self.maxAnswerWait / 2)
+        }
         let isAllReadable = self.folder.skipped.values.allSatisfy { $0[[]] == nil }
         if scan.hasRules, isAllReadable, !self.folder.isDirty {
             effects.append(.pruneFormerRules)
@@ -89,6 +101,7 @@ extension SyncCore {
             effects.append(.expireTrash)
         }
         if !self.dueBeforeScan.isEmpty { self.probeUnscanned(into: &effects) }
+        self.askAboutMoves(into: &effects)
     }
 
     /// Accepts what other users' patterns and moves hide, provided that it has been reported.

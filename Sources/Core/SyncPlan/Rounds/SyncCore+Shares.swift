@@ -11,16 +11,26 @@ struct ShareWaits {
     var newFolders: [EntryID: (probe: FolderProbe, since: Instant)] = [:]
     /// When the group was first asked about each deletion.
     var asked: [EntryID: Instant] = [:]
-    /// The time of the group's last question, which the next complete scan answers.
+    /// The time of the group's last question.
+    var askedAt = Instant(nanoseconds: 0)
+    /// The time of the question that the next complete scan answers.
     var scannedAsOf = Instant(nanoseconds: 0)
+    /// When a question may next cause a full scan, which it does in a folder without events.
+    var nextAnswer = Instant(nanoseconds: 0)
+    var moves = MoveReport()
+    /// A time after which the feed has been read.
+    var feedAsOf = Instant(nanoseconds: 0)
+    /// When to ask about moves again, and whether work waits for the answer or for the feed.
+    var nextQuestion: Instant?
+    var awaitsMoves = false
 }
 
 extension SyncCore {
     /// A share's deletions wait until none has come for this long, since they may be the start of
     /// the removal of its folder.
     public static let shareQuietPeriod = Duration.seconds(10)
-    /// How long a deletion waits for another agent, which a share's owner can keep from answering.
-    private static let maxAnswerWait = Duration.seconds(300)
+    /// How long a change waits for another agent, which a share's owner can keep from answering.
+    static let maxAnswerWait = Duration.seconds(300)
     /// How long a `FolderProbe` can delay a change, since a build may never come to rest.
     private static let maxProbeWait = Duration.seconds(600)
     /// How long `cp` may take to put the first item into a new folder.
@@ -112,10 +122,13 @@ extension SyncCore {
 
     /// Tells the other agents what this one has yet to upload, after a scan.
     mutating func publishUnsent(into effects: inout [SyncEffect]) {
-        guard self.options.isInGroup, !self.folder.isDirty else { return }
+        guard self.options.isInGroup else { return }
+        self.updateMoveReport()
+        guard !self.folder.isDirty else { return }
         let unsent = self.trees.openIDs.compactMap { self.trees[$0] }
             .filter { $0.local?.content != $0.synced?.content }.compactMap(\.local?.content)
-        effects.append(.publishUnsent(Set(unsent), asOf: self.shares.scannedAsOf))
+        effects.append(
+            .publishUnsent(Set(unsent), self.shares.moves, asOf: self.shares.scannedAsOf))
         self.shares.asked = self.shares.asked.filter { self.trees[$0.key]?.isSettled == false }
         self.shares.newFolders = self.shares.newFolders.filter {
             self.trees[$0.key]?.isSettled == false

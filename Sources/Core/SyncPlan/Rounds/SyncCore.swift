@@ -82,6 +82,7 @@ public struct SyncCore {
         self.serverTime = (author.time, now)
         self.nextFullScan = now
         self.now = now
+        self.noteArrivals(trees.moved.written.union(trees.moved.moves.keys))
     }
 
     public var isBetweenRounds: Bool { self.stages.isEmpty }
@@ -114,6 +115,8 @@ public struct SyncCore {
             if hasQuestions { self.schedule.isOutdated = true }
         case .probedUnscanned(let probe): self.didProbeUnscanned(probe)
         case .probedNewFolder(let intent, let probe): self.didProbe(intent, probe, into: &effects)
+        case .movesReported(let reports, let time):
+            self.reviewArrivals(reports, asOf: time, into: &effects)
         case .groupAnswered(let intent, let unsent):
             self.didAsk(about: intent, unsent, into: &effects)
         }

@@ -53,7 +53,11 @@ public enum SyncEffect {
     case probeNewFolder(Intent)
     /// Asks the other agents what they have yet to upload. The answer is `groupAnswered`.
     case askGroup(Intent, asOf: Instant, waits: Bool)
-    case publishUnsent(Set<Content>, asOf: Instant)
+    case publishUnsent(Set<Content>, MoveReport, asOf: Instant)
+    /// The answer is `movesReported`, and another round follows if it changes.
+    case askAboutMoves(asOf: Instant)
+    /// Requests a round with a new pass of the feed, and with this time as its `feedAsOf`.
+    case readFeed(asOf: Instant)
     /// Durably replaces the trees with empty ones that record a revocation.
     case commitRevocation
     /// Moves these items to the trash unless they have changed, and sets all others aside.

@@ -23,6 +23,8 @@ public enum SyncInput {
     case probedNewFolder(Intent, FolderProbe?)
     /// What each other agent has yet to upload, or `nil` if one hasn't answered.
     case groupAnswered(Intent, unsent: [Set<Content>]?)
+    /// The other agents' reports, and the time that all cover, or `nil` if one is missing.
+    case movesReported([MoveReport], asOf: Instant?)
 }
 
 /// What has happened since the previous round.
@@ -46,6 +48,8 @@ public enum SyncInput {
     public var feed: FeedPass?
     /// When another agent of the folder asked what this one has yet to upload.
     public var askedAt: Instant?
+    /// The time of the `readFeed` that `feed` answers.
+    public var feedAsOf: Instant?
     public var upload: JobLane.Capacity = (1, 1 << 20)
     public var download: JobLane.Capacity = (1, 1 << 20)
 }

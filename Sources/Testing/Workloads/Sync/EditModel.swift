@@ -65,11 +65,8 @@ final class EditModel {
 
     func edit(of content: [UInt8]) -> Int? { self.edit(withHash: HashedContent.hash(of: content)) }
 
-    /// Records that a user has put an edit in a drive. One that returns to a drive looks unchanged
-    /// there, so another device's move may delete it.
-    func place(_ edit: Int, isShared: Bool) {
-        if !self.places[edit, default: []].insert(isShared).inserted { self.release(edit) }
-    }
+    /// Records that a user has put an edit in a drive.
+    func place(_ edit: Int, isShared: Bool) { self.places[edit, default: []].insert(isShared) }
 
     /// Records that a power cut has reverted a user's write, which may be in another drive by now.
     func reveal(_ edit: Int, isShared: Bool) { self.places[edit]?.insert(isShared) }

@@ -12,7 +12,7 @@ import Telemetry
 /// They tell the `EditModel` what they wrote and destroyed. The workload checks that:
 ///
 /// 1. All agents become up to date, all copies are then equal, and verifying them changes nothing.
-/// 2. Every edit that nobody knowingly overwrote, deleted or moved back is in a file (P12).
+/// 2. Every edit that nobody knowingly overwrote or deleted is in a file (P12).
 /// 3. No file ever has content that nobody wrote.
 /// 4. If only one user writes, their agent never changes their folder.
 /// 5. No agent writes to an empty mount point.

@@ -1,0 +1,94 @@
+import Primitives
+
+/// What an agent reports to the others in its folder about contents that may move between drives.
+public struct MoveReport: Equatable, Sendable {
+    /// What the user has removed from files that still have it on the server.
+    public var leaving: Set<Content> = []
+    /// What may be leaving a file that isn't hashed yet.
+    var unhashed: Set<Content> = []
+    /// When each content stopped leaving. Another agent may notice its arrival only afterwards.
+    var left: [Content: Instant] = [:]
+    /// What has arrived from another drive, and is still protected.
+    public var protected: Set<Content> = []
+}
+
+// Extends `MovedContents` to sources in other drives. A file that the user has written is neither
+// replaced nor deleted until the other agents have scanned. If one of them has lost its content,
+// it is protected until that agent has removed the content, and this one has then read its feed.
+extension SyncCore {
+    /// How soon a question is repeated, since an agent that stops or restarts doesn't answer it.
+    private static let askInterval = Duration.seconds(2)
+
+    func noteArrivals(_ ids: some Sequence<EntryID>) {
+        guard self.options.isInGroup else { return }
+        for id in ids {
+            let content = self.trees.moved.moves[id]?.contents.first
+            self.trees.moved.arrivals[id] = .init(unansweredSince: self.now, content: content)
+        }
+    }
+
+    mutating func askAboutMoves(into effects: inout [SyncEffect]) {
+        self.shares.feedAsOf = self.round.feedAsOf ?? self.shares.feedAsOf
+        guard self.progress.isPlanFresh else { return }
+        (self.shares.nextQuestion, self.shares.awaitsMoves) = (nil, false)
+        let arrivals = self.trees.moved.arrivals.values
+        guard !arrivals.isEmpty else { return }
+        let time = self.options.isContinuous ? arrivals.compactMap(\.unansweredSince).max() : nil
+        effects.append(.askAboutMoves(asOf: time ?? Instant(nanoseconds: 0)))
+    }
+
+    mutating func reviewArrivals(
+        _ reports: [MoveReport], asOf time: Instant?, into effects: inout [SyncEffect]
+    ) {
+        var kept: [EntryID: MovedContents.Arrival] = [:]
+        var needsFeed = false
+        for (id, var arrival) in self.trees.moved.arrivals {
+            guard let entry = self.trees[id], let local = entry.local?.content else { continue }
+            defer { if arrival.isOpen { kept[id] = arrival } }
+            guard local.hash != nil else { continue }
+            if arrival.content != local { arrival.content = nil }
+            let isLeaving = reports.contains { $0.leaving.contains(local) }
+            if let since = arrival.unansweredSince {
+                if isLeaving || reports.contains(where: { $0.left[local] != nil }) {
+                    arrival.content = local
+                }
+                // In a single pass, the other agents may have ended after their scan.
+                let isAnswered =
+                    time.map { $0 >= since || !self.options.isContinuous } == true
+                    && !reports.contains { $0.unhashed.contains(local) }
+                guard isAnswered || self.now - since > Self.maxAnswerWait else {
+                    self.shares.nextQuestion = self.now + Self.askInterval
+                    let isBlocked = entry.remote?.content != entry.synced?.content
+                    if isBlocked || !self.options.isContinuous { self.shares.awaitsMoves = true }
+                    continue
+                }
+                arrival.unansweredSince = nil
+            }
+            arrival.leftAt = isLeaving ? nil : arrival.leftAt ?? self.now
+            guard let leftAt = arrival.leftAt, arrival.content != nil else { continue }
+            if self.shares.feedAsOf >= leftAt { arrival.content = nil } else { needsFeed = true }
+        }
+        self.trees.moved.arrivals = kept
+        guard needsFeed else { return }
+        self.shares.awaitsMoves = true
+        effects.append(.readFeed(asOf: self.now))
+    }
+
+    mutating func updateMoveReport() {
+        func stillOnServer(_ sources: [Content: [EntryID]]) -> Set<Content> {
+            let found = sources.filter { content, ids in
+                ids.lazy.compactMap { [trees] in trees[$0] }.contains {
+                    !$0.isExcluded && ($0.remote?.content == content || !$0.sent.isEmpty)
+                }
+            }
+            return Set(found.keys)
+        }
+        let (old, sources) = (self.shares.moves, MovedContents.sources(in: self.trees))
+        var new = MoveReport(
+            leaving: stillOnServer(sources.certain), unhashed: stillOnServer(sources.unhashed),
+            left: old.left.filter { self.now - $0.value <= Self.maxAnswerWait },
+            protected: Set(self.trees.moved.arrivals.values.compactMap(\.content)))
+        for content in old.leaving.subtracting(new.leaving) { new.left[content] = self.now }
+        self.shares.moves = new
+    }
+}

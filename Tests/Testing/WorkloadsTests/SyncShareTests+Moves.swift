@@ -1,0 +1,56 @@
+import APITesting
+import Formats
+import IORuntime
+import SimulatedRuntime
+import SyncAgent
+import Testing
+
+extension SyncShareTests {
+    @Test(arguments: [false, true])
+    func `a file that moves out and back survives another device's move`(restarts: Bool) throws {
+        try self.run { story, owner in
+            let (inside, outside) = (Array("\(Self.share)/a".utf8), Array("a".utf8))
+            let agent = story.startAgent()
+            try await story.wait { agent.status.state == .upToDate }
+            try story.tree.rename(inside, to: outside)
+            try await story.wait { await story.remoteText("a") == "a" }
+            if restarts { story.laptop.crash() }
+            try story.tree.rename(outside, to: inside)
+            // The other device finds its copy in Ada's drive already, and deletes the source.
+            let file = try await owner.send("GET", "files?path=ben/Plans/a")
+            try await owner.send("DELETE", "files/" + #require(file.document?["id"]?.text))
+            if restarts {
+                story.laptop.restart()
+                _ = story.startAgent()
+            }
+            try await story.pause(.seconds(30))
+            #expect(try await owner.isUntouched())
+        }
+    }
+
+    @Test func `a moved file survives another device's move back`() throws {
+        try self.run { story, owner in
+            let agent = story.startAgent()
+            try await story.wait { agent.status.state == .upToDate }
+            try story.tree.rename(Array("\(Self.share)/a".utf8), to: Array("a".utf8))
+            try await story.pause(.seconds(3))
+            try await story.send("DELETE", story.file("a"))
+            try await story.pause(.seconds(30))
+            #expect(try await owner.names() == [["b", "sub"], ["a"]])
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `a file can be deleted once its move is complete`(isContinuous: Bool) throws {
+        try self.run { story, owner in
+            await story.sync()
+            try story.tree.rename(Array("\(Self.share)/a".utf8), to: Array("a".utf8))
+            if isContinuous { _ = story.startAgent() } else { #expect(await story.sync() == []) }
+            try await story.pause(.seconds(20))
+            try await story.send("DELETE", story.file("a"))
+            if !isContinuous { #expect(await story.sync() == []) }
+            try await story.pause(.seconds(20))
+            #expect(try await owner.names() == [["b", "sub"], []] && story.top == [Self.share])
+        }
+    }
+}
