@@ -138,7 +138,8 @@ final class AgentInbox: Sendable {
     func publish(_ status: SyncStatus) {
         self.state.withLock { state in
             let verified = status.verified ?? state.status.verified
-            (state.status, state.roundBegan) = (status, nil)
+            state.status = status
+            state.roundBegan = nil
             state.status.verified = verified
             if state.arrivals.requests != Requests() { state.status.state = .scanning }
         }

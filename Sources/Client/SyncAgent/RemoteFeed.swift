@@ -111,7 +111,8 @@ struct RemoteFeed {
                 case .left(let number): update.remove(number)
                 }
             }
-            (self.cursor, self.change) = (state.cursor, state.change)
+            self.cursor = state.cursor
+            self.change = state.change
             return RemoteChanges(folder: folder, update: update, state: state, user: self.user)
         case .expired: throw .remote(.changedWhileRead(RemotePath(bucket: self.remotePath)))
         case .restored:

@@ -41,7 +41,10 @@ package final class SyncAgent: Sendable {
     }
 
     /// Creates an agent for one remote folder of a `ShareGroup`.
-    init(_ setup: SyncContext) { (self.setup, self.shares) = (setup, nil) }
+    init(_ setup: SyncContext) {
+        self.setup = setup
+        self.shares = nil
+    }
 
     /// Syncs until the task is cancelled, and retries whatever fails.
     package func run() async {

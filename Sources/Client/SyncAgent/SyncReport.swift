@@ -57,7 +57,9 @@ package struct SyncReport: Codable, Equatable, Sendable {
         case .syncing: self.state = .syncing
         case .upToDate: self.state = .upToDate
         case .incomplete: self.state = .incomplete
-        case .stopped(let error): (self.state, self.error) = (.error, error.description)
+        case .stopped(let error):
+            self.state = .error
+            self.error = error.description
         }
         self.verified = status.verified.map(ISOTime.textInSeconds)
         self.files = status.files

@@ -6,6 +6,9 @@ public protocol MailTransport: Sendable {
     /// Returns once the server has accepted the message. After an error it may have, too.
     ///
     /// It takes at most `timeout`, and occupies no thread that anything else needs.
+    ///
+    /// - Throws: `MailError` if the connection fails, or the server refuses the login or the
+    ///   message.
     func send(_ message: MailMessage, to server: MailServer, timeout: Duration)
         async throws(MailError)
 }

@@ -238,7 +238,8 @@ extension Planner {
             var new = merged
             if local.content != remote.content {
                 // The time comes with the content, and the old content may have to stay private.
-                (new.modified, new.isOwnerOnly) = (old.modified, old.isOwnerOnly || new.isOwnerOnly)
+                new.modified = old.modified
+                new.isOwnerOnly = old.isOwnerOnly || new.isOwnerOnly
             }
             if new != old { return .setAttributes(side, to: new) }
         }

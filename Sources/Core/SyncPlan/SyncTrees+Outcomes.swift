@@ -108,7 +108,8 @@ extension SyncTrees {
     /// Records that a folder was created or a download installed as `node`.
     @_spi(Testing) public func didWriteLocal(_ id: EntryID, _ node: TreeNode, stamp: LocalStamp) {
         self.update(id) { entry in
-            (entry.local, entry.localStamp) = (node, stamp)
+            entry.local = node
+            entry.localStamp = stamp
             entry.receive(node)
         }
     }
@@ -148,8 +149,15 @@ extension SyncTrees {
     func didFailToMove(_ id: EntryID) {
         guard let old = self[id] else { return }
         let new = self.create(isFolder: old.isFolder)
-        self.update(id) { ($0.remote, $0.remoteStamp, $0.sent) = (nil, nil, []) }
-        self.update(new) { ($0.remote, $0.remoteStamp) = (old.remote, old.remoteStamp) }
+        self.update(id) {
+            $0.remote = nil
+            $0.remoteStamp = nil
+            $0.sent = []
+        }
+        self.update(new) {
+            $0.remote = old.remote
+            $0.remoteStamp = old.remoteStamp
+        }
         for child in self.children(of: id, on: .remote) {
             self.update(child.id) { $0.remote?.place.parent = new }
         }
@@ -158,7 +166,10 @@ extension SyncTrees {
     /// Records that a folder is empty. If it is a leftover, its deletion can now be completed.
     func didFindEmpty(_ id: EntryID) {
         guard self[id]?.isLeftover == true else { return }
-        self.update(id) { ($0.synced, $0.isExcluded) = ($0.local, false) }
+        self.update(id) {
+            $0.synced = $0.local
+            $0.isExcluded = false
+        }
     }
 
     /// Forgets a local entry and its contents without deleting them on the server, because they
@@ -210,7 +221,11 @@ extension SyncTrees {
             let missing: Side = entry.local == nil ? .local : .remote
             // A folder that was moved on one side survives a deletion on the other as a whole.
             self.unsync(id, missingOn: missing, isRecursive: entry.isMoved(on: missing.other))
-        case .unsent(let id): self.update(id) { ($0.sent, $0.incoming) = ([], nil) }
+        case .unsent(let id):
+            self.update(id) {
+                $0.sent = []
+                $0.incoming = nil
+            }
         case .downloadEnded(let id):
             self.update(id) { entry in
                 guard let version = entry.incoming.take() else { return }
@@ -258,7 +273,8 @@ extension SyncTrees {
             entry.remote = remote
             entry.remoteStamp = old.remoteStamp
             entry.isExcluded = old.isExcluded
-            (entry.incoming, entry.checkedContent) = (old.incoming, nil)
+            entry.incoming = old.incoming
+            entry.checkedContent = nil
             // An upload to another name didn't create this item, even if their contents are equal.
             entry.sent.removeAll { $0.content != nil && $0.place ?? remote.place != remote.place }
         }

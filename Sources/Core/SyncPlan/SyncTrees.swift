@@ -11,6 +11,8 @@ import Wire
 ///
 /// Lookups don't throw. One that the store fails finds nothing, and the next `check` or `commit`
 /// throws, so the caller must call one of them before it acts on the absence of an entry.
+///
+/// The throwing methods throw a `StoreError` if the store fails or its state can't be decoded.
 public final class SyncTrees {
     public static let storeOptions = StoreOptions(
         families: [SyncStateFormat.family], isLogged: true, isDisposable: true)
@@ -284,13 +286,17 @@ public final class SyncTrees {
             self.failure = error
             throw error
         }
-        (self.changed, self.hasStoredChildren) = ([:], [:])
+        self.changed = [:]
+        self.hasStoredChildren = [:]
         self.hasNewExclusions = false
         self.storedHeader = self.header
         if self.open.isEmpty {
             // Release the capacity that a large change has left behind.
-            (self.open, self.openIDs, self.names) = ([:], [], [:])
-            (self.inodes, self.numbers) = ([:], [:])
+            self.open = [:]
+            self.openIDs = []
+            self.names = [:]
+            self.inodes = [:]
+            self.numbers = [:]
         } else if self.open.count < self.openIDs.count {
             self.openIDs.removeAll { self.open[$0] == nil }
         }

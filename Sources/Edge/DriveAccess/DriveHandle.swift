@@ -6,7 +6,7 @@ import Primitives
 /// The operations on the items of one drive, on behalf of one user.
 ///
 /// Each operation has its own deadline. The drive's group checks the user's permission,
-/// and a change returns the item in its new state. Errors are those of `DriveAccess`.
+/// and a change returns the item in its new state. Methods throw the errors of `DriveAccess`.
 package struct DriveHandle {
     let access: DriveAccess
     let name: BucketName
@@ -83,11 +83,14 @@ package struct DriveHandle {
         fileprivate var hasMore = true
 
         /// Returns the next child, or `nil` after the last one.
+        ///
+        /// - Throws: The errors of `DriveAccess` if the next page can't be read.
         package mutating func next() async throws -> Item? {
             if self.buffered.isEmpty, self.hasMore {
                 let page = try await self.drive.page(
                     of: self.folder, after: self.after, limit: self.pageSize)
-                (self.buffered, self.after) = (page.children.items[...], page.nextKey)
+                self.buffered = page.children.items[...]
+                self.after = page.nextKey
                 self.hasMore = self.after != nil
             }
             return self.buffered.popFirst()

@@ -195,7 +195,8 @@ package struct DriveJobs: Sendable {
 
     private func finish(_ record: JobRecord) async -> Result<ItemNumber, any Error> {
         var progress = record.job
-        (progress.items, progress.bytes) = (0, 0)
+        progress.items = 0
+        progress.bytes = 0
         let result: Result<ItemNumber, any Error>
         var isCopied = false
         do {
@@ -272,7 +273,8 @@ package struct DriveJobs: Sendable {
         guard source.located.isPresent else { throw DriveRefusal.noSuchItem }
         guard source.item.isFolder else {
             let copy = try await self.copy(job, source.item, to: place)
-            (job.items, job.bytes) = (1, source.item.bytes)
+            job.items = 1
+            job.bytes = source.item.bytes
             try await self.moveVersions(of: source.item, to: copy, job)
             return copy
         }

@@ -48,6 +48,8 @@ package struct DriveSearch: Sendable {
     }
 
     /// Searches below one folder.
+    ///
+    /// - Throws: The errors of `DriveAccess` if the first query is refused or fails.
     package func page(below folder: DriveItem, deadline: Instant) async throws -> Page {
         var page = Page()
         let query = self.query(below: [folder.number], in: folder.drive)
@@ -154,7 +156,8 @@ package struct DriveSearch: Sendable {
                 until: options.until, order: options.order)
         }
         var query = SearchQuery(options, below: tops, in: drive, for: self.subject)
-        (query.after, query.limit) = (self.after, self.limit)
+        query.after = self.after
+        query.limit = self.limit
         return query
     }
 

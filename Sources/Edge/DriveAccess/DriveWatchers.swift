@@ -117,7 +117,10 @@ package final class DriveWatchers: Sendable {
                 self.headCache.follow(group)
             }
             let isOver = self.state.withLock { state in
-                if state.watches.isEmpty { (state.isSweeping, state.groups) = (false, []) }
+                if state.watches.isEmpty {
+                    state.isSweeping = false
+                    state.groups = []
+                }
                 return state.watches.isEmpty
             }
             if isOver { return }

@@ -66,7 +66,8 @@ final class JobRecord: Sendable {
         case .jobRecorded(let time):
             let now = self.drives.environment.now
             let hasHeartbeat = self.state.withLock { state in
-                (state.job, state.written) = (state.job.recorded(at: time), now)
+                state.job = state.job.recorded(at: time)
+                state.written = now
                 return exchange(&state.hasHeartbeat, with: true)
             }
             if !hasHeartbeat { self.loop.spawn { await self.sendHeartbeats() } }
@@ -76,7 +77,10 @@ final class JobRecord: Sendable {
             guard self.policy != .always else { throw DriveRefusal.limitReached }
             // The job continues without a record, and tries again later.
             let now = self.drives.environment.now
-            self.state.withLock { ($0.isPersisted, $0.written) = (false, now) }
+            self.state.withLock {
+                $0.isPersisted = false
+                $0.written = now
+            }
             return true
         }
     }

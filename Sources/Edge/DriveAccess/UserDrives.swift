@@ -7,6 +7,8 @@ import Primitives
 /// One user's shares and team drives, and lookups across them.
 ///
 /// A value serves one operation, all of whose calls share its deadline.
+///
+/// Methods throw the errors of `DriveAccess`.
 package struct UserDrives: Sendable {
     private static let offerTimeout: Duration = .seconds(1)
 

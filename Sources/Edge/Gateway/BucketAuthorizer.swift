@@ -50,6 +50,9 @@ package struct BucketAuthorizer: Sendable {
     }
 
     /// Decides several requests. The exchange is stopped if a granted one is denied later.
+    ///
+    /// - Throws: `AccessError.noSuchBucket`; 403 if the link rules forbid a presigned URL into a
+    ///   drive; or an error that becomes 503 if no decision is possible now.
     package func decide(
         _ requests: [AccessRequest], of principal: Principal?, in name: BucketName,
         for exchange: APIExchange
@@ -65,8 +68,10 @@ package struct BucketAuthorizer: Sendable {
         let client = exchange.trustedClient
         let complete = requests.map {
             var request = $0
-            (request.user, request.scope) = (principal?.owner, principal?.scope)
-            (request.teams, request.client) = (principal?.teams ?? [], client)
+            request.user = principal?.owner
+            request.scope = principal?.scope
+            request.teams = principal?.teams ?? []
+            request.client = client
             return request
         }
         let tenant = TenantContext.current.tenant
@@ -192,6 +197,8 @@ package struct BucketAuthorizer: Sendable {
     }
 
     /// Returns whether the rules for links allow access without an account or a password.
+    ///
+    /// - Throws: `ClusterError` if metadata is unavailable.
     package func allowsPublicAccess(deadline: Instant) async throws -> Bool {
         try await self.access.linkRules(deadline: deadline).violation(hasPassword: false) == nil
     }

@@ -60,7 +60,8 @@ package final class ObjectAccess: ObjectStore {
         // The copies share the caches and budgets, but send their commands under the authorization.
         var bodies = access.bodies
         bodies.buckets.metadata = self.metadata
-        (self.bodies, self.buckets) = (bodies, bodies.buckets)
+        self.bodies = bodies
+        self.buckets = bodies.buckets
         self.currentObjects = access.currentObjects
         self.chunkReader = access.chunkReader
         self.blocks = access.blocks

@@ -80,6 +80,8 @@ package struct S3API: EdgeAPI {
 
     /// Serves one request. All checks that need only the headers precede reading the body, so a
     /// client that waits for `100 Continue` gets the error instead.
+    ///
+    /// - Throws: A refusal if the request is malformed or not authorized, or the operation's error.
     package func respond(to exchange: APIExchange) async throws {
         if PostObjectOperation.isForm(exchange.head),
             !exchange.head.headers.contains("authorization")

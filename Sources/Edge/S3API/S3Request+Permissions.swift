@@ -40,7 +40,8 @@ extension S3Request {
         let headers = form ?? self.headers
         var request = AccessRequest(
             action, key, version: key == nil ? nil : try self.query.version())
-        (request.requested, request.uploadStep) = (controls, step)
+        request.requested = controls
+        request.uploadStep = step
         var others = step == .start ? controls.actions : []
         if action == .getObjectAttributes { others.append(.getObject) }
         if self.bypassesGovernance, action == .putObjectRetention {
@@ -181,7 +182,9 @@ extension Permission {
         guard [.noSuchKey, .noSuchVersion].contains(refusal.kind) || refusal.deleteMarker != nil
         else { return error }
         var list = self.request.with(.listBucket)
-        (list.key, list.version, list.values) = (nil, nil, [.prefix: list.key?.description ?? ""])
+        list.values = [.prefix: list.key?.description ?? ""]
+        list.key = nil
+        list.version = nil
         return self.permissions.decide(list) == .denied ? AccessError.forbidden : error
     }
 }

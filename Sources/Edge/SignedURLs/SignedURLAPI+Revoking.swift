@@ -91,6 +91,9 @@ package enum SignedURLOperation: Equatable, Sendable {
     case revokeSigned(RevokedURL)
     case revokeAll
 
+    /// Parses the query of a POST.
+    ///
+    /// - Throws: `Refusal` with `.invalidArgument` if the parameters name no valid operation.
     package init(rawQuery: ArraySlice<UInt8>?) throws {
         func values(_ name: String) -> [String] {
             QueryParameter.split(rawQuery ?? []).filter {

@@ -57,6 +57,9 @@ package final class SignedURLAPI: EdgeAPI {
         self.signers = SignerKeys(environment: environment, cluster: cluster)
     }
 
+    /// Creates, checks or revokes signed URLs for a POST, and otherwise serves one.
+    ///
+    /// - Throws: A refusal if the request is malformed or not authorized, or the operation's error.
     package func respond(to exchange: APIExchange) async throws {
         let rawPath = exchange.head.path.dropFirst(Self.pathPrefix.count)
         if exchange.head.method == .post {
@@ -213,6 +216,10 @@ package final class SignedURLAPI: EdgeAPI {
         return bucket
     }
 
+    /// Splits a percent-encoded path into a bucket and a key.
+    ///
+    /// - Throws: `Refusal` with `.invalidBucketName`, or `.malformedTarget` for a bad key or
+    ///   encoding.
     package static func target(_ rawPath: ArraySlice<UInt8>) throws -> (BucketName, ObjectKey) {
         guard let bytes = PercentCoding.decode(rawPath) else {
             throw Refusal(.malformedTarget)

@@ -36,6 +36,8 @@ package final class SignedURLScope: Sendable {
 }
 
 /// A source of the metadata in a `SignedURLScope`.
+///
+/// Methods throw the same errors as those of `Buckets`.
 package protocol SignedURLScopeSource: Sendable {
     /// Returns the bucket, bypassing caches.
     func currentBucket(_ name: BucketName, deadline: Instant) async throws -> Bucket
@@ -90,6 +92,9 @@ package final class SignedURLScopes: Sendable {
         self.source = source
     }
 
+    /// Returns a bucket's scope, which may be stale while metadata is unavailable.
+    ///
+    /// - Throws: `AccessError.noSuchBucket`, or the lookup's error if no cached scope can be used.
     package func scope(of name: BucketName, deadline: Instant) async throws -> SignedURLScope {
         let scope = try await self.scopes.valueOrStale(
             name, in: self.environment, deadline: deadline, isUnavailable: Self.isUnavailable

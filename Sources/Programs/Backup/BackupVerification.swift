@@ -43,7 +43,8 @@ package struct BackupVerification: Sendable {
         self.progress = ProgressReporter(reader.blobs.repository.environment, to: report)
         try await self.verifyFiles(status)
         for group in reader.backup.groups {
-            (self.buckets, self.chunks) = ([:], [])
+            self.buckets = [:]
+            self.chunks = []
             // Buckets are in an earlier family than their manifests.
             for family in CatalogFamilies.all { try await self.verify(family, of: group) }
         }

@@ -94,11 +94,16 @@ package struct OperatorIdentity: Sendable {
         _ files: any FileSystem
     ) throws(OperatorError) {
         self.configuration = configuration
-        (self.authority, self.certificate, _) = try Self.issue(authorityDirectory, now: now, files)
+        let issued = try Self.issue(authorityDirectory, now: now, files)
+        self.authority = issued.root
+        self.certificate = issued.own
     }
 
     /// Reads a copy of `authority/`, or the directory that has it, and asks the node at `address`
     /// for the rest. The node must prove that it is of this cluster, and sees only a certificate.
+    ///
+    /// - Throws: `OperatorError` if the authority can't be used or the node doesn't answer, or the
+    ///   error from setting up TLS or parsing the node's configuration.
     package init(
         directory: String, via address: SocketAddress, in environment: any Environment
     ) async throws {
@@ -119,9 +124,12 @@ package struct OperatorIdentity: Sendable {
                 "\(error); --via needs the peer address of a running node of cluster \(cluster)")
         }
         var configuration = try NodeConfiguration(text: answer.configuration ?? "")
-        (configuration.cluster, configuration.routes) = (cluster, [configuration.node: address])
+        configuration.cluster = cluster
+        configuration.routes = [configuration.node: address]
         configuration.peers[configuration.node] = address
-        (self.configuration, self.authority, self.certificate) = (configuration, root, own)
+        self.configuration = configuration
+        self.authority = root
+        self.certificate = own
     }
 
     /// Loads the IP addresses that the nodes in a directory have saved. Blocks.
@@ -172,6 +180,8 @@ package struct OperatorIdentity: Sendable {
 
     /// Returns the identity directories in a cluster directory, sorted by node ID, or `directory`
     /// itself if it is one. Blocks.
+    ///
+    /// - Throws: `.refused` if the node has no cluster yet, or `.unreadable` if a read fails.
     package static func identityDirectories(
         in directory: String, _ files: any FileSystem
     ) throws(OperatorError) -> [String] {
@@ -213,6 +223,9 @@ package struct OperatorIdentity: Sendable {
 
     /// Returns the removals that a cluster's nodes in a directory know of. A removal is permanent,
     /// so an outdated list is only incomplete. It needs no root key. Blocks.
+    ///
+    /// - Throws: `OperatorError.notACluster` if no node there belongs to the cluster, or the error
+    ///   from reading a node's identity or its known nodes.
     package static func removedNodes(
         of cluster: String, in directory: String, _ files: any FileSystem
     ) throws -> [NodeID] {

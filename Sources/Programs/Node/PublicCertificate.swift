@@ -168,6 +168,10 @@ extension PublicCertificate: ACMEStore {
         }
     }
 
+    /// Reads the record and installs its certificate.
+    ///
+    /// - Throws: `NodeError.file` if the record is damaged, or the error from reading it or
+    ///   installing the certificate.
     package func load() async throws -> ACMERecord {
         let bytes = try await self.startup.environment.withFiles {
             try $0.exists(self.path) ? $0.contents(of: self.path) : ACMERecord().encoded
@@ -179,6 +183,9 @@ extension PublicCertificate: ACMEStore {
         return record
     }
 
+    /// Writes the record and installs its certificate.
+    ///
+    /// - Throws: `FileError` if the write fails, or the error from installing the certificate.
     package func save(_ record: ACMERecord) async throws {
         try await self.startup.environment.withFiles {
             try $0.replace(self.path, with: record.encoded)

@@ -59,7 +59,9 @@ public struct CertificateAuthority: Sendable {
         let certificate = try builder.signed(by: root?.key ?? key)
         self.pem = CertifiedKey(
             certificatePEM: try PEM.text(of: certificate), keyPEM: try PEM.text(of: key))
-        (self.cluster, self.certificate, self.key) = (cluster, certificate, key)
+        self.cluster = cluster
+        self.certificate = certificate
+        self.key = key
     }
 
     /// Loads an existing CA.
@@ -80,7 +82,9 @@ public struct CertificateAuthority: Sendable {
         // Encoded again, because the input may have both in one text, or further certificates.
         self.pem = CertifiedKey(
             certificatePEM: try PEM.text(of: certificate), keyPEM: try PEM.text(of: key))
-        (self.cluster, self.certificate, self.key) = (cluster, certificate, key)
+        self.cluster = cluster
+        self.certificate = certificate
+        self.key = key
     }
 
     /// Loads an existing CA from its `text`.

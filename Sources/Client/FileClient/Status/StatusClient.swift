@@ -31,6 +31,9 @@ package enum NodeStatusError: Error, Equatable, Sendable, CustomStringConvertibl
 }
 
 /// Queries the admin ports of nodes for their status. It must be used from a single event loop.
+///
+/// Requests throw a `NodeStatusError` if the node can't be reached, doesn't respond, refuses,
+/// belongs to another cluster, or sends a malformed response.
 package struct StatusClient: Sendable {
     private let environment: any Environment
     private let loop: any EventLoop

@@ -49,6 +49,7 @@ extension RemoteFolder {
     /// - Returns: For each change, the item's new state (`nil` after a deletion) or its refusal. A
     ///   failed condition is 409 or 412, and a missing item may be 404. After a 5xx other than 507,
     ///   the change may have been applied.
+    /// - Throws: The errors of `FileClient` if the request as a whole fails.
     package func apply(
         _ changes: [RemoteChange]
     ) async throws(FileClientError) -> [Result<RemoteItem?, EdgeRefusal>] {

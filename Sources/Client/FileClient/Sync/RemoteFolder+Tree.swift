@@ -27,6 +27,8 @@ extension RemoteFolder {
 
     /// Returns the digest of everything below the folder and the folder's change number, or `nil`
     /// if it changed between two pages.
+    ///
+    /// - Throws: The errors of `FileClient`; `.malformedResponse` if a page has no digest.
     package func digest() async throws(FileClientError) -> (
         digest: TreeDigest, change: ChangeNumber
     )? {

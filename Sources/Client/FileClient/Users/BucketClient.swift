@@ -3,6 +3,8 @@ import Formats
 import HTTPSyntax
 
 /// Manages the signed-in user's buckets and access keys.
+///
+/// Methods throw the errors of `DriveClient`.
 package struct BucketClient {
     private let api: DriveClient
 

@@ -12,6 +12,8 @@ extension ShareRecord {
 
 /// Finds, creates and removes the folders of shares at the top of a synced folder. All methods
 /// block.
+///
+/// Methods throw a `FileError` if the records or the folders can't be read or written.
 package struct ShareFolders {
     private static let maxNames = 100
     private static let removalPrefix = "remove-"

@@ -37,7 +37,9 @@ extension SyncStatus {
             let code = share.isRevoked ? "revoked" : share.hasEnded ? "ended" : "stopped"
             let notices = share.isRevoked ? [] : share.notices
             share = SyncStatus()
-            (share.state, share.problemCount, share.notices) = (.incomplete, 1, notices)
+            share.state = .incomplete
+            share.problemCount = 1
+            share.notices = notices
             share.problems = [
                 Problem(path: name.isEmpty ? "." : "", code: "share-\(code)", message: "\(error)")
             ]

@@ -50,7 +50,9 @@ package struct PeerLinkHealth: Equatable, Sendable {
         var link = self.links[peer] ?? PeerLink(sent: sent, received: received, report: report)
         let isStall = received - link.received >= (sent - link.sent) + Self.minStall
         link.hasStalled = isStall || link.hasStalled == true
-        (link.sent, link.received, link.report) = (sent, received, report)
+        link.sent = sent
+        link.received = received
+        link.report = report
         self.links[peer] = link
     }
 

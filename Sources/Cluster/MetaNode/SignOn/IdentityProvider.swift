@@ -76,7 +76,10 @@ struct IdentityProvider: Sendable {
 
     init(_ config: UnlockedConfig, on meta: MetaNode, deadline: Instant) throws {
         guard let settings = SignOnSettings(config.values) else { throw SignOnError.notConfigured }
-        (self.meta, self.settings, self.deadline, self.config) = (meta, settings, deadline, config)
+        self.meta = meta
+        self.settings = settings
+        self.deadline = deadline
+        self.config = config
     }
 
     init(on meta: MetaNode, deadline: Instant) async throws {

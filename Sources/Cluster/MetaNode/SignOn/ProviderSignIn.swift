@@ -56,14 +56,17 @@ struct ProviderSignIn {
         switch self.flow.purpose {
         case .browser, .invitation: break
         case .session(let existing):
-            (token, secret, options.purpose) = (TokenHash(of: existing), "", .reauthentication)
+            token = TokenHash(of: existing)
+            secret = ""
+            options.purpose = .reauthentication
             if authenticated == nil, self.provider.trustsMaxAge {
                 authenticated = self.provider.meta.clock.time
             }
         case .app: options.scope = .allFiles
         case .pendingApp(let login):
             (token, secret, lifetime) = (login, "", LoginApproval.lifetimeSeconds)
-            (options.scope, options.purpose) = (.allFiles, .pendingSession)
+            options.scope = .allFiles
+            options.purpose = .pendingSession
         }
         let create = CreateIdentitySession(
             user: name, identity: self.id, token: token, lifetimeSeconds: lifetime,

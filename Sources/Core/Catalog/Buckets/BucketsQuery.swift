@@ -32,7 +32,9 @@ import Wire
         // Listings don't show rules and policies.
         answer.map {
             var bucket = $0.withoutKey
-            (bucket.crossOrigin, bucket.settings.policy, bucket.settings.lifecycle) = ([], nil, nil)
+            bucket.crossOrigin = []
+            bucket.settings.policy = nil
+            bucket.settings.lifecycle = nil
             return bucket
         }
     }

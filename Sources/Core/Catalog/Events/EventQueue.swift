@@ -53,6 +53,8 @@ import Wire
     }
 
     /// Returns the group's queues. It begins after `last`, and doesn't wrap around.
+    ///
+    /// - Throws: `StoreError` if the store fails or holds a corrupt row.
     public static func all(after last: ID?, limit: Int, in view: CatalogView) throws(StoreError)
         -> [EventQueue]
     {
@@ -83,12 +85,17 @@ import Wire
     fileprivate mutating func add(_ event: BucketEvent, in entry: OpenEntry) throws(StoreError) {
         let sizeBytes = self.sizeBytes + UInt64(event.encoded.count)
         if self.count < Self.maxCount, sizeBytes <= Self.maxBytes {
-            if self.count == 0 { (self.first, self.oldest) = (event.id, event.time) }
-            (self.count, self.sizeBytes) = (self.count + 1, sizeBytes)
+            if self.count == 0 {
+                self.first = event.id
+                self.oldest = event.time
+            }
+            self.count += 1
+            self.sizeBytes = sizeBytes
             self.nextPosition = event.id.position + 1
             entry.put(self.id.key(of: event.id), event)
         } else {
-            (self.dropped, self.lastDrop) = (self.dropped + 1, entry.now)
+            self.dropped += 1
+            self.lastDrop = entry.now
         }
         try entry.set(self.id.key, to: self)
     }
@@ -105,15 +112,18 @@ import Wire
         queue.bucketDeleted = old.bucketDeleted.map { min($0, entry.now) }
         queue.lastDrop = old.lastDrop.map { min($0, entry.now) }
         if let last = queue.lastDrop, entry.now - last >= Self.dropsShown {
-            (queue.dropped, queue.lastDrop) = (0, nil)
+            queue.dropped = 0
+            queue.lastDrop = nil
         }
         while let event = try queue.events(limit: 1, in: entry.view).first {
-            (queue.first, queue.oldest) = (event.id, min(event.time, entry.now))
+            queue.first = event.id
+            queue.oldest = min(event.time, entry.now)
             guard entry.hasSpareRows, let span = queue.lifespan, entry.clock.hasEnded(span) else {
                 break
             }
             queue.remove(event, in: entry)
-            (queue.dropped, queue.lastDrop) = (queue.dropped + 1, entry.now)
+            queue.dropped += 1
+            queue.lastDrop = entry.now
         }
         try entry.set(key, to: queue.lifespan == nil ? nil : queue)
     }

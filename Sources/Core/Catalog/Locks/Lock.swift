@@ -68,6 +68,9 @@ public struct LockToken: Hashable, Sendable, CustomStringConvertible {
 extension LockToken: WireMessage {
     public func encode(into writer: inout ByteWriter) { writer.writeRaw(self.bytes) }
 
+    /// Reads a token.
+    ///
+    /// - Throws: `FormatError` if too few bytes remain.
     public init(from reader: inout ByteReader) throws(FormatError) {
         self.bytes = Array(try reader.readRaw(Self.sizeBytes))
     }

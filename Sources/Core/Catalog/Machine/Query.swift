@@ -16,6 +16,9 @@ public protocol Query: WireMessage, Equatable {
     /// chunks in many slots, whose ownership is then checked one by one.
     var slot: Slot? { get }
 
+    /// Answers the query from the group's state.
+    ///
+    /// - Throws: `StoreError` if the store fails or holds a corrupt row.
     func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Answer>
 
     /// Returns the answer without any wrapped secrets, so that any edge may receive it. Edges get

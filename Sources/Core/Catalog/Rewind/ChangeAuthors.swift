@@ -12,7 +12,8 @@ struct ChangeAuthors {
     private var scanned: [Timestamp: [(position: UInt64, entry: AuditEntry)]] = [:]
 
     init(in drive: DriveView, for subject: Subject) throws(StoreError) {
-        (self.drive, self.subject) = (drive, subject)
+        self.drive = drive
+        self.subject = subject
         let root = try drive.find(ItemPath()).items
         self.readsAuditLog = try drive.access(of: subject, to: root)?.allows(.manager) ?? false
     }

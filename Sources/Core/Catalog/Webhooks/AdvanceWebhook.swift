@@ -34,6 +34,8 @@ import Wire
     public func outcome(refusedFor reason: DriveRefusal) -> Outcome { .nothingToSend }
 
     /// Returns the webhooks that are due. It begins after `last`, and doesn't wrap around.
+    ///
+    /// - Throws: `StoreError` if the store fails or holds a corrupt row.
     public static func due(
         after last: (id: WebhookID, creator: UserName)?, limit: Int, in view: CatalogView
     ) throws(StoreError) -> [(id: WebhookID, creator: UserName)] {
@@ -63,7 +65,8 @@ import Wire
         }
         if let test = webhook.test, !self.isSuspended { return .messageReady(test, webhook) }
         if let encryptedURL { webhook.replaceURL(with: encryptedURL) }
-        (webhook.test, webhook.isDue) = (nil, false)
+        webhook.test = nil
+        webhook.isDue = false
         if webhook.pauseSeconds == 0 { webhook.checked = entry.now }
         let top = AuthorizedItem(item: folder, path: found, subject: self.subject, access: access)
         let outcome =

@@ -107,11 +107,13 @@ import Wire
             try webhook.delete(in: entry)
             return .webhookChanged(test: nil)
         case .enable:
-            (webhook.disabled, webhook.behindSince) = (nil, nil)
+            webhook.disabled = nil
+            webhook.behindSince = nil
             webhook.pause(seconds: 0, at: entry.now)
         case .test:
             let test = webhook.test ?? .make(nil, of: webhook, in: entry)
-            (webhook.test, webhook.isDue) = (test, true)
+            webhook.test = test
+            webhook.isDue = true
         }
         try entry.set(self.id.key, to: webhook)
         return .webhookChanged(test: webhook.test?.id)

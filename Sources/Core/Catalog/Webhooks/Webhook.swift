@@ -105,13 +105,16 @@ import Wire
 
     /// Begins a pause, or ends it with 0.
     mutating func pause(seconds: UInt16, at now: Timestamp) {
-        (self.pauseSeconds, self.checked) = (seconds, now)
+        self.pauseSeconds = seconds
+        self.checked = now
         self.isDue = seconds == 0 || self.test != nil
     }
 
     /// Stops the deliveries, and notifies the creator. The cursor and its message are kept.
     mutating func disable(_ reason: DisableReason, in entry: OpenEntry) throws(StoreError) {
-        (self.disabled, self.pauseSeconds, self.isDue) = (reason, 0, self.test != nil)
+        self.disabled = reason
+        self.pauseSeconds = 0
+        self.isDue = self.test != nil
         try entry.notifications.queue(
             .webhookDisabled, for: self.creator, about: self.item,
             named: self.host, by: nil, from: self.id.drive)
@@ -127,8 +130,11 @@ import Wire
     /// Returns the webhook for a restored cluster, with nothing to send up to `change`.
     func restored(after change: VersionID) -> Webhook {
         var webhook = self
-        (webhook.position, webhook.behindSince) = (WorkPosition(since: change), nil)
-        (webhook.test, webhook.pauseSeconds, webhook.failures) = (nil, 0, 0)
+        webhook.position = WorkPosition(since: change)
+        webhook.behindSince = nil
+        webhook.test = nil
+        webhook.pauseSeconds = 0
+        webhook.failures = 0
         return webhook
     }
 }

@@ -257,7 +257,8 @@ extension LeaseTable {
         guard !self.state.withLock({ $0.index.isWatched(lease) }) else { return }
         let mustStart = lease.transfers.withLock { transfers in
             guard !transfers.isMonitored, !transfers.isRevoked else { return false }
-            (transfers.isMonitored, transfers.isValidating) = (true, true)
+            transfers.isMonitored = true
+            transfers.isValidating = true
             return true
         }
         guard mustStart else { return }
@@ -265,7 +266,10 @@ extension LeaseTable {
             var isActive = true
             while isActive {
                 let isGranted = await Self.isGranted(lease.access, at: loop.now)
-                lease.transfers.withLock { ($0.isValidating, $0.isRevoked) = (false, !isGranted) }
+                lease.transfers.withLock {
+                    $0.isValidating = false
+                    $0.isRevoked = !isGranted
+                }
                 guard isGranted else { return self.update { $0.announce(id, to: node) } }
                 do { try await loop.sleep(for: Self.pollTick) } catch { return }
                 isActive = lease.transfers.withLock { transfers in

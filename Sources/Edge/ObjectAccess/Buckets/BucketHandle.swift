@@ -17,6 +17,8 @@ package struct BucketHandle {
     private var metadata: Metadata { self.buckets.metadata }
 
     /// Reads the bucket from its group.
+    ///
+    /// - Throws: `.noSuchBucket`, or `ClusterError` if metadata is unavailable.
     package func read() async throws -> Bucket {
         try await self.buckets.bucket(self.name, deadline: self.deadline)
     }
@@ -140,6 +142,8 @@ package struct BucketHandle {
     }
 
     /// Revokes all existing signed URLs into a bucket. This takes effect as quickly as `revoke`.
+    ///
+    /// - Throws: `.noSuchBucket`, or the errors of `Metadata.submit`.
     package func revokeAllURLs() async throws {
         let raise = RaiseURLEpoch(of: self.name)
         let result = try await self.metadata.submit(raise, deadline: self.deadline)

@@ -96,11 +96,15 @@ package struct Buckets: Sendable {
 
     /// Returns the user with this owner ID, or `nil` if the owner is not a user. Bypasses the
     /// cache.
+    ///
+    /// - Throws: `ClusterError` if metadata is unavailable.
     package func user(_ owner: OwnerID, deadline: Instant) async throws -> User? {
         try await self.metadata.cluster.user(owner, deadline: deadline)
     }
 
     /// Returns whether an owner isn't disabled, suspended or deleted, as of at most a second ago.
+    ///
+    /// - Throws: `ClusterError` or `.unavailable` if metadata doesn't respond in time.
     package func isActive(_ owner: OwnerID, deadline: Instant) async throws -> Bool {
         try await self.activeOwners.value(owner, in: self.environment, deadline: deadline) {
             try await self.user(owner, deadline: deadline)?.isActive != false
@@ -108,11 +112,15 @@ package struct Buckets: Sendable {
     }
 
     /// Returns the bucket's owner, cached for at most a second. Authorization relies on it.
+    ///
+    /// - Throws: The errors of `open`.
     package func owner(of name: BucketName, deadline: Instant) async throws -> OwnerID {
         try await self.cachedBucket(name, deadline: deadline).owner
     }
 
     /// Returns the bucket, cached for at most a second.
+    ///
+    /// - Throws: The errors of `open`.
     package func cachedBucket(_ name: BucketName, deadline: Instant) async throws -> Bucket {
         try await self.open(name, deadline: deadline).bucket
     }
@@ -120,6 +128,8 @@ package struct Buckets: Sendable {
     // MARK: Current buckets
 
     /// Reads the bucket from its group and updates the cache.
+    ///
+    /// - Throws: The errors of `open`.
     package func currentBucket(_ name: BucketName, deadline: Instant) async throws -> Bucket {
         try await self.open(name, deadline: deadline, bypassCache: true).bucket
     }
@@ -167,16 +177,22 @@ package struct Buckets: Sendable {
     private static let bucketKeyAttempts = 3
 
     /// Reads the bucket from its group, without using or updating the cache.
+    ///
+    /// - Throws: `.noSuchBucket`, or `ClusterError` if metadata is unavailable.
     package func bucket(_ name: BucketName, deadline: Instant) async throws -> Bucket {
         try await self.metadata.query(BucketQuery(name), about: name, deadline: deadline)
     }
 
     /// Returns all buckets of an owner, sorted by name.
+    ///
+    /// - Throws: `ClusterError` if metadata is unavailable.
     package func listBuckets(of owner: OwnerID, deadline: Instant) async throws -> [Bucket] {
         try await self.metadata.cluster.buckets(of: owner, deadline: deadline)
     }
 
     /// Returns all buckets of several owners, sorted by name.
+    ///
+    /// - Throws: `ClusterError` if metadata is unavailable.
     package func listBuckets(ofAll owners: [OwnerID], deadline: Instant) async throws -> [Bucket] {
         var all: [Bucket] = []
         for owner in owners { all += try await self.listBuckets(of: owner, deadline: deadline) }
@@ -200,6 +216,8 @@ package struct Buckets: Sendable {
     }
 
     /// Returns the individually revoked URLs, or `nil` if the bucket doesn't exist.
+    ///
+    /// - Throws: `ClusterError` if metadata is unavailable.
     package func revokedURLs(
         of bucket: BucketName, deadline: Instant
     ) async throws -> RevokedURLs? {

@@ -146,6 +146,9 @@ package final class ObjectBody: BodySource {
         self.isWhole = reader.remainingBytes == reader.head.size
     }
 
+    /// Returns up to `limit` bytes, or none at the end.
+    ///
+    /// - Throws: The errors of `ObjectReader.next`.
     package func next(upTo limit: Int) async throws -> [UInt8] {
         if self.rest.isEmpty { self.rest = try await self.reader.next() ?? [] }
         let part = self.rest.prefix(limit)

@@ -112,6 +112,9 @@ package struct BucketListRequest: Equatable, Sendable {
     /// The name of the last bucket on the previous page.
     private let last: String
 
+    /// Parses the query of ListBuckets.
+    ///
+    /// - Throws: `S3Refusal` if a parameter is malformed or `max-buckets` is out of range.
     package init(_ query: S3Query) throws {
         self.prefix = try query.text("prefix")
         self.region = try query.text("bucket-region")

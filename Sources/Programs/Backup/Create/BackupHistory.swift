@@ -268,6 +268,8 @@ extension BackupStatus {
     }
 
     /// Reads group 0's current record.
+    ///
+    /// - Throws: `.cluster` if the system group doesn't respond before the deadline.
     package static func read(
         from cluster: ClusterClient, by deadline: Instant
     ) async throws(BackupError) -> BackupStatus? {

@@ -76,6 +76,9 @@ package struct BackupRun: Sendable {
     }
 
     /// Reads a backup with this run's index, so that only the headers of new packs are read.
+    ///
+    /// - Throws: `BackupError` if the repository can't be opened or indexed, or the error of
+    ///   `body`.
     package func reading(
         _ backup: BackupRecord, _ body: (BackupReader) async throws(BackupError) -> Void
     ) async throws(BackupError) {

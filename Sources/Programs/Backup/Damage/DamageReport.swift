@@ -25,6 +25,10 @@ package struct DamageReport: Sendable {
     package let uncounted: [UInt32]
     private let rows: LiveRows
 
+    /// Scans the cluster for damaged files, and lists up to `limit` of them.
+    ///
+    /// - Throws: `.cluster` if metadata is unavailable, or `.restoreRefused(.slotsBusy)` during a
+    ///   slot move or a restore.
     package init(of cluster: ClusterClient, skipping: [GroupID] = [], limit: Int)
         async throws(BackupError)
     {
@@ -81,6 +85,9 @@ package struct DamageReport: Sendable {
     }
 
     /// Finds the newest backup with all of each file, preferring one in which it was current.
+    ///
+    /// - Throws: `BackupError` if the backups can't be listed, or reading one fails for a reason
+    ///   other than damage.
     package mutating func findCopies(in repository: Repository) async throws(BackupError) {
         var first: BackupReader?
         var wanted = Array(self.files.indices)

@@ -2,6 +2,9 @@ import IORuntime
 import Primitives
 
 /// Keeps a repository's files in a directory.
+///
+/// Calls throw `.notFound` for a missing file, `.full` for a full disk, and `.storage` for other
+/// file errors. A cancelled write throws `.cancelled`.
 package struct DirectoryStorage: RepositoryStorage {
     /// How much is read, or written and synced, in one step.
     private static let stepBytes = 4 << 20
@@ -39,6 +42,8 @@ package struct DirectoryStorage: RepositoryStorage {
     }
 
     /// It goes by the files that mark such directories, so it also knows those of other nodes.
+    ///
+    /// - Throws: `.insideNode` if the directory or one above it belongs to a node.
     package func requireOutsideNodes() async throws(BackupError) {
         let found = try await self.use("") { (files, _) throws(FileError) -> String? in
             var path = self.resolveLinks()

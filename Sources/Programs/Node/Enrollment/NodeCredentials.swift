@@ -123,7 +123,11 @@ final class NodeCredentials: ChannelSecurity {
             let pair = self.current.withLock { $0.pair }.with(certificatePEM: pem)
             let security = try self.makeSecurity(pair, self.chain)
             // Used before it is written, so that a full disk doesn't cut the node off.
-            self.current.withLock { ($0.pair, $0.chain, $0.security) = (pair, chain, security) }
+            self.current.withLock {
+                $0.pair = pair
+                $0.chain = chain
+                $0.security = security
+            }
             try write(pem, to: File.nodeCertificate)
         }
         // The operator may be installing their own certificate at this moment.

@@ -274,7 +274,8 @@ struct SyncCommand {
             let control = SyncControl(folder, self.registry)
             return try await control.send(request, timeout: Self.statusTimeout) ?? last
         } catch {
-            (last.state, last.error) = (.error, "\(error)")
+            last.state = .error
+            last.error = "\(error)"
             return last
         }
     }

@@ -25,6 +25,9 @@ import Synchronization
 
     /// Resolves a host once, and returns the addresses that may be connected to: at least one.
     /// Connect to them, and never to the name, which may resolve differently next time.
+    ///
+    /// - Throws: `.unknownHost` if the lookup fails, `.timedOut` if the nodes' own addresses are
+    ///   unknown, or `.forbidden` if the policy allows no address.
     public func addresses(
         of server: SocketAddress, deadline: Instant
     ) async throws(OutboundError) -> [SocketAddress] {
