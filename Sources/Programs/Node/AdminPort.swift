@@ -13,7 +13,7 @@ package final class AdminPort: Sendable {
     private final class Responder: HTTPResponder {
         let api = Mutex<AdminAPI?>(nil)
         let reason = Mutex<String>("starting")
-        let isStuck = Mutex<@Sendable () -> Bool>({ false })
+        let deadline = Mutex<(time: Instant, clock: any Environment)?>(nil)
 
         func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async {
             // A node may have an address that the cluster doesn't know, such as behind NAT. A URL
@@ -24,7 +24,7 @@ package final class AdminPort: Sendable {
             if let api = self.api.withLock({ $0 }) {
                 return await api.respond(to: request, exchange)
             }
-            if self.isStuck.withLock({ $0() }) {
+            if let deadline = self.deadline.withLock({ $0 }), deadline.clock.now > deadline.time {
                 return await HealthEndpoints.respond(
                     notReady: "the start is stuck; check this node's disks", exchange)
             }
@@ -65,7 +65,7 @@ package final class AdminPort: Sendable {
     /// API by then. An open port has passed the startup probe, so nothing else limits the start.
     func noteProgress(in environment: any Environment) {
         let deadline = environment.now + Self.maxLocalWork
-        self.responder.isStuck.withLock { $0 = { environment.now > deadline } }
+        self.responder.deadline.withLock { $0 = (deadline, environment) }
     }
 
     /// Why there is no API yet.

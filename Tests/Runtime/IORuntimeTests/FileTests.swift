@@ -29,7 +29,8 @@ import Testing
         }
     }
 
-    @Test func `a loop may read a cached page only if the kernel would start no I/O`() async throws {
+    @Test func `a loop may read a cached page only if the kernel would start no I/O`() async throws
+    {
         let kernel = ProcessInfo.processInfo.operatingSystemVersion
         let isSafe = (509...610).contains(kernel.majorVersion * 100 + kernel.minorVersion)
         try await Self.inDirectory { files, directory in
