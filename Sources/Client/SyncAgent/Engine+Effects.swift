@@ -58,7 +58,8 @@ extension Engine {
         case .publishUnsent(let unsent, let moves, let time):
             setup.group?.publish(unsent, moves, asOf: time, by: setup.inbox)
         case .askAboutMoves(let time):
-            return setup.group?.moves(asOf: time, for: setup.inbox, retries: self.isContinuous)
+            return setup.group?.moves(
+                asOf: time, for: setup.inbox, retries: self.isContinuous, now: self.now)
         case .readFeed(let time): setup.inbox.post { $0.feedAsOf = time }
         case .commitRevocation: try self.reset(keepsFolder: true, isRevoked: true)
         case .clearFolder(let synced): try self.clearFolder(synced)

@@ -8,6 +8,9 @@ import Synchronization
 /// A move between two of them is a deletion for one and a new file for the other. So before an
 /// agent deletes a file on the server, it asks whether another has yet to upload that content.
 final class ShareGroup: Sendable {
+    /// A question causes a round, so two agents that repeated theirs in each round would spin.
+    private static let minRepeatInterval = Duration.seconds(1)
+
     private struct Member {
         let inbox: AgentInbox
         /// What it has yet to upload, and the time up to which that covers the user's changes.
@@ -15,6 +18,7 @@ final class ShareGroup: Sendable {
         var moves: MoveReport?
         /// Whether it needs a round when another member's report changes.
         var isListening = false
+        var lastQuestion: (asOf: Instant, at: Instant)?
 
         var isStopped: Bool { if case .stopped = self.inbox.status.state { true } else { false } }
 
@@ -76,15 +80,22 @@ final class ShareGroup: Sendable {
     /// Returns the other agents' reports, and asks those that haven't looked since `time` to do so.
     ///
     /// - Parameter retries: Whether an agent that has stopped will start again.
-    func moves(asOf time: Instant, for inbox: AgentInbox, retries: Bool) -> SyncInput {
+    func moves(asOf time: Instant, for inbox: AgentInbox, retries: Bool, now: Instant) -> SyncInput
+    {
+        var asks = true
         let others = self.members.withLock { members in
             for index in members.indices where members[index].inbox === inbox {
                 members[index].isListening = true
+                if let last = members[index].lastQuestion, time <= last.asOf {
+                    asks = now - last.at >= Self.minRepeatInterval
+                }
+                if asks { members[index].lastQuestion = (time, now) }
             }
             return members.filter { $0.inbox !== inbox }
         }.filter { !$0.inbox.status.hasEnded }
         let awaited = others.filter { retries || !$0.isStopped }
-        for member in awaited where !member.isStopped && member.unsent?.asOf ?? time < time {
+        for member in awaited where asks && !member.isStopped && member.unsent?.asOf ?? time < time
+        {
             member.ask(asOf: time)
         }
         let times = awaited.compactMap(\.unsent?.asOf)
