@@ -217,11 +217,11 @@ import Testing
             try await ada.call("DELETE", "/v1/users/ben?new_owner=ada")
             try await ada.wait(.seconds(2))
             let bensLog = ["driveTransferred ada ada", "passwordReset ada ben"]
-            let teamLog = bensLog + ["driveTransferred ada ben", "memberAdded ada ada"]
+            let teamLog = bensLog + ["driveTransferred ada ben"]
             let logs = [
                 ("ben", bensLog), ("eve", bensLog + ["driveTransferred ada ben"]),
-                ("crew", teamLog),
-                ("crew-archive", teamLog),
+                ("crew", teamLog + ["memberRemoved ada ada", "memberAdded ada ada"]),
+                ("crew-archive", teamLog + ["memberAdded ada ada"]),
             ]
             for (drive, expected) in logs {
                 try await expectEqual(ada.auditLog(drive), expected, "\(drive)")
