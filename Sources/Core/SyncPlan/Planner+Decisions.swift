@@ -118,15 +118,9 @@ extension Planner {
             return isRevived && !self.context.busy.contains(parent.id)
                 ? .record(.unsynced(parent.id)) : .wait(for: parent.id, .completion)
         }
-        guard side == .local else {
-            guard self.context.isWritable else { return .readOnly }
-            // Other devices must learn that a folder is private before they get its contents.
-            guard let parent = self.trees[place.parent],
-                parent.local?.attributes.isOwnerOnly == true,
-                parent.synced?.attributes.isOwnerOnly == false
-            else { return nil }
-            return .wait(for: parent.id, .completion)
-        }
+        guard side == .local || self.context.isWritable else { return .readOnly }
+        if let obstacle = self.privacyObstacle(at: place, on: side) { return obstacle }
+        guard side == .local else { return nil }
         if self.trees.isUnreadable(place.parent) { return .nothing }
         // A local move of an ancestor can make the path ignored before the server has the move.
         let rules = self.trees.rules
@@ -135,6 +129,21 @@ extension Planner {
         }
         return rules.ignores(path, isFolder: entry.isFolder) || self.trees.deselects(place)
             ? .nothing : nil
+    }
+
+    /// Makes content wait for a folder above `place` that has yet to become owner-only on `side`.
+    private func privacyObstacle(at place: Place, on side: Side) -> Decision? {
+        var next = place.parent
+        for _ in 0..<SyncTrees.maxDepth {
+            guard let folder = self.trees[next], let node = folder[side.other] else { break }
+            if node.attributes.isOwnerOnly, folder[side]?.attributes.isOwnerOnly == false,
+                folder.synced?.attributes.isOwnerOnly != true
+            {
+                return .wait(for: folder.id, .completion)
+            }
+            next = node.place.parent
+        }
+        return nil
     }
 
     private func nameObstacle(for entry: SyncEntry, at place: Place, on side: Side) -> Decision? {
@@ -192,7 +201,13 @@ extension Planner {
         case .run, .record: return move
         case .nothing, .wait, .readOnly: break
         }
-        if let decision = self.mergeContent(entry, local, remote, agreed) { return decision }
+        if let decision = self.mergeContent(entry, local, remote, agreed) {
+            return switch decision {
+            case .run(.upload): self.privacyObstacle(at: local.place, on: .remote) ?? decision
+            case .run(.download): self.privacyObstacle(at: remote.place, on: .local) ?? decision
+            default: decision
+            }
+        }
         guard entry.isExcluded, case .nothing = move else { return move }
         return self.deleteLocal(entry)
     }

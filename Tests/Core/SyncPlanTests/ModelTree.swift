@@ -179,7 +179,7 @@ extension ModelTree {
                 }
             case ("chmod", let number?) where self.items[number]?.value ?? 0 > 0:
                 self.update(number) { $0.isExecutable.toggle() }
-            case ("hide", let number?) where self.items[number]?.value ?? 0 > 0:
+            case ("hide", let number?) where self.items[number]?.value ?? 1 > 0:
                 self.update(number) { $0.isOwnerOnly.toggle() }
             case ("touch", let number?) where !self.isFolder(number):
                 self.update(number) { $0.modified = now }

@@ -114,6 +114,19 @@ struct PlannerTests {
         #expect(try self.result(world) == "a/ a/x=2 b/ f=3")
     }
 
+    @Test(arguments: ["write a/x 3", "write a/y 3", "write a/b/y 3", "mv f a/b/f"], [true, false])
+    func `a folder becomes private before content arrives`(edit: String, isLocal: Bool) throws {
+        let world = try self.world()
+        let device = world.devices[0]
+        world.edit(nil, "mv b a/b")
+        try world.settle()
+        let before = world.server.listing()
+        world.edit(isLocal ? device : nil, "hide a; \(edit)")
+        for _ in 0..<4 { try world.turn(device) { device.trees[$0]?.isFolder == true } }
+        #expect((isLocal ? world.server : device.disk).listing() == before)
+        #expect(try self.result(world) != before.joined(separator: " "))
+    }
+
     @Test func `a fast clock doesn't make an edit the later one`() throws {
         let world = try self.world()
         world.edit(world.devices[0], "write f 4")
