@@ -55,7 +55,12 @@ final class AgentInbox: Sendable {
         var transfers: [(id: EntryID, file: SyncStatus.Transfer, progress: TransferProgress)] = []
         var isCancelled = false
         var excludedPaths: [String]?
+        var pass = Pass.first
+        var defersRemoteChange = false
     }
+
+    /// The work from the start, or from a request, until the agent is idle.
+    private enum Pass { case first, requested, complete }
 
     private let loop: any EventLoop
     private let state = Mutex(State())
@@ -68,7 +73,13 @@ final class AgentInbox: Sendable {
         let sleeper = self.state.withLock { state in
             change(&state.arrivals)
             if state.arrivals.events.count > Self.maxEvents { state.arrivals.events = [.overflow] }
-            if state.arrivals.requests != Requests() { state.status.state = .scanning }
+            if state.arrivals.requests != Requests() {
+                (state.status.state, state.pass) = (.scanning, .requested)
+            }
+            // A pass that followed a co-editor's constant changes would never end.
+            if state.pass == .requested, exchange(&state.arrivals.hasRemoteChanged, with: false) {
+                state.defersRemoteChange = true
+            }
             return state.sleeper.take()
         }
         sleeper?.cancel()
@@ -134,6 +145,8 @@ final class AgentInbox: Sendable {
         }
     }
 
+    var isPassComplete: Bool { self.state.withLock { $0.pass == .complete } }
+
     /// Publishes the status of a round. `verified` is kept unless `status` has a new one.
     func publish(_ status: SyncStatus) {
         self.state.withLock { state in
@@ -142,6 +155,11 @@ final class AgentInbox: Sendable {
             state.roundBegan = nil
             state.status.verified = verified
             if state.arrivals.requests != Requests() { state.status.state = .scanning }
+            guard state.status.state != .scanning, state.status.state != .syncing else { return }
+            state.pass = .complete
+            if exchange(&state.defersRemoteChange, with: false) {
+                state.arrivals.hasRemoteChanged = true
+            }
         }
     }
 
@@ -150,6 +168,7 @@ final class AgentInbox: Sendable {
         self.state.withLock { state in
             state.arrivals = InboxContents()
             state.status.state = .stopped(error)
+            (state.pass, state.defersRemoteChange) = (.complete, false)
         }
     }
 

@@ -91,6 +91,11 @@ package final class SyncAgent: Sendable {
 
     package var status: SyncStatus { self.shares?.status ?? self.setup.inbox.status }
 
+    /// Whether each drive has been idle, or has stopped, since the last request.
+    package var isPassComplete: Bool {
+        self.setup.inbox.isPassComplete && self.shares?.isPassComplete != false
+    }
+
     /// Returns the state of a relative path, or `nil` if the agent has stopped or is too busy.
     package func state(of path: String, on loop: any EventLoop) async -> FileState? {
         if let share = self.status.idleShare(at: path) {

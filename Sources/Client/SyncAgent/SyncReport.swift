@@ -47,6 +47,8 @@ package struct SyncReport: Codable, Equatable, Sendable {
     /// The state of the path that was asked for.
     package var file: FileState?
     package var isWatching: Bool
+    /// In a busy state, whether the agent has completed the last request and has new work.
+    package var isPassComplete: Bool?
 
     package init(_ folder: SyncedFolder, _ status: SyncStatus = SyncStatus()) {
         self.folder = folder.path

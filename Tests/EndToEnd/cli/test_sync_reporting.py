@@ -12,9 +12,9 @@ from concurrent import futures
 
 import pytest
 
-from cli.shell import FAILED, NOT_FOUND, PARTIAL
-from cli.sync_device import remote_paths, sync
-from support.cluster import wait_for
+from cli.shell import FAILED, NOT_FOUND, PARTIAL, Shell
+from cli.sync_device import Device, remote_paths, sync
+from support.cluster import Cluster, wait_for
 from support.desktop_session import DesktopSession
 
 PHOTOS = {f"photos/{number}": "old" for number in range(12)}
@@ -150,6 +150,30 @@ def test_a_co_editors_pattern_in_a_share_is_reported(ada, bob, notes, new_device
     laptop.save({f"{share}/.holdfastignore": ""})
     laptop.sync()
     assert ada.run("cat", f"{notes}/plan") == "edited"
+
+
+@pytest.mark.long
+def test_constant_remote_changes_do_not_prolong_the_pass_of_an_agent(tmp_path):
+    def edit(status=200):
+        for name in "ab":
+            laptop.api.send("PUT", f"content/ada/work/{name}", os.urandom(25_000).hex().encode(), status=status)
+
+    # In the shared cluster, restarts would interrupt the edits.
+    with Cluster(tmp_path / "cluster", nodes=1) as cluster, futures.ThreadPoolExecutor() as pool:
+        ada = Shell(cluster, tmp_path, "ada", cluster.admin("user", "add", "ada"))
+        ada.login(cluster.url())
+        (tmp_path / "laptop").mkdir()
+        with Device(ada, tmp_path / "laptop", "ada/work") as laptop:
+            # The next edit arrives before a download ends.
+            laptop.start("--download-limit", "64K")
+            ada.put("ada/work/early", "text")
+            edit(status=201)
+            once = pool.submit(laptop.attempt, "sync", "folder", "--once")
+            wait_for("the pass ends", lambda: edit() or once.done(), 40)
+            assert once.result().returncode == 0 or "kept changing" in once.result().stderr
+            assert laptop.files.keys() == {"early", "a", "b"}
+            ada.put("ada/work/a", "last")
+            wait_for("the agent follows changes again", lambda: laptop.files.get("a") == "last")
 
 
 @pytest.mark.parametrize("command", [["pause"], ["set", "--upload-limit", "8K"]])

@@ -45,6 +45,10 @@ final class ShareSupervisor: Sendable {
         return status
     }
 
+    var isPassComplete: Bool {
+        self.group.inbox.isPassComplete && self.children.allSatisfy(\.agent.isPassComplete)
+    }
+
     /// Returns the agent of the share that `path` is in, and the path within that.
     func agent(at path: String) -> (agent: SyncAgent, path: String)? {
         let names = path.splitBytes(separator: "/").map(String.init)

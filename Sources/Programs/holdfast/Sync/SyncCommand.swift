@@ -110,6 +110,8 @@ struct SyncCommand {
         "[--exclude PATH]… [--include PATH]… [--upload-limit RATE] [--download-limit RATE] "
         + "[--shares on|off]"
     private static let statusTimeout: Duration = .seconds(5)
+    /// How often a process that is busy again after a pass is asked whether it has become idle.
+    private static let maxPollsAfterPass = 30
 
     let options: ParsedOptions
     let registry: SyncRegistry
@@ -194,7 +196,7 @@ struct SyncCommand {
         try await self.pass(request(inner), folder)
     }
 
-    /// Has the folder's process carry out a request, and waits until it is idle. If there is no
+    /// Has the folder's process carry out a request, and waits until it is done. If there is no
     /// such process, makes a pass in this one.
     private func pass(_ request: SyncControl.Request, _ folder: SyncedFolder) async throws {
         let (control, environment) = (SyncControl(folder, self.registry), self.registry.environment)
@@ -204,7 +206,9 @@ struct SyncCommand {
         }
         let display = SyncDisplay(isQuiet: self.options.flag("quiet"), environment)
         defer { display.end() }
-        while report.state.isBusy {
+        var pollsLeft = Self.maxPollsAfterPass
+        while report.state.isBusy, pollsLeft > 0 {
+            if report.isPassComplete == true { pollsLeft -= 1 }
             display.show(report)
             do { try await environment.loops[0].sleep(for: .milliseconds(100)) } catch {}
             report = try await control.send(.status) ?? report.withoutAgent(isPaused: false)
@@ -215,7 +219,7 @@ struct SyncCommand {
     /// Shows the result of a pass, and returns the exit status.
     static func finish(_ report: SyncReport, _ display: SyncDisplay) -> Int32 {
         display.show(report, isLast: true)
-        if report.state == .syncing {
+        if report.state.isBusy {
             ErrorLine.note("not up to date: the folder kept changing, or the pass was interrupted")
         }
         return report.state == .upToDate ? ExitStatus.success : ExitStatus.failure

@@ -81,6 +81,9 @@ final class SyncProcess: Sendable {
                 self.state.withLock { $0.agent }?.submit(request)
             }
             var report = self.report
+            if report.state.isBusy {
+                report.isPassComplete = self.state.withLock { $0.agent }?.isPassComplete
+            }
             if case .state(let path) = request, let agent = self.state.withLock({ $0.agent }) {
                 report.file = await agent.state(of: path, on: self.environment.loops[0])
             }
