@@ -116,6 +116,36 @@ struct LongPassTests {
         }
     }
 
+    @Test(.long) func `an old snapshot names nothing that has left the share`() throws {
+        try SyncStory.run { story in
+            for path in ["trashed", "moved"] { try await story.put("shared/\(path)", "") }
+            let ben = try await story.addEditor(of: "shared")
+            try await story.put("shared/sub/first", "")
+            let id = try await story.file("shared").replacing("files/", with: "")
+            let start = try await story.send("GET", "changes?folder=\(id)", as: ben)
+            let cursor = try #require(start.document?["cursor"]?.text)
+            try await story.put("shared/sub/secret", "")
+            var listings: [String] = []
+            for path in ["tree/\(id)?snapshot=", "changes?folder=\(id)&since=\(cursor)&snapshot="] {
+                let page = try await story.send("GET", path + "0", as: ben)
+                listings.append(path + (try #require(page.document?["snapshot"]?.text)))
+            }
+            try await story.send("DELETE", story.file("shared/trashed"))
+            try await story.move("shared/moved", to: "shared/sub/later")
+            for seconds in [50, 50, 90, 180, 250] {
+                try await story.pause(.seconds(seconds))
+                for listing in listings {
+                    let text = try await story.send("GET", listing, as: ben).text
+                    #expect(text.contains("secret") && !text.contains("later"))
+                }
+            }
+            try await story.move("shared/sub", to: "private")
+            for listing in listings {
+                #expect(try await !story.send("GET", listing, as: ben).text.contains("secret"))
+            }
+        }
+    }
+
     @Test func `a snapshot waits for the reader of a large page`() throws {
         try SyncStory.run { story in
             _ = try await story.createFolders(100, in: story.openDrive())

@@ -77,8 +77,9 @@ final class QueryLanes: Sendable {
         _ query: AnyQuery, _ state: GroupState, on meta: MetaNode,
         _ advise: @escaping @Sendable (Int) -> MeteredReader.Advice
     ) -> (Result<CatalogAnswer, StoreError>, rows: Int) {
+        let asked = query.query as? any SnapshotQuery
         var (query, kept) = (query, (any OrderedSnapshot)?.none)
-        if var paged = query.query as? any SnapshotQuery, paged.snapshot != nil {
+        if var paged = asked, paged.snapshot != nil {
             do { kept = try self.snapshots.rows(for: &paged, of: state, on: meta) } catch {
                 return (.failure(error), 0)
             }
@@ -92,9 +93,22 @@ final class QueryLanes: Sendable {
                 try view.answer(search, using: &cache)
             }
         }
-        if kept != nil, let id = (query.query as? any SnapshotQuery)?.snapshot {
-            self.snapshots.renew(id, afterReading: meter.rowsRead, at: meta.environment.now)
+        guard var asked, let id = (query.query as? any SnapshotQuery)?.snapshot, id != 0 else {
+            return (result, meter.rowsRead)
         }
-        return (result, meter.rowsRead)
+        self.snapshots.renew(id, afterReading: meter.rowsRead, at: meta.environment.now)
+        guard id == asked.snapshot, !self.snapshots.isYoung(id, at: meta.environment.now),
+            case .success(let answer) = result
+        else { return (result, meter.rowsRead) }
+
+        // A check that runs out of time ends the snapshot too, since a retry might do the same.
+        let current = MeteredReader(over: state.store.snapshot(), advise: advise)
+        if (try? asked.isStillShared(answer, current: CatalogView(metering: current))) == true {
+            return (result, meter.rowsRead + current.rowsRead)
+        }
+        self.snapshots.drop(id)
+        asked.snapshot = 0
+        let (fresh, rows) = self.run(AnyQuery(asked), state, on: meta, advise)
+        return (fresh, meter.rowsRead + current.rowsRead + rows)
     }
 }

@@ -96,6 +96,13 @@ package final class ReaderSnapshots: Sendable {
         }
     }
 
+    /// Returns whether a snapshot's pages may still name items that have left a share.
+    func isYoung(_ id: UInt64, at now: Instant) -> Bool {
+        self.kept.withLock {
+            $0?.contains { $0.id == id && now - $0.created < Self.oldAge } == true
+        }
+    }
+
     /// Returns the number of items below the query's folder, or `nil` if it can't be listed.
     private static func itemCount(
         of query: any SnapshotQuery, in rows: any OrderedSnapshot
@@ -140,7 +147,7 @@ package final class ReaderSnapshots: Sendable {
         }
     }
 
-    private func drop(_ id: UInt64) { self.kept.withLock { $0?.removeAll { $0.id == id } } }
+    func drop(_ id: UInt64) { self.kept.withLock { $0?.removeAll { $0.id == id } } }
 
     /// Beyond the capacity, the users who have the most lose the snapshot that expires first.
     private func add(_ new: Kept) {

@@ -25,4 +25,31 @@ extension SnapshotQuery {
             return true
         }
     }
+
+    /// Returns whether all items that an answer names are still in the folder's share or its trash.
+    /// A purged item isn't, since it may have been moved out first.
+    public func isStillShared(
+        _ answer: CatalogAnswer, current: CatalogView
+    ) throws(StoreError) -> Bool {
+        guard let (folder, items) = self.page(in: answer), folder.top != .root else { return true }
+        let drive = current.drive(self.drive)
+        var inside: Set = [folder.top]
+        for var next in folder.folders.map(\.number) + [folder.item.number] + items {
+            while inside.insert(next).inserted {
+                guard next != .root, let item = try drive.item(next) else { return false }
+                next = item.folder
+            }
+        }
+        return true
+    }
+
+    private func page(in answer: CatalogAnswer) -> (LocatedItem, [ItemNumber])? {
+        let found = answer.found(by: Self.self)
+        if let page = found as? TreePage { return (page.folder, page.items.items.map(\.number)) }
+        guard let page = found as? ItemChanges else { return nil }
+        let named = page.entries.compactMap { entry -> ItemNumber? in
+            if case .item(let item) = entry { item.number } else { nil }
+        }
+        return (page.folder, named)
+    }
 }
