@@ -25,6 +25,8 @@ struct MovedContents {
         var content: Content?
         /// A time by which that drive no longer had it on the server.
         var leftAt: Instant?
+        /// A time after which the server still had the file, so that earlier removals don't count.
+        var confirmedAt = Instant(nanoseconds: 0)
 
         var isOpen: Bool { self.unansweredSince != nil || self.content != nil }
     }

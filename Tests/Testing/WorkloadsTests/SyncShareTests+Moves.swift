@@ -28,6 +28,27 @@ extension SyncShareTests {
         }
     }
 
+    @Test(arguments: [false, true])
+    func `a folder that moves out and back between scans keeps its files`(isContinuous: Bool) throws
+    {
+        try self.run { story, owner in
+            let (inside, outside) = (Array("\(Self.share)/sub".utf8), Array("sub".utf8))
+            await story.sync()
+            try story.tree.rename(inside, to: outside)
+            story.options.includesShares = false
+            await story.sync()
+            try #require(await story.remoteText("sub/b") == "sub/b")
+            story.options.includesShares = true
+            try story.tree.rename(outside, to: inside)
+            let folder = try await owner.send("GET", "files?path=ben/Plans/sub")
+            try await owner.send("DELETE", "files/" + #require(folder.document?["id"]?.text))
+            if isContinuous { _ = story.startAgent() } else { await story.sync() }
+            try await story.pause(.seconds(30))
+            let names = try await owner.names()
+            #expect(names == [["a", "b", "sub"], []])
+        }
+    }
+
     @Test func `a moved file survives another device's move back`() throws {
         try self.run { story, owner in
             let agent = story.startAgent()

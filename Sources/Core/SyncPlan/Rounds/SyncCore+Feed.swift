@@ -55,7 +55,9 @@ extension SyncCore {
         self.author = (feed.position.user, feed.device, feed.serverTime)
         self.trees.setExcludedPaths(feed.excludedPaths)
         let oldRules = self.remoteRules?.remoteStamp
+        let deleted = self.remoteDeletions
         let isTree = self.trees.apply(feed.update)
+        self.noteRemoteDeletions(besides: deleted)
         if !old.cursor.isEmpty {
             self.distrustRestoredRules(after: oldRules, accepted: old.acceptedRules)
         }

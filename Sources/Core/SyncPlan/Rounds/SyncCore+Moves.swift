@@ -27,6 +27,23 @@ extension SyncCore {
         }
     }
 
+    /// The local files that were deleted on the server, if the folder has other agents.
+    var remoteDeletions: Set<EntryID> {
+        guard self.options.isInGroup else { return [] }
+        let entries = self.trees.openIDs.lazy.compactMap { [trees] in trees[$0] }
+        return Set(
+            entries.filter { $0.isDeleted(on: .remote) && $0.local?.content != nil }.map(\.id))
+    }
+
+    /// Treats them as arrivals, since a file looks untouched if its folder has left and returned.
+    func noteRemoteDeletions(besides known: Set<EntryID> = []) {
+        for id in self.remoteDeletions.subtracting(known) where self.trees.moved.arrivals[id] == nil
+        {
+            self.trees.moved.arrivals[id] = .init(
+                unansweredSince: self.now, confirmedAt: self.shares.feedAsOf)
+        }
+    }
+
     mutating func askAboutMoves(into effects: inout [SyncEffect]) {
         self.shares.feedAsOf = self.round.feedAsOf ?? self.shares.feedAsOf
         guard self.progress.isPlanFresh else { return }
@@ -49,7 +66,8 @@ extension SyncCore {
             if arrival.content != local { arrival.content = nil }
             let isLeaving = reports.contains { $0.leaving.contains(local) }
             if let since = arrival.unansweredSince {
-                if isLeaving || reports.contains(where: { $0.left[local] != nil }) {
+                let removals = reports.compactMap { $0.left[local] }
+                if isLeaving || removals.contains(where: { $0 > arrival.confirmedAt }) {
                     arrival.content = local
                 }
                 // In a single pass, the other agents may have ended after their scan.

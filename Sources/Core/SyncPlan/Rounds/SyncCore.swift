@@ -83,6 +83,7 @@ public struct SyncCore {
         self.nextFullScan = now
         self.now = now
         self.noteArrivals(trees.moved.written.union(trees.moved.moves.keys))
+        self.noteRemoteDeletions()
     }
 
     public var isBetweenRounds: Bool { self.stages.isEmpty }
