@@ -41,7 +41,14 @@ final class PosixFolderTree: FolderTree {
 
     func close() { self.root.withLock { $0 = nil } }
 
-    func pinnedPath() throws(FileError) -> String { try self.folder([]).path }
+    func pinnedPath() throws(FileError) -> String {
+        let path = try self.folder([]).path
+        // Not `.notFound`, which callers take for a file that doesn't exist yet.
+        guard access(path, F_OK) == 0 else {
+            throw .system(call: "access (is /proc mounted?)", path: path, errno: errno)
+        }
+        return path
+    }
 
     // MARK: Reading
 
