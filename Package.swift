@@ -106,6 +106,7 @@ let special: [Target] = [
     system("CNghttp2", apt: "libnghttp2-dev"),
     system("CZlib", apt: "zlib1g-dev"),
     system("CUTF8Proc", apt: "libutf8proc-dev"),
+    system("CStemmer", apt: "libstemmer-dev"),
     system("CISAL", apt: "libisal-dev"),
     shim("CLinux", "COpenSSL", links: ["crypto"]),
     shim("CChecksum", links: ["isal"]),
@@ -153,7 +154,7 @@ let table = """
     Sources/Core/ChunkProtocol: CISAL Placement Primitives Wire
     Sources/Core/Consensus: Primitives Wire
     Sources/Core/Delta: CChecksum Primitives
-    Sources/Core/Formats: Primitives
+    Sources/Core/Formats: CStemmer Primitives
     Sources/Core/HTTPSyntax: Primitives
     Sources/Core/Health: Primitives Wire
     Sources/Core/Mail: HTTPSyntax Primitives Telemetry

@@ -146,7 +146,13 @@ package final class SimulatedEnvironment: Environment, @unchecked Sendable {
         guard self.node.hasTools else { return .unsupported }
         let isKilled = self.randomBytes(1)[0] < 16
         // An empty record, and ever longer ends of the input.
-        let records = [0, 100, 1_000, 10_000].map { Array(input.suffix($0)) }
+        let images = [0, 100, 1_000, 10_000].map { Array(input.suffix($0)) }
+        let records: [[UInt8]] =
+            switch work.arguments.dropFirst().first {
+            case "office": [[], Array("%PDF ".utf8) + input]
+            case "pdf-text", "zip-text": [[], input]
+            default: images
+            }
         if let duration = self.node.durations.isolated {
             do { try await self.loops[0].sleep(for: duration) } catch { return .unavailable }
             return .done(records: records)

@@ -1,0 +1,111 @@
+import CStemmer
+import Primitives
+
+/// Divides UTF-8 into words, in linear time. Invalid bytes separate words.
+struct Tokenizer: ~Copyable {
+    struct Word {
+        let range: Range<Int>
+        /// Whether it is one character of Chinese or Japanese, which have no spaces between words.
+        let isIdeograph: Bool
+    }
+
+    private enum Kind {
+        case separator, alphanumeric, ideograph
+        /// It continues a word, but doesn't begin one.
+        case mark
+        /// Like a mark, but no part of the term: a soft hyphen, joiner or variation selector.
+        case invisible
+    }
+
+    /// Longer words are compared by their beginning.
+    private static let maxWordBytes = 64
+    private static let maxCachedWords = 16 << 10
+
+    private let text: [UInt8]
+    private var offset = 0
+    private let stemmer: OpaquePointer?
+    /// Recent words by their hash. Most words repeat, and folding takes about 1 µs per byte.
+    private var cache: [(range: Range<Int>, term: [UInt8])]
+
+    init(_ text: [UInt8]) {
+        let stemmer = sb_stemmer_new("english", nil)
+        invariant(stemmer != nil, "libstemmer has a stemmer for English")
+        self.text = text
+        self.stemmer = stemmer
+        self.cache = Array(
+            repeating: (0..<0, []), count: min(text.count / 4 + 1, Self.maxCachedWords))
+    }
+
+    deinit { sb_stemmer_delete(self.stemmer) }
+
+    /// Returns the next word, or `nil` at the end of the text.
+    mutating func next() -> Word? {
+        while self.offset < self.text.count {
+            let (start, first) = (self.offset, self.character(at: self.offset))
+            self.offset += first.width
+            guard first.kind == .alphanumeric || first.kind == .ideograph else { continue }
+            while true {
+                let (kind, width) = self.character(at: self.offset)
+                if kind == .separator || kind == .ideograph { break }
+                if kind == .alphanumeric, first.kind == .ideograph { break }
+                self.offset += width
+            }
+            return Word(range: start..<self.offset, isIdeograph: first.kind == .ideograph)
+        }
+        return nil
+    }
+
+    /// Returns a word's stem, without case and accents.
+    mutating func term(of word: Word) -> [UInt8] {
+        let bytes = self.text[word.range]
+        let index = Int(StableHash.of(bytes) % UInt64(self.cache.count))
+        if self.text[self.cache[index].range] == bytes { return self.cache[index].term }
+        var (visible, offset) = ([UInt8](), bytes.startIndex)
+        visible.reserveCapacity(Self.maxWordBytes)
+        while offset < bytes.endIndex, visible.count < Self.maxWordBytes {
+            let (kind, width) = self.character(at: offset)
+            if kind != .invisible { visible += bytes[offset..<offset + width] }
+            offset += width
+        }
+        let folded = FoldedName.withoutAccents(String(repairing: visible))
+        let stem = sb_stemmer_stem(self.stemmer, folded, Int32(folded.count))
+        invariant(stem != nil, "libstemmer has memory for a word")
+        let count = Int(sb_stemmer_length(self.stemmer))
+        self.cache[index] = (word.range, Array(UnsafeBufferPointer(start: stem, count: count)))
+        return self.cache[index].term
+    }
+
+    @inline(__always) private func character(at offset: Int) -> (kind: Kind, width: Int) {
+        guard let scalar = PlainText.scalar(at: offset, in: self.text) else {
+            return (.separator, 1)
+        }
+        switch scalar.value {
+        case 0x61...0x7a, 0x41...0x5a, 0x30...0x39: return (.alphanumeric, 1)
+        case 0..<0x80: return (.separator, 1)
+        default: return (Self.kind(of: scalar), UTF8.width(scalar))
+        }
+    }
+
+    private static func kind(of scalar: Unicode.Scalar) -> Kind {
+        switch scalar.value {
+        case 0xad, 0x200c, 0x200d, 0x2060, 0xfe00...0xfe0f, 0xe0100...0xe01ef: return .invisible
+        // The voicing marks of half-width kana.
+        case 0xff9e, 0xff9f: return .mark
+        // Han, with the Kangxi radicals that many PDFs have in place of it.
+        case 0x2f00...0x2fd5, 0x3005...0x3007, 0x3400...0x4dbf, 0x4e00...0x9fff, 0xf900...0xfaff,
+            0x20000...0x3ffff:
+            return .ideograph
+        // Kana.
+        case 0x3041...0x3096, 0x309d...0x309f, 0x30a1...0x30fa, 0x30fc...0x30ff, 0xff66...0xff9d:
+            return .ideograph
+        default: break
+        }
+        switch scalar.properties.generalCategory {
+        case .uppercaseLetter, .lowercaseLetter, .titlecaseLetter, .modifierLetter, .otherLetter,
+            .decimalNumber, .letterNumber:
+            return .alphanumeric
+        case .nonspacingMark, .spacingMark, .enclosingMark: return .mark
+        default: return .separator
+        }
+    }
+}

@@ -1,0 +1,135 @@
+import Primitives
+
+/// What a search looks for in the text of files.
+///
+/// It is a list of phrases: what is in quotes, and each other piece between spaces. A phrase
+/// matches consecutive words with the same terms, whatever separates them.
+public struct WordQuery: Sendable {
+    public static let maxTerms = 64
+    private static let snippetBytes = 200
+    /// How much of a snippet may precede the match, which a phone must still show.
+    private static let leadBytes = 40
+
+    /// Terms that every matching text has: at most `maxTerms`, and none if there are no words.
+    public let terms: [[UInt8]]
+    /// A number for the term of each word.
+    private var numbers: [[UInt8]: Int] = [:]
+    private var phrases: [[Int]] = []
+    /// Whether a wanted word can begin with each byte. Stemming never changes the first one.
+    private var initials = (0..<256).map { $0 >= 0x80 }
+
+    /// Parses what a user has typed. An open quote extends to the end.
+    public init(_ text: String) {
+        var (pieces, isQuoted): ([[UInt8]], Bool) = ([[]], false)
+        for scalar in text.unicodeScalars {
+            let isQuote = "\"“”„«»".unicodeScalars.contains(scalar)
+            if isQuote { isQuoted.toggle() }
+            if isQuote || !isQuoted && scalar.properties.isWhitespace { pieces.append([]) }
+            pieces[pieces.count - 1] += scalar.utf8
+        }
+        var seen: Set<[UInt8]> = []
+        let terms = pieces.flatMap(Words.terms).filter { seen.insert($0).inserted }
+        self.terms = Array(terms.prefix(Self.maxTerms))
+        for piece in pieces {
+            var tokenizer = Tokenizer(piece)
+            var phrase: [Int] = []
+            while let word = tokenizer.next() {
+                let term = tokenizer.term(of: word)
+                let number = self.numbers[term] ?? self.numbers.count
+                self.numbers[term] = number
+                phrase.append(number)
+                for byte in term.prefix(1) {
+                    (self.initials[Int(byte)], self.initials[Int(byte & ~0x20)]) = (true, true)
+                }
+            }
+            if !phrase.isEmpty, !self.phrases.contains(phrase) { self.phrases.append(phrase) }
+        }
+    }
+
+    /// Returns about 200 bytes of UTF-8 around the first match, as one line.
+    ///
+    /// - Returns: Pieces that alternate between plain and matching text, and begin and end with
+    ///   plain text, which may be empty. `nil` if the text lacks a phrase, or the query has none.
+    public func snippet(in text: [UInt8]) -> [String]? {
+        let matches = self.firstMatches(in: text)
+        guard let first = matches.first else { return nil }
+        let window = Self.window(around: first, in: text)
+        var bounds = [window.lowerBound]
+        for match in matches.map({ $0.clamped(to: window) }) where !match.isEmpty {
+            if bounds.count > 1, let end = bounds.last, match.lowerBound <= end {
+                bounds[bounds.count - 1] = max(end, match.upperBound)
+            } else {
+                bounds += [match.lowerBound, match.upperBound]
+            }
+        }
+        bounds.append(window.upperBound)
+        var pieces = zip(bounds, bounds.dropFirst()).map { Self.line($0..<$1, of: text) }
+        let last = pieces.count - 1
+        if pieces[0].first == 0x20 { pieces[0].removeFirst() }
+        if pieces[last].last == 0x20 { pieces[last].removeLast() }
+        if window.lowerBound > 0 { pieces[0].insert(contentsOf: "… ".utf8, at: 0) }
+        if window.upperBound < text.count { pieces[last] += " …".utf8 }
+        return pieces.map { String(repairing: $0) }
+    }
+
+    /// Returns the matches that a snippet may show, in order, or none if a phrase is missing.
+    private func firstMatches(in text: [UInt8]) -> [Range<Int>] {
+        guard let longest = self.phrases.map(\.count).max() else { return [] }
+        var tokenizer = Tokenizer(text)
+        var (missing, matches, end) = (self.phrases, [Range<Int>](), text.count)
+        // The latest consecutive words of the query.
+        var run: [(number: Int, start: Int)] = []
+        func endsRun(_ phrase: [Int]) -> Bool {
+            let skipped = run.count - phrase.count
+            return skipped >= 0
+                && phrase.indices.allSatisfy { run[skipped + $0].number == phrase[$0] }
+        }
+        while let word = tokenizer.next(), word.range.lowerBound < end || !missing.isEmpty {
+            let start = word.range.lowerBound
+            guard self.initials[Int(text[start])],
+                let number = self.numbers[tokenizer.term(of: word)]
+            else {
+                if !run.isEmpty { run.removeAll(keepingCapacity: true) }
+                continue
+            }
+            if run.count == 2 * longest { run.removeFirst(longest) }
+            run.append((number, start))
+            missing.removeAll(where: endsRun)
+            guard start < end else { continue }
+            for phrase in self.phrases where endsRun(phrase) {
+                matches.append(run[run.count - phrase.count].start..<word.range.upperBound)
+                end = min(end, start + Self.snippetBytes)
+            }
+        }
+        return missing.isEmpty ? matches.sorted { $0.lowerBound < $1.lowerBound } : []
+    }
+
+    /// Returns what a snippet shows. It is cut at nearby spaces, or else between scalars.
+    private static func window(around match: Range<Int>, in text: [UInt8]) -> Range<Int> {
+        func cut(_ offsets: some Collection<Int>) -> Int? {
+            offsets.prefix(Self.leadBytes / 2).first { text[$0] <= 0x20 }
+                ?? offsets.first { !UTF8.isContinuation(text[$0]) }
+        }
+        var start = max(match.lowerBound - Self.leadBytes, 0)
+        if start > 0 { start = cut(start...match.lowerBound) ?? start }
+        let end = start + Self.snippetBytes
+        guard end < text.count else { return start..<text.count }
+        return start..<(cut((match.lowerBound + 1...end).reversed()) ?? end)
+    }
+
+    /// Replaces each run of white space, control characters and invalid bytes with one space.
+    private static func line(_ range: Range<Int>, of text: [UInt8]) -> [UInt8] {
+        var (line, offset) = ([UInt8](), range.lowerBound)
+        while offset < range.upperBound {
+            let scalar = PlainText.scalar(at: offset, in: text) ?? " "
+            offset += UTF8.width(scalar)
+            let kind = scalar.properties
+            if !kind.isWhitespace, !kind.isBidiControl, kind.generalCategory != .control {
+                line += scalar.utf8
+            } else if line.last != 0x20 {
+                line.append(0x20)
+            }
+        }
+        return line
+    }
+}

@@ -1,0 +1,101 @@
+import Formats
+import Primitives
+import Testing
+
+struct WordsTests {
+    /// Returns the snippet with its matches in brackets, and checks that a filter would pass.
+    private func search(_ query: String, in text: some Sequence<UInt8>) -> String? {
+        let (query, text) = (WordQuery(query), Array(text))
+        guard let pieces = query.snippet(in: text) else { return nil }
+        #expect(Set(query.terms).isSubset(of: Words.terms(in: text)))
+        return pieces.enumerated().map { $0 % 2 == 0 ? $1 : "[\($1)]" }.joined()
+    }
+
+    /// If this fails with a new libstemmer or utf8proc, stored filters no longer find those words.
+    @Test func `terms and filters stay as they are stored`() {
+        let text = "Invoices invoice Straße ÉTÉ cœur Ёлки added university organization 東京 x_1"
+        let terms = "invoic strass ete coeur елки ad univers organ 東 京 東京 x 1"
+        #expect(
+            Array(Words.terms(in: Array(text.utf8)).joined(separator: [32])) == Array(terms.utf8))
+        #expect(StableHash.of(WordFilter(tokens: [1, 2], salt: 3).bytes) == 0x3d08_52e8_8089_9006)
+    }
+
+    @Test(arguments: [
+        ("invoice", "Two [INVOICES], one [invoice]."), ("user1 will", "[Will] [user1] or user2?"),
+        ("tl072", "a [TL072]"), ("cafe", "ß 👩‍👩‍👧 ❤️[Café] [cafe\u{301}]"), ("STRASSE", "[Straße]"),
+        ("office", "[oﬃce]"), ("invoice", "[in\u{ad}voice]²"), ("елки", "[Ёлки]"),
+        ("foo_bar", "foo [foo.bar]"), ("\"a a b\"", "a a a a a [a a b]"),
+        ("„red car“ old", "[old] red [red cars]"), ("\"red car", "car [red car]"),
+        ("b \"a b c\"", "[a b c]"), ("\"physics\"", "[physical]"), ("野 雄", "[野]比大[雄]"),
+        ("pdf", "[PDF]文件"), ("PDF文件", "这是[PDF文件]。"), ("ガス", "都市[ｶﾞｽ]とカス"),
+        ("日本", "[\u{2f47}本]語"), ("葛城", "[葛\u{e0100}城]市"), ("किताब", "यह [किताब] है"),
+    ])
+    func `a snippet is the original text with its matches marked`(query: String, marked: String) {
+        #expect(self.search(query, in: marked.utf8.filter { !"[]".utf8.contains($0) }) == marked)
+    }
+
+    @Test(arguments: [
+        ("voice", "invoice"), ("red car", "red bus"), ("\"red car\"", "red old car, car red"),
+        ("京都", "東京の都"), ("", "a"), ("\"\" -", "- a"), ("a", ""),
+    ])
+    func `a text must have every word and phrase`(query: String, text: String) {
+        #expect(self.search(query, in: text.utf8) == nil)
+    }
+
+    @Test func `words beyond the limit of terms still count`() {
+        let words = (0..<70).map { "w\($0)" }.joined(separator: " ")
+        #expect(WordQuery(words).terms.count == WordQuery.maxTerms)
+        #expect(self.search(words, in: words.utf8) != nil)
+        #expect(self.search(words, in: words.utf8.dropLast()) == nil)
+    }
+
+    @Test func `a snippet is one short line`() {
+        #expect(self.search("文件", in: "\n文\r\n件\u{1b}\u{202e}\tb\n".utf8) == "[文 件] b")
+        func filler(_ count: Int) -> String { String(repeating: "something ", count: count) }
+        let text = "\(filler(50))first \(filler(50))last"
+        #expect(self.search("last first", in: text.utf8) == "… \(filler(3))[first] \(filler(16))…")
+    }
+
+    @Test(arguments: ["\u{301}\u{316}", "\u{1f1e6}", "a", "a ", "語", "\u{ad}"])
+    func `a mebibyte of one character gives short terms and snippets`(unit: String) throws {
+        let run = String(repeating: unit, count: PlainText.maxBytes / unit.utf8.count)
+        let text = Array("start a\(run) end".utf8)
+        #expect(Words.terms(in: text).joined().count < 100)
+        #expect(try #require(self.search("start end", in: text)).utf8.count < 220)
+    }
+
+    @Test func `any bytes can be searched and repaired`() {
+        let parts =
+            ["a", " ", "語", "\u{301}", "\0"].map { Array($0.utf8) } + [[0x80], [0xf0], [0xff]]
+        for seed: UInt64 in 0..<200 {
+            let text = (0..<seed).flatMap { parts[Int(StableHash.mix(seed << 8 | $0) % 8)] }
+            let hasPair = Words.terms(in: text).contains(Array("語語".utf8))
+            #expect((self.search("語語", in: text) != nil) == hasPair)
+            let repaired = PlainText.repairing(text)
+            #expect(PlainText.utf8(of: repaired, isComplete: true) == repaired)
+        }
+    }
+
+    @Test func `text is decoded from UTF-16, UTF-8 and Windows-1252`() {
+        let encodings: [[UInt8]] = [
+            [0xff, 0xfe, 0xe9, 0, 0x53, 1], [0xfe, 0xff, 0, 0xe9, 1, 0x53], [0xe9, 0x9c],
+            Array("\u{feff}éœ".utf8),
+        ]
+        for bytes in encodings {
+            #expect(PlainText.utf8(of: bytes, isComplete: true) == Array("éœ".utf8))
+        }
+        #expect(PlainText.utf8(of: [0x80, 0x9f], isComplete: true) == Array("€Ÿ".utf8))
+        #expect(PlainText.utf8(of: [0xc3, 0xa9, 0xe8, 0xaa], isComplete: false) == [0xc3, 0xa9])
+        #expect(PlainText.utf8(of: [0x61, 0], isComplete: true) == nil)
+    }
+
+    @Test(arguments: [1, 500, 40_000] as [UInt64])
+    func `a filter passes all of its tokens and few others`(count: UInt64) {
+        let tokens = Array(0..<count)
+        let filter = WordFilter(tokens: tokens, salt: 1 << 40)
+        #expect(filter.mayContain(all: tokens) && filter.bytes.count <= WordFilter.maxBytes)
+        #expect((count..<count + 10_000).count { filter.mayContain(all: [0, $0]) } < 40)
+        #expect(filter.bytes[8...] != WordFilter(tokens: tokens, salt: 1 << 41).bytes[8...])
+        #expect(!WordFilter(bytes: Array(filter.bytes[..<8])).mayContain(all: [0]))
+    }
+}
