@@ -1,0 +1,62 @@
+import Catalog
+import Formats
+import IORuntime
+import ObjectAccess
+import Primitives
+
+/// Extracts the text of files, and stores filters of their words. See ops/design/search.md.
+enum TextIndexing {
+    /// The text, one byte that shows truncation, and the sizes of the records.
+    private static let outputBytes = PlainText.maxBytes + 64
+
+    /// Indexes the current content of a file, if its format has text.
+    ///
+    /// - Throws: `DecodeError`, and the errors of `DriveAccess`.
+    static func index(
+        _ item: DriveItem, for owner: UserName, _ drives: DriveAccess, on loop: any EventLoop
+    ) async throws {
+        let drive = drives.drive(item.drive, for: owner.subject)
+        let found = try await drive.find(ItemPath(from: item.number), withBytes: true)
+        let format = found.item.format
+        guard let file = found.object, let kind = format.text else { return }
+        let key = WordKey(try await drives.open(item.drive, deadline: drives.stepDeadline))
+        let version = file.head.manifest.version
+        let filter: @Sendable ([UInt8]) -> [UInt8] = { text in
+            let tokens = key.tokens(of: Words.terms(in: text))
+            if tokens.isEmpty { return [] }
+            return WordFilter(tokens: tokens, salt: version.history ^ version.position).bytes
+        }
+        if kind == .plain {
+            let reader = try await drive.read(file, on: loop)
+            reader.mayStore = false
+            let bytes = try await reader.collect(0..<UInt64(PlainText.maxBytes))
+            let isComplete = file.head.size <= UInt64(PlainText.maxBytes)
+            let content = await drives.environment.blocking(.compute) { () -> DerivedContent in
+                guard let text = PlainText.utf8(of: bytes, isComplete: isComplete) else {
+                    return DerivedContent()
+                }
+                return DerivedContent(filter: filter(text), isTruncated: !isComplete)
+            }
+            try await drives.storeDerived(content, as: .text, of: file, in: item.drive, on: loop)
+            return
+        }
+        var source = file
+        if kind == .converted {
+            source = try await OfficeConversion.pdf(
+                of: file, format, in: item.drive, drives, on: loop, startingBy: drives.stepDeadline)
+        }
+        let job = DecoderJob(
+            name: kind == .zipped ? "zip-text" : "pdf-text", number: 0,
+            needs: kind == .zipped ? .archive : .poppler, outputBytes: Self.outputBytes)
+        _ = try await drives.derive(
+            .text, of: file, from: source, by: job, in: item.drive, on: loop,
+            startingBy: drives.stepDeadline
+        ) { output in
+            await drives.environment.blocking(.compute) { () -> DerivedContent in
+                let text = PlainText.repairing(output)
+                return DerivedContent(
+                    bytes: text, filter: filter(text), isTruncated: output.count > text.count)
+            }
+        }
+    }
+}
