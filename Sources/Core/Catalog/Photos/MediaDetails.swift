@@ -16,6 +16,10 @@ import Wire
     /// The size of the upright image itself, or 0 if it is unknown.
     public var fullWidth: UInt32 = 0
     public var fullHeight: UInt32 = 0
+    /// Whether the file says where it was taken. The position itself isn't stored.
+    public var hasLocation = false
+    /// The `StableHash` of the identifier that both files of a Live Photo contain, or 0.
+    public var pairID: UInt64 = 0
 }
 
 /// When a photo or video was taken.

@@ -1,8 +1,8 @@
 import OrderedStorage
 import Primitives
 
-/// The part of a `SearchIndex` that dates photos and videos. Sidecars and copies are matched by
-/// each query, so it doesn't matter in which order files arrive, move and go.
+/// The part of a `SearchIndex` that dates photos and videos. Sidecars, pairs and copies are
+/// matched by each query, so it doesn't matter in which order files arrive, move and go.
 struct PhotoIndex: Sendable {
     /// A photo, a video or a sidecar.
     struct File: Sendable {
@@ -10,6 +10,14 @@ struct PhotoIndex: Sendable {
         let position: Int32
         /// A value that files with equal content share.
         var fingerprint: UInt64 = 0
+        /// The hash of the folded name without its extension.
+        var stem: UInt64 = 0
+        var pairID: UInt64 = 0
+        /// Whether it is an image other than a raw file, and so can be the tile of a pair.
+        var isStill = false
+        var isLitter = false
+        /// It is `nil` until a decoder has looked for a location.
+        var hasLocation: Bool?
         var isDecodable = false
         var isUnread = false
         var isAwaited = false
@@ -27,6 +35,8 @@ struct PhotoIndex: Sendable {
     private var unread: [Int] = []
     /// Those that weren't decoded yet at the last lookup. Decoding doesn't change the item.
     private var awaited: [Int] = []
+    /// The drive's coverage at the last update, which decides whether a row is final.
+    private var coverage = Coverage()
 
     var sizeBytes: Int { self.files.count * (MemoryLayout<File>.stride + 8) }
 
@@ -40,6 +50,15 @@ struct PhotoIndex: Sendable {
             item.file?.details.contentHash?.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
             ?? entry.content.position
         self.files[index].isDecodable = WorkKind.thumbnails.applies(to: item)
+        let name = item.name.key
+        let stemCount = name.lastIndex(of: UInt8(ascii: ".")) ?? name.count
+        self.files[index].stem = StableHash.of(name.prefix(stemCount))
+        self.files[index].isStill = entry.type == .image && item.format.decoder != .raw
+        self.files[index].isLitter = Litter.includes(file: name)
+        self.markUnread(index)
+    }
+
+    private mutating func markUnread(_ index: Int) {
         if !self.files[index].isUnread { self.unread.append(index) }
         self.files[index].isUnread = true
     }
@@ -48,6 +67,12 @@ struct PhotoIndex: Sendable {
     mutating func update(
         _ entries: [SearchIndex.Entry], names: [UInt8], from drive: DriveView, _ rowsLeft: inout Int
     ) throws(StoreError) -> Bool {
+        if let coverage = try drive.row()?.derived.coverage,
+            coverage.revision != self.coverage.revision
+        {
+            self.coverage = coverage
+            for index in self.files.indices { self.markUnread(index) }
+        }
         var (checked, misses) = (0, 0)
         defer { self.awaited.removeFirst(checked) }
         for index in self.unread.count < Self.maxMisses ? self.awaited : [] {
@@ -86,7 +111,11 @@ struct PhotoIndex: Sendable {
         let entry = entries[Int(file.position)]
         let row = try drive.view.thumbnails(of: ManifestID(entry.content), in: drive.name)
         self.files[index].decoded = row?.details.taken
-        guard row == nil, file.isDecodable, !file.isAwaited,
+        self.files[index].pairID = row?.details.pairID ?? 0
+        // Release 0.1.0 didn't look for locations.
+        self.files[index].hasLocation =
+            row?.derivation == Derivation() ? nil : row?.details.hasLocation
+        guard row?.isOutdated(under: self.coverage) ?? true, file.isDecodable, !file.isAwaited,
             entry.parent != SearchIndex.Entry.detached
         else { return }
         self.files[index].isAwaited = true
@@ -105,7 +134,15 @@ extension SearchIndex {
             options.from?.milliseconds ?? .min, options.until?.milliseconds ?? .max
         )
         var matches = Matches()
-        for (number, date) in self.distinctPhotos(below: tops, except: query.excluded).reversed() {
+        var files = self.photoFiles(below: tops, except: query.excluded)
+        // A link also exposes the files that have no tile.
+        for file in files where query.pairsPhotos && self.entries[Int(file.position)].isPhoto {
+            if file.hasLocation == true { matches.withLocation += 1 }
+            if file.hasLocation == nil, file.isDecodable { matches.undecoded += 1 }
+        }
+        files.removeAll { $0.isLitter }
+        if query.pairsPhotos { matches.companions = self.takeCompanions(from: &files) }
+        for (number, date) in self.distinctPhotos(among: files, matches.companions).reversed() {
             let time = date.wallClock(utcOffsetMinutes: options.utcOffsetMinutes)
             guard from <= time, time < until else { continue }
             matches.total += 1
@@ -119,11 +156,19 @@ extension SearchIndex {
         return matches
     }
 
-    /// Returns one file for each content: the one with the best kind of date, and then the oldest.
+    /// Returns one file for each content: the one with the most companions, then a still, then the
+    /// one with the best kind of date, and then the oldest.
     private func distinctPhotos(
-        below tops: [ItemNumber], except excluded: [ItemNumber]
+        among files: [PhotoIndex.File], _ companions: [ItemNumber: [ItemNumber]]
     ) -> [(number: ItemNumber, date: MediaDate)] {
-        let files = self.photoFiles(below: tops, except: excluded)
+        func rank(_ entry: Entry, _ date: MediaDate) -> (Int, Int, UInt8, Int64, Int64, ItemNumber)
+        {
+            let count = companions[entry.number]?.count ?? 0
+            let type = entry.type == .image ? 0 : 1
+            return (
+                -count, type, date.kind.rawValue, date.milliseconds, entry.updated, entry.number
+            )
+        }
         var sidecars: [UInt64: MediaDate] = [:]
         for file in files where !self.entries[Int(file.position)].isPhoto {
             guard let keys = file.keys, let date = file.decoded else { continue }
@@ -149,9 +194,8 @@ extension SearchIndex {
                 continue
             }
             let other = photos[index]
-            let updated = self.positions[other.number].map { self.entries[Int($0)].updated } ?? 0
-            if (date.kind.rawValue, date.milliseconds, entry.updated, entry.number)
-                < (other.date.kind.rawValue, other.date.milliseconds, updated, other.number)
+            if let position = self.positions[other.number],
+                rank(entry, date) < rank(self.entries[Int(position)], other.date)
             {
                 photos[index] = (entry.number, date)
             }
@@ -159,28 +203,37 @@ extension SearchIndex {
         return photos
     }
 
-    /// Returns the files for which the nearest of the given folders is a top.
+    private enum Scope { case outside, inside, litter }
+
+    /// Returns the files for which the nearest of the given items is a top. Those with a folder of
+    /// `Litter` below that top are marked as litter.
     private func photoFiles(
         below tops: [ItemNumber], except excluded: [ItemNumber]
     ) -> [PhotoIndex.File] {
-        var isIncluded = [Bool?](repeating: nil, count: self.entries.count)
-        for (folders, value) in [(tops, true), (excluded, false)] {
-            for position in folders.compactMap({ self.positions[$0] }) {
-                isIncluded[Int(position)] = value
+        var scopes = [Scope?](repeating: nil, count: self.entries.count)
+        for (items, value) in [(tops, Scope.inside), (excluded, Scope.outside)] {
+            for position in items.compactMap({ self.positions[$0] }) {
+                scopes[Int(position)] = value
             }
         }
-        return self.photos.files.filter { file in
-            let parent = self.entries[Int(file.position)].parent
-            var folder = parent
-            for _ in 0...CatalogLimits.itemDepth {
-                guard folder != Entry.detached else { break }
-                if let value = isIncluded[Int(folder)] {
-                    isIncluded[Int(parent)] = value
-                    return value
-                }
-                folder = self.entries[Int(folder)].parent
+        func scope(of folder: Int32, depth: Int) -> Scope {
+            guard folder != Entry.detached, depth <= CatalogLimits.itemDepth else {
+                return .outside
             }
-            return false
+            if let known = scopes[Int(folder)] { return known }
+            let entry = self.entries[Int(folder)]
+            var found = scope(of: entry.parent, depth: depth + 1)
+            if found == .inside, Litter.includes(folder: self.names[entry.name]) { found = .litter }
+            scopes[Int(folder)] = found
+            return found
         }
+        var files: [PhotoIndex.File] = []
+        for var file in self.photos.files {
+            let position = Int(file.position)
+            let found = scopes[position] ?? scope(of: self.entries[position].parent, depth: 0)
+            if found == .litter { file.isLitter = true }
+            if found != .outside { files.append(file) }
+        }
+        return files
     }
 }

@@ -47,8 +47,8 @@ struct SidecarKeys: Sendable {
         guard suffix.elementsEqual(".json".utf8) else { return false }
         _ = Self.removeCounter(from: &stem)
         suffix = Self.split(stem).suffix
-        let type = ItemType.byExtension[String(repairing: suffix.dropFirst())]
-        return type == .image || type == .video || suffix.starts(with: ".supp".utf8)
+        let type = FileFormat(folded: Array(suffix), mediaType: nil).type
+        return type.isPhoto || suffix.starts(with: ".supp".utf8)
             || stem.count(where: { !UTF8.isContinuation($0) }) == Self.maxCharacters
     }
 

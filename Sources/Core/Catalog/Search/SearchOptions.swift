@@ -36,41 +36,8 @@ import Wire
 public enum ItemType: UInt8, CaseIterable, WireMessage {
     case folder, image, video, audio, pdf, document, spreadsheet, presentation, archive, other
 
-    /// Classifies a file by its extension, or else by the media type that its uploader declared.
-    init(of item: Item) {
-        guard let file = item.file else {
-            self = .folder
-            return
-        }
-        let name = item.name.key
-        let suffix = name.lastIndex(of: UInt8(ascii: ".")).map { name[($0 + 1)...] } ?? []
-        let declared = file.head.attributes.contentType ?? ""
-        self =
-            Self.byExtension[String(repairing: suffix)]
-            ?? Self.byMediaType.first { declared.utf8.starts(with: $0.prefix.utf8) }?.type ?? .other
-    }
+    /// Whether the timeline shows files of this type.
+    public var isPhoto: Bool { self == .image || self == .video }
 
-    private static let byMediaType: [(prefix: String, type: ItemType)] = [
-        ("image/", .image), ("video/", .video), ("audio/", .audio), ("application/pdf", .pdf),
-    ]
-
-    /// Commands depend on the images and videos in it, through `Item.mayBeSidecar`.
-    static let byExtension = Dictionary(
-        uniqueKeysWithValues: Self.allCases.flatMap { type in
-            type.extensions.splitBytes(separator: " ").map { (String($0), type) }
-        })
-
-    private var extensions: String {
-        switch self {
-        case .folder, .other: ""
-        case .image: "arw avif bmp cr2 cr3 dng gif heic heif jpeg jpg jxl nef png svg tif tiff webp"
-        case .video: "3gp avi m4v mkv mov mp4 mpeg mpg mts ogv webm wmv"
-        case .audio: "aac aiff flac m4a mp3 oga ogg opus wav wma"
-        case .pdf: "pdf"
-        case .document: "doc docx epub markdown md odt pages rtf tex txt"
-        case .spreadsheet: "csv numbers ods tsv xls xlsm xlsx"
-        case .presentation: "key odp pps ppsx ppt pptx"
-        case .archive: "7z bz2 gz rar tar tgz xz zip zst"
-        }
-    }
+    init(of item: Item) { self = item.format.type }
 }
