@@ -2467,6 +2467,23 @@ paths:
                   unavailable: {type: array, items: {type: string}}
                   indexing: {type: array, items: {type: string}}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/files/{id}/locations:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+    get:
+      summary: Count the photos and videos that contain the location where they were taken
+      responses:
+        "200":
+          description: The count for one file, or for all files below a folder
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [with_location, complete]
+                properties:
+                  with_location: {type: integer}
+                  complete: {type: boolean, description: False while some files haven't been examined}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/me/photo-folders:
     get:
       summary: List the folders that the user's timeline includes or excludes

@@ -78,8 +78,6 @@ extension Item {
         self.file.map { self.name.mediaType(with: $0.head.attributes) }
     }
 
-    /// Whether it is worth requesting a thumbnail, judging by the media type.
-    package var mayHaveThumbnail: Bool {
-        self.mediaType.map(WorkKind.thumbnailTypes.contains) ?? false
-    }
+    /// Whether it is worth requesting a thumbnail, judging by the format.
+    package var mayHaveThumbnail: Bool { self.format.decoder != nil }
 }

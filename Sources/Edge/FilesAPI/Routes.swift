@@ -127,6 +127,7 @@ extension FilesRoute {
         .init(.get, "search", SearchOperations.search),
         .init(.get, "photos", for: .allFiles, PhotoOperations.list),
         .init(.get, "photos/months", for: .allFiles, PhotoOperations.countByMonth),
+        .init(.get, "files/{}/locations", PhotoOperations.countLocations),
         .init(.get, "me/photo-folders", for: .allFiles, PhotoOperations.listFolders),
         .init(.put, "me/photo-folders", for: .allFiles, PhotoOperations.setFolders),
         .init(.get, "favorites", for: .allFiles, FavoriteOperations.list),

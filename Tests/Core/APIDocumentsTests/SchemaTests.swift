@@ -76,6 +76,7 @@ import Testing
         "get /v1/search": SearchDocument.self,
         "get /v1/photos": SearchDocument.self,
         "get /v1/photos/months": PhotoMonthsDocument.self,
+        "get /v1/files/{id}/locations": PhotoLocationsDocument.self,
         "get /v1/me/photo-folders": PhotoFoldersDocument.self,
         "get /v1/favorites": FavoritesDocument.self,
         "get /v1/uploads": DocumentList<UploadDocument>.self,

@@ -176,6 +176,7 @@ enum RoleTable {
         Row("GET notifications?wait=0", signedIn),
         Row("GET photos", unscoped),
         Row("GET photos/months", unscoped),
+        Row("GET files/<image>/locations", viewers),
         Row("GET me/photo-folders", unscoped),
         Row("PUT me/photo-folders", #"{"included": []}"#, unscoped, 204),
         Row("GET favorites", unscoped),

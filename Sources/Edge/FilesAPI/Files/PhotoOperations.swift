@@ -4,6 +4,7 @@ import DriveAccess
 import Formats
 import Gateway
 import HTTPSyntax
+import ObjectAccess
 import Primitives
 
 /// A user's timeline of photos and videos, and the folders that it covers.
@@ -29,6 +30,27 @@ enum PhotoOperations {
         let document = PhotoMonthsDocument(
             months: months, unavailable: page.unavailable.sorted().map(\.text),
             indexing: page.indexing.sorted().map(\.text))
+        await request.respond(.ok, document)
+    }
+
+    /// Counts the photos whose location a link to a file or folder would reveal.
+    static func countLocations(_ request: FilesRequest) async throws {
+        let file = try request.file
+        let item = try await request.findPresent(file).item
+        var document = PhotoLocationsDocument(withLocation: 0, complete: true)
+        if item.isFolder || item.format.type.isPhoto {
+            let isUpgraded = try await request.drives.objects.metadata.hasReached(
+                .secondRelease, deadline: request.deadline)
+            var search = DriveSearch(
+                SearchOptions(order: .taken), for: try request.subject, request.drives)
+            search.limit = 1
+            let page = try await search.page(
+                below: DriveItem(item.number, in: file.drive), deadline: request.deadline)
+            let isExamined = isUpgraded ? page.undecoded == 0 : item.isFolder && page.total == 0
+            document = PhotoLocationsDocument(
+                withLocation: Int(clamping: page.withLocation),
+                complete: isExamined && page.unavailable.isEmpty)
+        }
         await request.respond(.ok, document)
     }
 
@@ -74,6 +96,11 @@ enum PhotoOperations {
     private static func describe(_ result: SearchResult) -> FileDocument {
         var file = FileDocument.make(result.located, in: result.position.drive)
         file.add(.takenAt, .text(ISOTime.text(result.position.date)))
+        let companions = result.companions.map {
+            FileDocument.make($0, in: result.position.drive).json
+        }
+        if !companions.isEmpty { file.add(.companions, .array(companions)) }
+        if result.details?.hasLocation == true { file.add(.hasLocation, .bool(true)) }
         guard let details = result.details, details.width > 0, details.height > 0 else {
             return file
         }
