@@ -14,6 +14,33 @@ extension Searcher {
                 nil, details: MediaDetails(taken: date), of: manifest, in: self.world.drive))
     }
 
+    /// Stores what the current decoders find. A time of 0 is none.
+    fileprivate func examine(
+        _ file: String, time: Int64 = 0, id: UInt64 = 0, hasLocation: Bool = false
+    ) throws {
+        let manifest = unwrap(try self.world.item(path(file))?.file).head.manifest
+        let details = MediaDetails(
+            taken: MediaDate.checked(.wallClock, time), hasLocation: hasLocation, pairID: id)
+        var command = StoreThumbnail(nil, details: details, of: manifest, in: self.world.drive)
+        command.derivation.revision = Coverage.currentRevision
+        try self.world.send(command)
+    }
+
+    fileprivate func paired(below top: String? = nil) throws -> SearchPage {
+        var number = ItemNumber.root
+        if let top { number = unwrap(try self.world.item(path(top))).number }
+        var query = SearchQuery(
+            SearchOptions(order: .taken), below: [number], in: self.world.drive, for: ada)
+        query.pairsPhotos = true
+        return try self.page(query)
+    }
+
+    /// Returns the names of each tile's files, joined by `+`.
+    fileprivate func tiles(below top: String? = nil) throws -> [String] {
+        let tiles = try self.paired(below: top).results.items.map { [$0.located] + $0.companions }
+        return tiles.map { $0.map(\.item.name.description).joined(separator: "+") }.sorted()
+    }
+
     fileprivate func times() throws -> [Int64] {
         try self.page(self.timeline).results.map(\.position.date.milliseconds)
     }
@@ -41,6 +68,14 @@ extension Searcher {
         ("a(1).jpg", "a.jpg.json", false), ("a.jpg", "a.jpg(1).json", false),
         ("a.jpg", "b/a.jpg.json", false), ("ab.jpg", "a.jpg.json", false),
     ]
+    /// A file beside `a.jpg`, the times and identifiers of both, and whether they are one photo.
+    private static let pairs: [(String, [Int64], [UInt64], Bool)] = [
+        ("A.MOV", [5, 6], [1, 1], true), ("a.dng", [5, 5], [0, 0], true),
+        ("a.dng", [5, 5], [1, 0], true), ("a.mov", [5, 5], [1, 2], false),
+        ("a.dng", [5, 6], [0, 0], false), ("a.dng", [0, 0], [0, 0], false),
+        ("b/a.mov", [5, 5], [1, 1], false), ("a_3.mov", [5, 5], [1, 1], false),
+        ("ä.mov", [5, 5], [1, 1], false), ("a.png", [5, 5], [1, 1], false),
+    ]
 
     @Test(arguments: Self.dates)
     func `dates are found in tags and names`(text: String, time: [Int]?) {
@@ -66,6 +101,73 @@ extension Searcher {
             try searcher.decode(photo, MediaDate(.wallClock, 9))
             try expectEqual(searcher.times(), [9])
         }
+    }
+
+    @Test(arguments: Self.pairs)
+    func `a pair has one folder, one stem, and one identifier or time`(
+        other: String, times: [Int64], ids: [UInt64], isPair: Bool
+    ) throws {
+        for files in [["a.jpg", other], [other, "a.jpg"]] {
+            let searcher = try Searcher(files)
+            try expectEqual(searcher.tiles().count, 2)
+            try searcher.examine("a.jpg", time: times[0], id: ids[0])
+            try searcher.examine(other, time: times[1], id: ids[1])
+            try expectEqual(searcher.tiles().contains("a.jpg+\(other)"), isPair)
+            try expectEqual(searcher.paired().months, [197001: isPair ? 1 : 2])
+            // Edges of release 0.1.0 don't ask for pairs.
+            try expectEqual(searcher.times().count, 2)
+            try searcher.world.change(searcher.world.delete(path("a.jpg")))
+            try expectEqual(searcher.tiles().count, 1)
+        }
+    }
+
+    @Test func `an older copy hides neither a still nor a pair`() throws {
+        let searcher = try Searcher(["a.mov"])
+        let world = searcher.world
+        for name in ["a.jpg", "b.jpg"] {
+            try world.change(CopyFile(path("a.mov"), to: path(name), in: world.drive, by: ada))
+        }
+        try expectEqual(searcher.tiles(), ["a.jpg"])
+        try world.change(world.delete(path("a.mov")))
+        try searcher.add("b.dng")
+        for file in ["b.jpg", "b.dng"] { try searcher.examine(file, time: 5) }
+        try expectEqual(searcher.tiles(), ["b.jpg+b.dng"])
+    }
+
+    @Test func `litter has no tile, unless its folder is chosen or moved`() throws {
+        let folders = [
+            ".@__thumb", "@__thumb", "@Recycle", "#recycle", "$RECYCLE.BIN", ".thumbnails",
+        ]
+        let searcher = try Searcher([
+            "@home/a.jpg", "#1/b.jpg", "@eaDir/x.jpg/c.jpg", "._a.jpg", ".trashed-1-a.jpg",
+            ".pending-1-a.jpg", ".Trash-1000/x.jpg",
+        ])
+        for folder in folders { try searcher.add("\(folder)/x.jpg") }
+        try expectEqual(searcher.tiles(), ["a.jpg", "b.jpg"])
+        try expectEqual(searcher.tiles(below: "@eaDir"), ["c.jpg"])
+        try searcher.world.change(searcher.world.move(path("@eaDir/x.jpg"), to: path("x")))
+        try expectEqual(searcher.tiles(), ["a.jpg", "b.jpg", "c.jpg"])
+    }
+
+    @Test func `locations are counted in files without a tile, and once old rows are replaced`()
+        throws
+    {
+        let files = ["x/a.jpg", "x/a.mov", "x/#recycle/b.jpg", "c.jpg"]
+        let searcher = try Searcher(files + ["x/old.jpg", "x/._a.jpg", "x/a.jpg.json"])
+        func counts(_ top: String) throws -> [UInt64] {
+            let page = try searcher.paired(below: top)
+            return [page.withLocation, page.undecoded]
+        }
+        try expectEqual(counts("x"), [0, 4])
+        for file in files { try searcher.examine(file, id: 1, hasLocation: true) }
+        try searcher.decode("x/old.jpg", MediaDate(.wallClock, 5))
+        try expectEqual(counts("x"), [3, 1])
+        try expectEqual(counts("x/a.mov"), [1, 0])
+        try searcher.world.send(
+            CoverDrive(searcher.world.drive, with: Coverage(revision: Coverage.currentRevision)))
+        try expectEqual(counts("x"), [3, 1])
+        try searcher.examine("x/old.jpg", hasLocation: true)
+        try expectEqual(counts("x"), [4, 0])
     }
 
     @Test func `dates are read in bounded steps, and only once`() throws {

@@ -74,3 +74,16 @@ def test_equal_content_appears_once_among_the_chosen_folders_that_the_user_can_o
     user.send("DELETE", f"files/{c['parent_id']}/grants/{friend.name}", status=204)
     assert list(timeline(friend)) == ["mine.png"]
     assert [month["count"] for month in friend.send("GET", "photos/months")["months"]] == [1]
+
+
+def test_a_pair_is_one_photo_and_its_location_is_counted(user, tmp_path):
+    subprocess.run(["ffmpeg", "-v", "error", "-f", "lavfi", "-i", "testsrc2=s=32x18:d=1.2", "-c:v", "mpeg4",
+                    "-metadata", "com.apple.quicktime.creationdate=2015-01-01T07:30:00+0900",
+                    "-metadata", "com.apple.quicktime.location.ISO6709=+35.6586+139.7454/",
+                    "-movflags", "use_metadata_tags", tmp_path / "a.mov"], check=True)
+    video = upload(user, "a.mov", (tmp_path / "a.mov").read_bytes())
+    still = upload(user, "a.jpg", jpeg(b"2015:01:01 07:30:00"))
+    wait_for("the pair", lambda: list(timeline(user)) == ["a.jpg"])
+    assert [file["id"] for file in timeline(user)["a.jpg"]["companions"]] == [video["id"]]
+    for item, count in (still["parent_id"], 1), (video["id"], 1), (still["id"], 0):
+        assert user.send("GET", f"files/{item}/locations") == {"with_location": count, "complete": True}

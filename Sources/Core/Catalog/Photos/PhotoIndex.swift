@@ -230,7 +230,9 @@ extension SearchIndex {
         var files: [PhotoIndex.File] = []
         for var file in self.photos.files {
             let position = Int(file.position)
-            let found = scopes[position] ?? scope(of: self.entries[position].parent, depth: 0)
+            // Only a lone top can be a file, since a companion is returned with its still's access.
+            let own = tops.count == 1 ? scopes[position] : nil
+            let found = own ?? scope(of: self.entries[position].parent, depth: 0)
             if found == .litter { file.isLitter = true }
             if found != .outside { files.append(file) }
         }
