@@ -1,66 +1,56 @@
-// Maps a file's media type to its icon and its viewer.
+// Maps a file to its icon and its viewer, by the same table and rules as the server's `FileFormat`.
 
-const kinds = [
-    {icon: "image", viewer: "image", has: /^image\//},
-    {icon: "video", viewer: "video", has: /^video\//},
-    {icon: "audio", viewer: "audio", has: /^audio\//},
-    {icon: "pdf", viewer: "pdf", has: /^application\/pdf$/},
-    {icon: "sheet", viewer: "text", has: /^text\/(csv|tab-separated-values)$/},
-    {icon: "text", viewer: "markdown", has: /^text\/markdown$/},
-    {icon: "text", viewer: "text",
-        has: /^text\/|^application\/(json|xml|javascript|x-sh|yaml|toml|sql|x-yaml)$|[+](json|xml)$/},
-    {icon: "sheet", viewer: null, has: /spreadsheet|ms-excel|apple\.numbers/},
-    {icon: "slides", viewer: null, has: /presentation|ms-powerpoint|apple\.keynote/},
-    {icon: "document", viewer: null, has: /pdf|ms-?word|officedocument|opendocument|rtf|epub|apple\.pages/},
-    {icon: "archive", viewer: null, has: /zip|x-tar|compressed|x-7z|[-.]rar|x-xz|zstd/},
-    // Any other file may be text. The viewer checks its content.
-    {icon: "file", viewer: "text", has: /^/},
-];
+import {table} from "./formats.js";
 
-/** Extensions of text files that have no registered media type. */
-const textNames = /\.(log|ini|conf|cfg|toml|ya?ml|swift|py|rs|go|c|h|cpp|ts|sh|sql|env|diff|patch)$/i;
+const formats = new Map(table.flatMap(line => {
+    const [type, icon, viewer, decoder, , ...keys] = line.split(" ").map(word => word === "-" ? null : word);
+    return keys.map(key => [key, {type, icon, viewer, decoder}]);
+}));
 
-function typeOf(file) {
-    const type = (file.mime_type ?? "").split(";")[0];
-    if (/\.(md|markdown)$/i.test(file.name)) return "text/markdown";
-    return type === "application/octet-stream" && textNames.test(file.name) ? "text/plain" : type;
-}
-
-function kindOf(file) {
-    const type = typeOf(file);
-    return kinds.find(kind => kind.has.test(type));
+/** @returns `{type, icon, viewer, decoder}` */
+function formatOf({name = "", mime_type: declared}) {
+    if (name.startsWith("._")) return {icon: "file", viewer: null};
+    const [mediaType, family] = /^([^/]+\/)[^; ]*/.exec(declared?.toLowerCase() ?? "") ?? [];
+    return formats.get(/\.([^.]+)$/.exec(name)?.[1].toLowerCase()) ?? formats.get(mediaType) ?? formats.get(family)
+        // Any other file may be text. The viewer checks its content.
+        ?? {icon: "file", viewer: "text"};
 }
 
 export function iconOf(file) {
     if (file.kind === "folder") return file.shared ? "type-shared" : "type-folder";
-    return `type-${kindOf(file).icon}`;
+    return `type-${formatOf(file).icon}`;
+}
+
+/** Whether a file is a photo or a video. */
+export function isPhoto(file) {
+    return file.kind === "file" && ["image", "video"].includes(formatOf(file).type);
 }
 
 /** Whether most of a folder's items are photos or videos. */
 export function arePhotos(files) {
-    const {length} = files.filter(file => hasThumbnail(file) && viewerOf(file) !== "pdf");
+    const {length} = files.filter(file => hasThumbnail(file) && isPhoto(file));
     return length > 1 && length > files.length / 2;
 }
 
 /** Whether the server may be able to generate a thumbnail. */
 export function hasThumbnail(file) {
-    const type = file.mime_type?.split(";")[0];
     if (file.kind !== "file" || Number(file.size) === 0) return false;
-    return /^video\/(mp4|quicktime|webm|x-matroska|x-msvideo)$/.test(type)
-        || Number(file.size) <= 128 << 20 && /^image\/(png|jpeg|gif|webp|tiff|avif|hei[cf])$|^application\/pdf$/.test(type);
+    const {decoder} = formatOf(file);
+    return decoder === "video" || Boolean(decoder) && Number(file.size) <= 128 << 20;
 }
 
-/** "image", "video", "audio", "pdf", "markdown" or "text", or null if the file has no preview. */
+/** "image", "video", "audio", "pdf", "office", "markdown", "table" or "text", or null if the file has no preview. */
 export function viewerOf(file) {
-    return file.kind === "file" ? kindOf(file).viewer : null;
+    const viewer = file.kind === "file" ? formatOf(file).viewer : null;
+    return viewer === "thumbnail" ? "image" : viewer;
 }
 
 /** Whether all browsers can decode an image. Others, such as HEIC, are shown by their thumbnails. */
 export function browserShowsImage(file) {
-    return /^image\/(png|jpeg|gif|webp|avif|svg\+xml|bmp|vnd\.microsoft\.icon)$/.test(typeOf(file));
+    return formatOf(file).viewer === "image";
 }
 
 /** At a row's size, every page is a white square. */
 export function prefersIcon(file, size) {
-    return size === "small" && iconOf(file) === "type-pdf";
+    return size === "small" && ["pdf", "office"].includes(formatOf(file).viewer);
 }

@@ -4,7 +4,7 @@ import {send} from "../api/client.js";
 import * as drive from "../api/drive.js";
 import {save} from "../api/edges.js";
 import {createLink, rules as readRules} from "../api/sharing.js";
-import {openDialog, showFormDialog} from "../components/dialog.js";
+import {confirmAction, openDialog, showFormDialog} from "../components/dialog.js";
 import {createForm, field, select} from "../components/form.js";
 import {showError, toast} from "../components/toasts.js";
 import {button, element, icon, iconButton} from "../core/dom.js";
@@ -15,6 +15,7 @@ import {FileActions} from "../files/actions.js";
 import {iconOf} from "../files/file-types.js";
 import {pickFolder} from "../files/folder-picker.js";
 import {describeRules, passwordField} from "../sharing/links.js";
+import {describeLocations, locationNotice} from "../sharing/photo-locations.js";
 import {filesOfInput} from "../uploads/sources.js";
 import {dayOf} from "./dates.js";
 import {DeletedPhotos} from "./library.js";
@@ -24,12 +25,15 @@ const sharedFolderName = "Shared photos";
 const maxFilesOfArchive = 500;
 /** Browsers drop downloads that start at the same time. */
 const downloadIntervalMilliseconds = 2_000;
+const maxListedPairs = 100;
 
 export class PhotoActions extends FileActions {
     #deleted = new DeletedPhotos();
     #closeOffers = [];
 
-    async remove(files) {
+    async remove(photos) {
+        const files = filesOf(photos);
+        if (photos.some(({companions}) => companions) && !await confirmPairs(photos, files)) return false;
         // The timeline refreshes while a large deletion is still running.
         this.#deleted.add(files);
         const isRemoved = await super.remove(files);
@@ -54,6 +58,22 @@ export class PhotoActions extends FileActions {
         this.#closeOffers.push(toast(`${copies.length === 1 ? "A copy is" : `${copies.length} copies are`} still in ${where}`,
             {action: editable.length > 0 && {text, run: () => this.remove(editable)}}));
     }
+}
+
+/** Adds the raw files, and the videos of Live Photos. One may have been selected before it was paired. */
+function filesOf(photos) {
+    return [...new Map(photos.flatMap(photo => [photo, ...photo.companions ?? []]).map(file => [file.id, file])).values()];
+}
+
+function confirmPairs(photos, files) {
+    const pairs = photos.filter(({companions}) => companions);
+    const rows = pairs.slice(0, maxListedPairs).map(photo =>
+        element("li", {}, filesOf([photo]).map(({name}) => `“${name}”`).join(" and ")));
+    return confirmAction(`Move ${format.count(files.length, "file")} to trash?`, [
+        element("p", {}, "These files belong together, and are deleted together:"),
+        element("ul", {class: "plain-list photo-pairs"}, rows),
+        pairs.length > rows.length && element("p", {class: "hint"}, `And ${format.number(pairs.length - rows.length)} more.`),
+    ], "Move to trash");
 }
 
 /** @returns folders with `included` */
@@ -119,7 +139,8 @@ export function uploadPhotos(uploader, reloadFolders) {
 }
 
 /** Downloads a zip archive for each drive or shared folder. */
-export function downloadPhotos(files, actions) {
+export function downloadPhotos(photos, actions) {
+    const files = filesOf(photos);
     let count = 0;
     for (const root of new Set(files.map(({path}) => rootOf(path)))) {
         const left = files.filter(({path}) => rootOf(path) === root);
@@ -142,17 +163,21 @@ export async function copyForSharing(files, actions) {
     const rules = await readRules();
     if (!rules.allow_links) throw new Error(describeRules(rules));
     let password;
+    const locations = describeLocations({
+        with_location: files.filter(file => file.has_location).length,
+        complete: files.every(file => file.has_location || file.color),
+    });
     const hint = `Copies go into a new folder in “${sharedFolderName}”. Anyone with its link can view them.`;
     const folder = await showFormDialog({
         title: `Share ${format.count(files.length, "photo")}`, action: "Create link",
         content: [field("Folder name", "name", {value: dayOf(files[0]), required: true, maxlength: 255, hint}),
-            rules.require_password && passwordField(rules)],
+            rules.require_password && passwordField(rules), locationNotice(locations)],
         save: async values => {
             password = values.password;
             return drive.createFolder(await sharedFolder(), values.name.trim());
         },
     });
-    if (!folder || !await actions.copy(files, folder, {keepsBoth: true})) return null;
+    if (!folder || !await actions.copy(filesOf(files), folder, {keepsBoth: true})) return null;
     await createLink(folder, {role: "viewer", password});
     return folder;
 }

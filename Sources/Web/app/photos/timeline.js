@@ -156,10 +156,12 @@ export class Timeline {
     }
 
     #createTile(file) {
-        const label = `${file.name}, ${timeTitle(file.taken_at)}`;
+        const badge = [...new Set(file.companions?.map(other => viewerOf(other) === "video" ? "Live" : "RAW"))].join(" · ");
+        const label = [file.name, timeTitle(file.taken_at), badge].filter(Boolean).join(", ");
         const link = element("a", {href: linkTo("photos", file.id), "aria-label": label, draggable: "false"},
             thumbnailOf(file, "medium"), favoriteMark(file), viewerOf(file) === "video"
-                && element("span", {class: "length"}, icon("play"), file.duration_ms > 0 && videoLength(file.duration_ms)));
+                && element("span", {class: "length"}, icon("play"), file.duration_ms > 0 && videoLength(file.duration_ms)),
+            badge !== "" && element("span", {class: "length"}, badge));
         link.style.backgroundColor = file.color ?? "";
         // iOS has no event for a long press.
         let press = {};
@@ -199,7 +201,7 @@ export class Timeline {
 
 /** Changes whenever a box needs a new node. */
 function keyOf({file, day, width, section}) {
-    if (file) return [file.id, file.version_id, file.path, file.taken_at, file.color].join();
+    if (file) return [file.id, file.version_id, file.path, file.taken_at, file.color, file.companions?.map(({id}) => id)].join();
     return day ? `${day} ${width < minWeekdayPixels}` : section.key;
 }
 

@@ -7,6 +7,7 @@ import {createForm, field} from "../components/form.js";
 import {button, element} from "../core/dom.js";
 import {canEdit} from "../core/roles.js";
 import {copy, describeRules, isActive, passwordField, summaryOf, titleOfLink} from "./links.js";
+import {locationNotice, locationsIn} from "./photo-locations.js";
 
 /** Whether `offerLink` made this link for one address. */
 export function isGuestLink({label}) {
@@ -56,6 +57,7 @@ export async function offerLink(file, user, address, wanted) {
         buttons: [button("Cancel", () => close(null)), canMail && button("Copy link", submitToCopy)],
         content: [
             element("p", {}, `${unknown} You can give them a link instead. ${titleOfLink({role})}.`),
+            role !== "uploader" && locationNotice(locationsIn(file)),
             link ? element("p", {class: "hint"}, `You already have a link for them. ${summaryOf(link)}.`)
                 : rules.require_password ? passwordField(rules)
                     : field("Password (optional)", "password",

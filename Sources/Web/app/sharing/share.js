@@ -4,7 +4,7 @@ import {accessTo, createLink, linksTo, revealLink, rules as readRules} from "../
 import {showFormDialog} from "../components/dialog.js";
 import {field} from "../components/form.js";
 import {SavingDialog} from "../components/saving-dialog.js";
-import {showError} from "../components/toasts.js";
+import {showError, toast} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {folderName} from "../core/locations.js";
@@ -15,6 +15,7 @@ import {iconOf} from "../files/file-types.js";
 import {sharingEvents} from "./dialog.js";
 import {isGuestLink, offerLink} from "./guest.js";
 import {LinkCard, copy, describeRules, isActive, passwordField, summaryOf, titleOfLink} from "./links.js";
+import {locationNotice, locationsIn} from "./photo-locations.js";
 import {usersSection} from "./users.js";
 
 export async function showShareDialog(file, user) {
@@ -49,6 +50,7 @@ function exposureOf({links, inherited, complete}) {
 
 async function linksSection(file, user, dialog, initialAccess, initialRules) {
     const section = element("section");
+    const locations = locationNotice(initialRules.allow_links && locationsIn(file));
     let rules = initialRules;
     const create = async ({currentTarget: control}) => {
         if (rules.require_password) {
@@ -92,7 +94,7 @@ async function linksSection(file, user, dialog, initialAccess, initialRules) {
         section.replaceChildren(dialog.editor?.element ?? element("div", {class: "link-card off"},
             element("div", {class: "entry"}, row(symbol, state,
                 describeRules(rules) || "A link works without an account",
-                button("Create link", create, {icon: "link", disabled: !rules.allow_links})))));
+                button("Create link", create, {icon: "link", disabled: !rules.allow_links})))), locations);
         if (others.length > 0) {
             section.append(element("h3", {}, "Other links"), element("ul", {class: "other-links"}, others.map(listed)));
         }
@@ -112,7 +114,7 @@ async function showLink(file, link) {
     const dialog = new SavingDialog();
     const card = dialog.editor = new LinkCard(file, link, rules, dialog, () => card.element.closest("dialog")?.close());
     return dialog.show(`${link.role === "uploader" ? "File request for" : "Link to"} “${titleOf(file)}”`,
-        icon(iconOf(file)), card.element);
+        icon(iconOf(file)), [card.element, locationNotice(canRead(link) && locationsIn(file))]);
 }
 
 /** @param link null to create a request */
@@ -147,6 +149,7 @@ export async function copyLink(file, share) {
         const pending = lookups.get(file.id);
         await copy(pending);
         if (!await pending) share(file);
+        else locationsIn(file).then(text => text && toast(text));
     } catch (error) {
         showError(error, `Couldn’t create a link to “${file.name}”`);
     }

@@ -211,7 +211,7 @@ export class PhotosView {
             {text: "Share", icon: "share", run: () => this.#share().catch(error => showError(error, "Couldn’t share photos"))},
             {text: "Download", icon: "download", run: () => downloadPhotos(this.#selection.files, this.#actions)},
             {...star, isMenuOnly: false, run: () => star.run().then(() => this.#showSelection())},
-            files.every(canEdit) ? {text: "Delete", icon: "trash", run: () => this.#actions.remove(files)} : null,
+            files.every(canEdit) ? {text: "Delete", icon: "trash", run: () => this.#actions.remove(this.#selection.files)} : null,
         ], {clear: () => this.#selection.clear()}));
         this.#timeline.render();
     }
@@ -233,5 +233,6 @@ export class PhotosView {
 function caption(file) {
     return element("span", {class: "photo-caption"}, element("span", {}, timeTitle(file.taken_at)),
         file.camera ? element("span", {}, file.camera) : null,
+        (file.companions ?? []).map(other => element("a", {href: linkToFile(other)}, other.name)),
         element("a", {href: linkToFile({id: file.parent_id})}, locationOf(file)));
 }
