@@ -28,12 +28,23 @@ extension ConfigSection {
                 defaultValue: "\(CatalogLimits.defaultRetentionDays)")
         ],
         testHelp: "Checks that all drives use this setting.")
+
+    public static let search = ConfigSection(
+        "search", title: "Search",
+        help: "Names can always be searched. Contents are indexed in the background.",
+        fields: [
+            ConfigField(
+                "contents", .flag, label: "Search inside files",
+                help: "Turning it off stops indexing. What is indexed stays stored with its file.",
+                defaultValue: "on")
+        ])
 }
 
 /// The sections of the configuration that concern drives, which are read most often.
 @Wire public struct DriveRules: WireMessage, Equatable {
     public var links = LinkRules()
     public var retentionDays: UInt16 = CatalogLimits.defaultRetentionDays
+    public var searchesContents = true
 }
 
 /// Returns the `DriveRules`. The result is never absent.
@@ -52,6 +63,7 @@ extension ConfigSection {
             allowsLinks: links.flag("allow"), requiresPassword: links.flag("require_password"),
             maxLifetimeDays: links.number("max_lifetime").map { UInt16(clamping: $0) })
         rules.retentionDays = days.map { UInt16(clamping: $0) } ?? rules.retentionDays
+        rules.searchesContents = try values(.search).flag("contents")
         return .found(rules)
     }
 }

@@ -10,7 +10,7 @@ import Wire
         .signOn,
         .mail,
         .links,
-        .retention, .objectLock,
+        .retention, .search, .objectLock,
         .webhooks, .bucketEvents,
         .acme,
         .network,

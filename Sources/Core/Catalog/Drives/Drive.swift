@@ -51,9 +51,10 @@ import Wire
     var rewindHorizon: Timestamp?
     /// What edges have reported for the drive and its owner's buckets.
     public internal(set) var uploadVolume: UploadVolume?
+    var derived = DerivedState()
 
-    /// Thumbnails may use as much space as the quota, and at least this.
-    private static let minThumbnailBytes: UInt64 = 16 << 20
+    /// Thumbnails, and each `DerivedKind`, may use as much space as the quota, and at least this.
+    private static let minDerivedBytes: UInt64 = 16 << 20
 
     init(quotaBytes: UInt64?) { self.quotaBytes = quotaBytes }
 
@@ -75,8 +76,14 @@ import Wire
         return self.maxItems.map { $0 - min($0, used) } ?? .max
     }
 
-    var hasSpaceForThumbnails: Bool {
-        self.thumbnailBytes < max(self.quotaBytes ?? .max, Self.minThumbnailBytes)
+    private var maxDerivedBytes: UInt64 { max(self.quotaBytes ?? .max, Self.minDerivedBytes) }
+    var hasSpaceForThumbnails: Bool { self.thumbnailBytes < self.maxDerivedBytes }
+
+    func hasSpace(for kind: DerivedKind) -> Bool {
+        switch kind {
+        case .pdf: self.derived.pdfBytes < self.maxDerivedBytes
+        case .text: self.derived.textBytes < self.maxDerivedBytes
+        }
     }
 
     mutating func addAuxiliaryItems(_ items: Int64, paidBy payer: UInt64?) {

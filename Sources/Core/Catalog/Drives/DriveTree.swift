@@ -207,6 +207,7 @@ public final class DriveTree {
         self.replace(before, with: item)
         let bringsFiles = item.arrivedChange != before?.arrivedChange && item.sums?.files ?? 0 > 0
         for kind in WorkKind.allCases where item.isPresent && !self.newWork.contains(kind) {
+            guard kind != .text || self.drive.derived.coverage.indexesText else { continue }
             let mayApply = try bringsFiles ? kind.applies(in: self.view) : kind.applies(to: item)
             if mayApply { self.newWork.append(kind) }
         }

@@ -125,6 +125,8 @@ public enum CommandTable {
         DeliverAudit.self,
         ConfirmAudit.self,
         StoreThumbnail.self,
+        StoreDerived.self,
+        CoverDrive.self,
         AdvanceWork.self,
         ReportWork.self,
         RecordFileHash.self,

@@ -61,6 +61,8 @@ public enum QueryTable {
         ChunkIDsQuery.self,
         AuditQuery.self,
         ThumbnailQuery.self,
+        DerivedQuery.self,
+        AwaitedPackagesQuery.self,
         WebhookQuery.self,
         WebhooksQuery.self,
         MediaDetailsQuery.self,

@@ -22,7 +22,7 @@ struct Manifests {
     func releaseManifest(of head: ObjectHead, in bucket: BucketName) throws(StoreError) {
         guard try self.isLastReference(to: head.manifest, in: bucket) else { return }
         if head.isInline {
-            try self.deleteThumbnail(of: head.manifest, in: bucket)
+            try self.deleteDerived(from: head.manifest, in: bucket)
             self.entry.delete(Tables.manifests[bucket, head.manifest])
         } else {
             try self.delete(head.manifest, in: bucket)
@@ -49,7 +49,7 @@ struct Manifests {
     /// Does nothing if a wrong count has left the manifest missing: that must not crash the leader.
     /// The reference recount finds the chunks whose counts are then too high.
     private func delete(_ id: ManifestID, in bucket: BucketName) throws(StoreError) {
-        try self.deleteThumbnail(of: id, in: bucket)
+        try self.deleteDerived(from: id, in: bucket)
         guard let manifest = try self.entry.view.manifest(id, in: bucket) else { return }
         self.entry.delete(Tables.manifests[bucket, id])
         switch manifest {

@@ -37,7 +37,8 @@ public enum RowSchema {
         Tables.workTasks.kind, Tables.readyTasks.kind, Tables.webhooks.kind,
         Tables.webhookMessages.kind, Tables.idleWebhooks.kind, Tables.dueWebhooks.kind,
         Tables.linksByCreator.kind, Tables.filesByFingerprint.kind,
-        Tables.uploadsByFingerprint.kind, Tables.chunkIDs.kind,
+        Tables.uploadsByFingerprint.kind, Tables.chunkIDs.kind, Tables.derived.kind,
+        Tables.textsByAge.kind,
         // Mail.
         Tables.outbox.kind, Tables.mailCounts.kind, Tables.mailTokens.kind,
         // Users.

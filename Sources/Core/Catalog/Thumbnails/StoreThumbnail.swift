@@ -7,12 +7,13 @@ import Wire
     public static let rules = CommandRules(
         tag: 91, scope: .dataGroups, proposer: .edge, isIdempotent: true, grows: true)
 
-    /// The thumbnails, or `nil` if the content can't be decoded.
+    /// The thumbnails, or `nil` if the content can't be decoded or has them already.
     @Label("_") public let thumbnail: NewThumbnail?
     public private(set) var details = MediaDetails()
     /// The content that the thumbnails were generated from.
     @Label("of") public let manifest: ManifestID
     @Label("in") public let drive: BucketName
+    public var derivation = Derivation()
 
     public enum Outcome: UInt8, CommandOutcome {
         case thumbnailStored = 200
@@ -30,26 +31,31 @@ import Wire
             try entry.view.manifest(self.manifest, in: self.drive) != nil
         else { return .fileGone }
         // Two edges may generate them concurrently. Keep the first, which clients may have cached.
-        guard try entry.view.thumbnails(of: self.manifest, in: self.drive) == nil else {
+        let old = try entry.view.thumbnails(of: self.manifest, in: self.drive)
+        if let old, try !old.isOutdated(under: entry.view.drive(self.drive).coverage()) {
             return .thumbnailStored
         }
-        var head: ObjectHead?
-        if let thumbnail {
+        var (head, details) = (old?.head, self.details)
+        if let thumbnail, head == nil {
             guard !thumbnail.content.manifest.isInline,
                 let tree = try entry.tree(of: self.drive), tree.drive.hasSpaceForThumbnails,
-                try entry.chunks.markedChunk(in: thumbnail.content, of: self.drive.slot) == nil
+                let added = try entry.manifests.addDerived(
+                    thumbnail.content, etag: thumbnail.etag, type: thumbnail.contentType,
+                    in: self.drive)
             else { return .thumbnailUnusable }
-            tree.drive.thumbnailBytes &+= thumbnail.size
-            let id = ManifestID(entry.version)
-            try entry.manifests.add(thumbnail.content, as: id, in: self.drive)
-            head = ObjectHead(
-                version: entry.version, manifest: id, isInline: false, sealedFor: bucket.version,
-                size: thumbnail.size, modified: entry.now, etag: thumbnail.etag, sha256: nil,
-                checksums: [], attributes: ObjectAttributes(contentType: thumbnail.contentType))
+            tree.drive.thumbnailBytes &+= added.size
+            head = added
+        } else if let old {
+            // Another attempt only adds to what is known, since it may have failed.
+            details = old.details
+            details.taken = self.details.taken ?? details.taken
+            details.camera = self.details.camera ?? details.camera
+            if self.details.hasLocation { details.hasLocation = true }
+            if self.details.pairID != 0 { details.pairID = self.details.pairID }
         }
         entry.put(
             Tables.thumbnails[self.drive, self.manifest],
-            ThumbnailRow(head: head, details: self.details))
+            ThumbnailRow(head: head, details: details, derivation: self.derivation))
         return .thumbnailStored
     }
 }

@@ -12,15 +12,24 @@ import Wire
     public private(set) var version: VersionID?
     @Label("in") public let drive: BucketName
     @Label("for") @Convertible public let subject: Subject
+    /// Whether thumbnails with outdated details count as missing, and a failure has its reason. It
+    /// needs `ClusterVersion.secondRelease`.
+    public var refreshes = false
 
     public func answer(in drive: DriveView, from view: CatalogView) throws -> FoundThumbnail {
         let target = try drive.require(self.path, for: self.subject, trash: .visible)
         let file = try drive.requireFile(of: target, version: self.version)
-        guard let row = try view.thumbnails(of: file.head.manifest, in: self.drive) else {
-            guard try drive.row()?.hasSpaceForThumbnails == true else { return .unsupported }
+        let row = try view.thumbnails(of: file.head.manifest, in: self.drive)
+        let hasImages = row?.head != nil
+        if self.refreshes || !hasImages, try row?.isOutdated(under: drive.coverage()) != false {
+            let hasSpace = try drive.row()?.hasSpaceForThumbnails == true
+            guard hasImages || hasSpace else { return .unsupported }
             return .missing(try FoundObject(file.head, in: self.drive, withManifest: true, view))
         }
-        guard let all = row.head,
+        if self.refreshes, !hasImages, let failure = row?.derivation.failure {
+            return .failed(failure)
+        }
+        guard let all = row?.head,
             let chunk = try view.manifest(all.manifest, in: self.drive)?.chunks?
                 .prefix(Int(self.size.rawValue) + 1).last
         else { return .unsupported }
@@ -56,4 +65,6 @@ import Wire
     @Tag(2) case unsupported
     /// No thumbnail has been generated yet. Carries the file's content, to generate one from.
     @Tag(3) case missing(FoundObject)
+    /// Why the file can't be decoded. Only a query that `refreshes` gets this.
+    @Tag(4) case failed(DecodeFailure)
 }

@@ -1,4 +1,3 @@
-import OrderedStorage
 import Primitives
 import Wire
 
@@ -29,19 +28,12 @@ public enum ThumbnailSize: UInt8, CaseIterable, WireMessage {
     /// decoded. The last chunk also serves as any larger size.
     let head: ObjectHead?
     public let details: MediaDetails
-}
+    public var derivation = Derivation()
 
-extension Manifests {
-    /// Deletes a manifest's thumbnails, if it has any.
-    func deleteThumbnail(of id: ManifestID, in bucket: BucketName) throws(StoreError) {
-        let key = Tables.thumbnails[bucket, id]
-        guard try self.entry.anyBucket(bucket)?.isDrive == true,
-            let row = try self.entry.view.get(key)
-        else { return }
-        self.entry.delete(key)
-        guard let head = row.head else { return }
-        try self.releaseManifest(of: head, in: bucket)
-        guard let tree = try self.entry.tree(of: bucket) else { return }
-        tree.drive.thumbnailBytes -= min(tree.drive.thumbnailBytes, head.size)
+    /// Returns whether the content should be decoded again. Revision 0 lacks some details.
+    func isOutdated(under coverage: Coverage) -> Bool {
+        let revision = self.derivation.revision
+        return self.derivation.isProvisional
+            || (revision < coverage.revision && (self.head == nil || revision == 0))
     }
 }

@@ -38,10 +38,15 @@ import Wire
             includesArrivedContents: true)
         var budget = PageBudget(Self.maxTasks, rows: Self.maxRowsRead, in: drive.view)
         var tasks: [WorkTask] = []
+        let coveredAt = try drive.row()?.derived.coveredAt
         while !budget.isSpent, !walk.positions.isEmpty {
             var task: WorkTask?
             if case .item(let item) = try walk.step(), try work.kind.isNeeded(by: item, in: drive) {
                 task = WorkTask(item: item.number, revision: item.revision)
+                // This sorts the files that a drive already had behind new ones.
+                if let coveredAt, item.revision < coveredAt, work.kind != .fingerprints {
+                    task?.retries = 1
+                }
             }
             budget.step(adding: task, to: &tasks)
         }

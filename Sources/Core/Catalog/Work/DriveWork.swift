@@ -104,10 +104,16 @@ import Wire
     public private(set) var blocked: UInt64 = 0
     /// How many of both can run now.
     private(set) var ready: UInt64 = 0
+    /// The number of blocked files by the raw value of their `DecoderPackage`. None is 0.
+    @Limit(DecoderPackage.maxCount) private(set) var awaiting: [UInt8: UInt64] = [:]
 
     fileprivate mutating func count(_ task: WorkTask?, times: Int64) {
         guard let task else { return }
         if task.postponed == nil { self.ready = self.ready.adding(times) }
+        if let key = task.awaits?.rawValue {
+            let count = self.awaiting[key, default: 0].adding(times)
+            self.awaiting[key] = count == 0 ? nil : count
+        }
         if task.isBlocked {
             self.blocked = self.blocked.adding(times)
         } else {
@@ -128,6 +134,8 @@ import Wire
     var postponed: Timestamp?
     /// When it last made progress, which sends it to the back of the queue.
     var lastTurn: VersionID?
+    /// What the last attempt lacked.
+    public internal(set) var awaits: DecoderPackage?
 
     static let maxFailures: UInt8 = 3
 

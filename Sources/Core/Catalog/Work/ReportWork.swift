@@ -36,6 +36,7 @@ import Wire
             try self.work.kind.isNeeded(by: item, in: drive)
         else { return nil }
         (task.retries, task.postponed) = (UInt8(clamping: Int(task.retries) + 1), entry.now)
+        if attempt.verdict != .interrupted { task.awaits = attempt.awaits }
         switch attempt.verdict {
         case .done, .interrupted: break
         case .advanced: (task.retries, task.postponed, task.lastTurn) = (0, nil, entry.version)
@@ -53,6 +54,8 @@ import Wire
 @Wire public struct WorkAttempt: WireMessage, Equatable {
     @Label("_") public let task: WorkTask
     @Label("_") public let verdict: WorkVerdict
+    /// What a blocked task waits for. It needs `ClusterVersion.secondRelease`.
+    public private(set) var awaits: DecoderPackage?
 }
 
 /// How an attempt ended. Only `failed` and `impossible` are held against the file.

@@ -8,28 +8,16 @@ public enum WorkKind: UInt8, CaseIterable, WireMessage, KeyNumber {
     case thumbnails = 1
     /// Reading a file to verify its declared fingerprint. It needs `ClusterVersion.secondRelease`.
     case fingerprints = 2
-
-    public static let thumbnailTypes: Set<String> = [
-        "image/jpeg", "image/png", "image/gif", "image/webp", "image/tiff", "image/heic",
-        "image/heif", "image/avif", "application/pdf", "video/mp4", "video/quicktime",
-        "video/webm", "video/x-matroska", "video/x-msvideo",
-    ]
-    /// The catalog can't use the system's table of media types, which differs between nodes.
-    private static let thumbnailExtensions: Set<String> = [
-        "jpg", "jpeg", "jpe", "jfif", "png", "gif", "webp", "tif", "tiff", "heic", "heif", "hif",
-        "avif", "pdf", "mp4", "m4v", "mov", "qt", "webm", "mkv", "avi",
-    ]
+    /// Indexing a file's words for search. It needs `Coverage.indexesText`.
+    case text = 3
 
     /// Returns whether a file may need this work. Every write asks, so it reads no rows.
     func applies(to item: Item) -> Bool {
         guard let head = item.file?.head else { return false }
         switch self {
         case .fingerprints: return item.file?.fingerprintStatus == .unverified
-        case .thumbnails:
-            guard head.size > 0 else { return false }
-            return Self.thumbnailExtensions.contains(item.name.description.fileExtension ?? "")
-                || Self.thumbnailTypes.contains(head.attributes.contentType ?? "")
-                || item.mayBeSidecar
+        case .thumbnails: return head.size > 0 && (item.format.decoder != nil || item.mayBeSidecar)
+        case .text: return head.size > 0 && item.format.text != nil
         }
     }
 
@@ -39,7 +27,7 @@ public enum WorkKind: UInt8, CaseIterable, WireMessage, KeyNumber {
         // Otherwise moving a folder would write a cursor that the previous release can't read.
         case .fingerprints:
             return try drive.view.contains(Tables.filesByFingerprint.prefix(drive.name))
-        case .thumbnails: return true
+        case .thumbnails, .text: return true
         }
     }
 
@@ -48,17 +36,32 @@ public enum WorkKind: UInt8, CaseIterable, WireMessage, KeyNumber {
         guard self.applies(to: item), let content = item.file?.head.manifest else { return false }
         switch self {
         case .fingerprints: return true
-        case .thumbnails: return try !drive.view.contains(Tables.thumbnails[drive.name, content])
+        case .thumbnails:
+            guard let row = try drive.view.thumbnails(of: content, in: drive.name) else {
+                return true
+            }
+            return row.isOutdated(under: try drive.coverage())
+        case .text:
+            guard try drive.coverage().indexesText else { return false }
+            return try drive.currentResult(.text, of: content) == nil
         }
     }
 
-    /// Records that the work can't be done, so that nothing tries it again.
+    /// Records that the work can't be done, so that only newer decoders try it again.
     func giveUp(on item: Item, in drive: BucketName, _ entry: OpenEntry) throws(StoreError) {
         guard let content = item.file?.head.manifest else { return }
+        let revision = try entry.view.drive(drive).coverage().revision
+        let failed = Derivation(revision: revision, failure: revision == 0 ? nil : .tooComplex)
         switch self {
         // Any content can be hashed, so no attempt is held against the file.
         case .fingerprints: break
-        case .thumbnails: _ = try StoreThumbnail(nil, of: content, in: drive).apply(to: entry)
+        case .thumbnails:
+            _ = try StoreThumbnail(nil, of: content, in: drive, derivation: failed).apply(to: entry)
+            // Otherwise each view of a document that never converts would occupy a process.
+            guard revision > 0, item.format.decoder == .office else { return }
+            _ = try StoreDerived(.pdf, of: content, in: drive, derivation: failed).apply(to: entry)
+        case .text:
+            _ = try StoreDerived(.text, of: content, in: drive, derivation: failed).apply(to: entry)
         }
     }
 }

@@ -1,0 +1,78 @@
+import OrderedStorage
+import Primitives
+import Wire
+
+/// Which derived results the files of a drive should have.
+@Wire public struct Coverage: WireMessage, Equatable {
+    /// The version of the decoders and of `FileFormat`. Raising it retries all failures.
+    public static let currentRevision: UInt16 = 1
+
+    /// 0 until the first `CoverDrive`. Till then, work adds only rows that release 0.1.0 can read.
+    public var revision: UInt16 = 0
+    public var indexesText = false
+}
+
+/// Sets a drive's `Coverage`, and has background work go over its existing files. It needs
+/// `ClusterVersion.secondRelease`.
+@Wire public struct CoverDrive: Command {
+    public static let rules = CommandRules(
+        tag: 248, scope: .dataGroups, proposer: .leader, isIdempotent: true, grows: true)
+    public typealias Outcome = AdvanceWork.Outcome
+    private static let maxDrivesRead = 2_000
+    private static let maxCommands = 64
+
+    @Label("_") public let drive: BucketName
+    @Label("with") public let coverage: Coverage
+
+    public var slot: Slot? { self.drive.slot }
+
+    /// Reads some of the group's drives, and returns commands for those that lack `coverage`.
+    ///
+    /// - Returns: Also the drive after which to continue, or `nil` at the end.
+    public static func due(
+        for coverage: Coverage, after last: BucketName?, in view: CatalogView
+    ) throws(StoreError) -> (commands: [CoverDrive], last: BucketName?) {
+        let cursor = view.scan(Tables.drives.all.after(last))
+        var (commands, count) = ([CoverDrive](), 0)
+        while let row = try cursor.next() {
+            let (name, old) = (try row.fields(), try row.value().derived.coverage)
+            if old.revision < coverage.revision || old.indexesText != coverage.indexesText,
+                try view.owns(name.slot), try view.drive(name).item(.root)?.isPresent == true
+            {
+                commands.append(CoverDrive(name, with: coverage))
+            }
+            count += 1
+            if count == Self.maxDrivesRead || commands.count == Self.maxCommands {
+                return (commands, name)
+            }
+        }
+        return (commands, nil)
+    }
+
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        guard let tree = try entry.tree(of: self.drive) else { return .workRecorded }
+        let old = tree.drive.derived.coverage
+        let isNewer = self.coverage.revision > old.revision
+        tree.drive.derived.coverage = Coverage(
+            revision: max(old.revision, self.coverage.revision),
+            indexesText: self.coverage.indexesText)
+        var kinds: [WorkKind] = isNewer ? [.thumbnails] : []
+        if self.coverage.indexesText, isNewer || !old.indexesText { kinds.append(.text) }
+        let files = try tree.view.item(.root)?.sums?.files ?? 0
+        for kind in kinds where files > 0 {
+            tree.drive.derived.coveredAt = entry.version
+            try DriveWork(kind, in: self.drive).update(in: entry) { cursor in
+                cursor.position = WorkPosition(since: VersionID(rawValue: 0))
+                (cursor.woken, cursor.backlog.isScanning) = (entry.version, true)
+            }
+        }
+        return .workRecorded
+    }
+}
+
+extension DriveView {
+    /// Returns the drive's coverage, which is the default if the drive doesn't exist.
+    func coverage() throws(StoreError) -> Coverage {
+        try self.row()?.derived.coverage ?? Coverage()
+    }
+}

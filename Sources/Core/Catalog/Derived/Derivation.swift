@@ -1,0 +1,49 @@
+import Formats
+import Primitives
+import Wire
+
+/// How a result was derived from a file's content. Anything but the default needs
+/// `ClusterVersion.secondRelease`.
+@Wire public struct Derivation: WireMessage, Equatable {
+    /// The `Coverage.currentRevision` of the decoders, or 0 for a result from before it existed.
+    public var revision: UInt16 = 0
+    public var failure: DecodeFailure?
+    /// Whether only the file's details could be read, because the edge lacked something.
+    public var isProvisional = false
+    /// Whether the file has more text than was indexed.
+    public var isTruncated = false
+    /// The `WordFilter` of a text.
+    @Limit(WordFilter.maxBytes) public var filter: [UInt8] = []
+}
+
+/// Why a file can't be decoded. The decoding process reports the name of a case.
+public enum DecodeFailure: UInt8, CaseIterable, WireMessage {
+    case damaged = 1
+    case password, tooLarge, tooComplex
+}
+
+/// Something that an edge needs for decoding. The decoding process reports the name of a case.
+public enum DecoderPackage: UInt8, CaseIterable, WireMessage {
+    case landlock = 1
+    case scratch, vips, heif, raw, ffmpeg, poppler, archive, writer, calc, impress
+
+    /// The limit on the number of cases, including those of later releases.
+    static let maxCount = 64
+
+    /// What an administrator has to install, by its name in Debian.
+    public var title: String {
+        switch self {
+        case .landlock: "a kernel with Landlock"
+        case .scratch: "a tmpfs at /run/holdfast-scratch"
+        case .vips: "libvips42"
+        case .heif: "libheif1 1.18 or later, with its HEVC and AV1 plugins"
+        case .raw: "libraw20 or libraw23"
+        case .ffmpeg: "ffmpeg"
+        case .poppler: "libpoppler-glib8"
+        case .archive: "libarchive13"
+        case .writer: "libreoffice-writer-nogui"
+        case .calc: "libreoffice-calc-nogui"
+        case .impress: "libreoffice-impress-nogui"
+        }
+    }
+}

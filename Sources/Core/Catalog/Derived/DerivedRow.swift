@@ -1,0 +1,88 @@
+import OrderedStorage
+import Primitives
+import Wire
+
+/// What is derived from a file's content, besides thumbnails.
+public enum DerivedKind: UInt8, CaseIterable, WireMessage, KeyNumber {
+    /// An office file, converted.
+    case pdf = 1
+    /// A document's text, and the filter of its words.
+    case text = 2
+}
+
+/// One `DerivedKind` of a file's content, or why there is none.
+@Wire struct DerivedRow: WireMessage, Equatable {
+    /// The bytes, or `nil` after a failure, without any text, or if the file itself is the text.
+    let head: ObjectHead?
+    let derivation: Derivation
+    let stored: VersionID
+
+    /// What the row counts against the drive's allowance.
+    var sizeBytes: Int64 {
+        Int64(clamping: self.head?.size ?? 0) &+ Int64(self.derivation.filter.count)
+    }
+}
+
+/// A drive's state concerning derived results.
+@Wire struct DerivedState: WireMessage, Equatable {
+    var coverage = Coverage()
+    /// When work last started over. Files from before then wait behind newer ones.
+    var coveredAt: VersionID?
+    var pdfBytes: UInt64 = 0
+    var textBytes: UInt64 = 0
+
+    mutating func add(_ bytes: Int64, of kind: DerivedKind) {
+        switch kind {
+        case .pdf: self.pdfBytes = self.pdfBytes.adding(bytes)
+        case .text: self.textBytes = self.textBytes.adding(bytes)
+        }
+    }
+}
+
+extension DriveView {
+    /// Returns a derived result, unless it is a failure of older decoders.
+    func currentResult(_ kind: DerivedKind, of id: ManifestID) throws(StoreError) -> DerivedRow? {
+        guard let row = try self.view.get(Tables.derived[self.name, id, kind]) else { return nil }
+        guard row.derivation.failure != nil else { return row }
+        return try self.coverage().revision > row.derivation.revision ? nil : row
+    }
+}
+
+extension Manifests {
+    /// Adds the manifest of thumbnails or another derived result.
+    ///
+    /// - Returns: `nil` if the content isn't in chunks, or one of them is refused.
+    func addDerived(
+        _ content: ObjectContent, etag: ObjectETag, type: String, in drive: BucketName
+    ) throws(StoreError) -> ObjectHead? {
+        guard case .chunks(let chunks) = content.manifest,
+            try self.entry.chunks.markedChunk(in: content, of: drive.slot) == nil
+        else { return nil }
+        let id = ManifestID(self.entry.version)
+        try self.add(content, as: id, in: drive)
+        let size: UInt64 = chunks.reduce(0) { $0 + UInt64($1.plainLength) }
+        return ObjectHead(
+            version: id.version, manifest: id, isInline: false, sealedFor: content.sealedFor,
+            size: size, modified: self.entry.now, etag: etag, sha256: nil, checksums: [],
+            attributes: ObjectAttributes(contentType: type))
+    }
+
+    /// Deletes a manifest's thumbnails and other derived results, if it has any.
+    func deleteDerived(from id: ManifestID, in bucket: BucketName) throws(StoreError) {
+        guard try self.entry.anyBucket(bucket)?.isDrive == true else { return }
+        for kind in DerivedKind.allCases {
+            let key = Tables.derived[bucket, id, kind]
+            guard let row = try self.entry.view.get(key) else { continue }
+            try self.entry.set(key, to: nil)
+            if let head = row.head { try self.releaseManifest(of: head, in: bucket) }
+            try self.entry.tree(of: bucket)?.drive.derived.add(0 &- row.sizeBytes, of: kind)
+        }
+        let key = Tables.thumbnails[bucket, id]
+        guard let row = try self.entry.view.get(key) else { return }
+        self.entry.delete(key)
+        guard let head = row.head else { return }
+        try self.releaseManifest(of: head, in: bucket)
+        guard let tree = try self.entry.tree(of: bucket) else { return }
+        tree.drive.thumbnailBytes -= min(tree.drive.thumbnailBytes, head.size)
+    }
+}

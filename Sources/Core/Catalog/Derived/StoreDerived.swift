@@ -1,0 +1,49 @@
+import OrderedStorage
+import Primitives
+import Wire
+
+/// Stores the PDF or the text of a file's content, or why there is none. The first result is kept,
+/// unless it is a failure of older decoders. It needs `ClusterVersion.secondRelease`.
+@Wire public struct StoreDerived: Command {
+    public static let rules = CommandRules(
+        tag: 247, scope: .dataGroups, proposer: .edge, isIdempotent: true, grows: true)
+    public typealias Outcome = StoreThumbnail.Outcome
+
+    @Label("_") public let kind: DerivedKind
+    @Label("of") public let manifest: ManifestID
+    @Label("in") public let drive: BucketName
+    public let derivation: Derivation
+    /// The result's bytes, in chunks, if it has any.
+    public private(set) var content: ObjectContent?
+
+    public var slot: Slot? { self.drive.slot }
+
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        guard let tree = try entry.tree(of: self.drive),
+            (self.content?.sealedFor ?? tree.sealedFor) == tree.sealedFor,
+            try entry.view.manifest(self.manifest, in: self.drive) != nil
+        else { return .fileGone }
+        guard try tree.view.currentResult(self.kind, of: self.manifest) == nil else {
+            return .thumbnailStored
+        }
+        // A failure takes no space, so there is nothing to release when it is replaced.
+        let isEmpty = self.content == nil && self.derivation.filter.isEmpty
+        guard isEmpty || (self.derivation.failure == nil && tree.drive.hasSpace(for: self.kind))
+        else { return .thumbnailUnusable }
+        var head: ObjectHead?
+        if let content {
+            // The ETag isn't a hash, with which a stolen disk would confirm a guessed text.
+            guard let etag = ObjectETag(entry.version.description) else {
+                brokenInvariant("a hexadecimal number is a valid ETag")
+            }
+            head = try entry.manifests.addDerived(
+                content, etag: etag,
+                type: self.kind == .pdf ? "application/pdf" : "text/plain", in: self.drive)
+            guard head != nil else { return .thumbnailUnusable }
+        }
+        let row = DerivedRow(head: head, derivation: self.derivation, stored: entry.version)
+        tree.drive.derived.add(row.sizeBytes, of: self.kind)
+        try entry.set(Tables.derived[self.drive, self.manifest, self.kind], to: row)
+        return .thumbnailStored
+    }
+}
