@@ -1152,6 +1152,27 @@ paths:
                         summary: {type: string}
                         advice: {type: string}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/cluster/packages:
+    get:
+      summary: List the software that edges lack for previews and search. Administrators only
+      responses:
+        "200":
+          description: The packages for which files wait. Waiting files are tried again about once an hour
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [packages]
+                properties:
+                  packages:
+                    type: array
+                    items:
+                      type: object
+                      required: [name, files]
+                      properties:
+                        name: {type: string}
+                        files: {type: integer}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/cluster/setup:
     get:
       summary: Get the steps of setting up the cluster. Administrators only, but not sensitive

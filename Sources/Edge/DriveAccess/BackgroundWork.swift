@@ -25,13 +25,22 @@ package final class BackgroundWork: Sendable {
             let bucket = try await self.drives.open(work.drive, deadline: deadline).bucket
             guard let owner = UserName(bucket.owner.text) else { return }
             TenantContext.current.identify(as: .user(owner.text))
+            let namesPackages = try await self.drives.canStoreDerivations()
             guard let turn = await self.turns.take(1, on: loop, by: deadline) else { return }
             let began = loop.now
             var attempts: [WorkAttempt] = []
             for task in assignment.tasks where loop.now - began < Self.timeSlice {
-                let verdict = await self.attempt(
-                    task, work, owner, until: began + Self.timeSlice, on: loop)
-                attempts.append(WorkAttempt(task, verdict))
+                do {
+                    let verdict = try await self.attempt(
+                        task, work, owner, until: began + Self.timeSlice, on: loop)
+                    attempts.append(WorkAttempt(task, verdict))
+                } catch {
+                    let reason = error as? DecodeError
+                    attempts.append(
+                        WorkAttempt(
+                            task, reason?.verdict ?? .interrupted,
+                            awaits: namesPackages ? reason?.awaits : nil))
+                }
             }
             self.turns.release(turn, charging: Int((loop.now - began) / .milliseconds(1)))
             _ = try await self.drives.submit(
@@ -44,18 +53,21 @@ package final class BackgroundWork: Sendable {
     private func attempt(
         _ task: WorkTask, _ work: DriveWork, _ owner: UserName, until end: Instant,
         on loop: any EventLoop
-    ) async -> WorkVerdict {
-        do {
-            switch work.kind {
-            case .fingerprints:
-                let isDone = try await Fingerprints(self.drives, for: owner.subject)
-                    .verify(DriveItem(task.item, in: work.drive), until: end, on: loop)
-                return isDone ? .done : .advanced
-            case .thumbnails:
-                return try await self.drives.generateThumbnailsAhead(
-                    ThumbnailQuery(of: ItemPath(from: task.item), in: work.drive, for: owner),
-                    on: loop)
-            }
-        } catch { return .interrupted }
+    ) async throws -> WorkVerdict {
+        if let awaited = task.awaits, self.drives.thumbnails.lacks(awaited) {
+            throw DecodeError.missing(awaited)
+        }
+        let item = DriveItem(task.item, in: work.drive)
+        switch work.kind {
+        case .fingerprints:
+            let isDone = try await Fingerprints(self.drives, for: owner.subject)
+                .verify(item, until: end, on: loop)
+            return isDone ? .done : .advanced
+        case .thumbnails:
+            try await self.drives.generateThumbnailsAhead(
+                ThumbnailQuery(of: ItemPath(from: task.item), in: work.drive, for: owner), on: loop)
+        case .text: try await TextIndexing.index(item, for: owner, self.drives, on: loop)
+        }
+        return .done
     }
 }

@@ -72,6 +72,7 @@ extension FilesRoute {
 
         .init(.get, "cluster", for: .administrators, ClusterOperations.get),
         .init(.get, "cluster/health", for: .users, ClusterOperations.getHealth),
+        .init(.get, "cluster/packages", for: .administrators, ClusterOperations.listPackages),
         .init(.get, "cluster/setup", for: .users, ClusterOperations.getSetup),
         .init(.patch, "cluster/setup", for: .administrators, ClusterOperations.changeSetup),
         .init(.get, "edges", ClusterOperations.listEdges),

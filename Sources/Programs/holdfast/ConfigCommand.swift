@@ -24,8 +24,8 @@ enum ConfigCommand {
               NAME=@FILE    read a list or a secret from FILE; += works too
               NAME          prompt for a secret, or read it from standard input
 
-            Sections:
-              \(ConfigSection.all.map(\.name).joined(separator: " "))
+            Sections: \(ConfigSection.all.prefix(5).map(\.name).joined(separator: " "))
+              \(ConfigSection.all.dropFirst(5).map(\.name).joined(separator: " "))
 
             """,
         verbs: Self.verbs, shared: ["dir"])

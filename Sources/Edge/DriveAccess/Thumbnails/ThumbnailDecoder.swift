@@ -5,32 +5,36 @@ import Primitives
 import Synchronization
 import Telemetry
 
-/// Decodes files to thumbnails in sandboxed child processes (`CThumbnail`).
-final class ThumbnailDecoder: Sendable {
-    /// The kinds of file that need different tools. Raw values are the process's argument.
-    private enum Format: String {
-        case image, heif, pdf, video
-    }
+/// What a decoding process is asked to do.
+struct DecoderJob: Sendable {
+    /// The two arguments of `holdfast thumbnail`.
+    let name: String
+    let number: UInt64
+    /// Jobs with the same name and package are skipped together when something is missing.
+    let needs: DecoderPackage
+    let outputBytes: Int
+}
 
+/// Decodes files to thumbnails, PDFs and text in sandboxed child processes (`CThumbnail`).
+final class ThumbnailDecoder: Sendable {
     struct Content: Hashable {
         let drive: BucketName
         let manifest: ManifestID
+        /// What is derived from it, or `nil` for thumbnails.
+        var kind: DerivedKind?
     }
 
-    enum Result {
-        /// The images in the order of `ThumbnailSize`, or none if the file is damaged.
-        case decoded([[UInt8]], MediaDetails)
-        /// The file is too large, or of another format.
-        case skipped
-        /// This edge lacks a tool, or perhaps memory.
-        case blocked
-        /// The process worked for long, and then timed out or was killed; or the file kills edges.
-        case failed
+    struct Result {
+        /// The images in the order of `ThumbnailSize`, the PDF, or the text. None after an error.
+        var records: [[UInt8]] = []
+        /// What is known about the file, also after an error.
+        var details = MediaDetails()
+        var error: DecodeError?
     }
 
     /// Further processes run only if each gets this much. With less, no file is given up.
     private static let ampleProcessBytes = 512 << 20
-    /// Larger images and PDFs have no thumbnails on any machine.
+    /// Larger images and documents aren't decoded on any machine.
     private static let largestFileBytes = ThumbnailDecoder.ampleProcessBytes / 4
     /// How much is read at each end of a video. Its first frame and its index are there.
     private static let videoEndBytes: UInt64 = 12 << 20
@@ -38,20 +42,9 @@ final class ThumbnailDecoder: Sendable {
     private static let timeout: Duration = .seconds(90)
     /// A process that fails sooner than this is cheap to try again.
     private static let quickFailure: Duration = .seconds(2)
-    static let failure = AccessError.unavailable("can't generate a thumbnail right now")
-    /// How long a format is skipped once its tool was found missing.
+    static let failure = AccessError.unavailable("can't generate a preview right now")
+    /// How long a job is skipped once its tool was found missing.
     private static let missingToolLifetime: Duration = .seconds(60)
-
-    /// Magic numbers, since a file's extension may be wrong. The first match counts.
-    private static let signatures: [(offset: Int, bytes: [UInt8], format: Format)] = [
-        (0, "\u{ff}\u{d8}\u{ff}", .image), (0, "\u{89}PNG", .image), (0, "GIF8", .image),
-        (8, "WEBP", .image), (0, "II*\0", .image), (0, "MM\0*", .image), (0, "%PDF", .pdf),
-        (4, "ftyphe", .heif), (4, "ftypmif1", .heif), (4, "ftypmsf1", .heif),
-        (4, "ftypavi", .heif), (4, "ftyp", .video), (4, "moov", .video), (4, "wide", .video),
-        (0, "\u{1a}E\u{df}\u{a3}", .video), (8, "AVI ", .video),
-    ].map { (offset: Int, text: String, format: Format) in
-        (offset, text.unicodeScalars.map { UInt8($0.value) }, format)
-    }
 
     /// The processes that may run at a time. A caller of `decode` holds one. A full reserve leaves
     /// one even beside a user and the visitors of that user's links.
@@ -63,7 +56,8 @@ final class ThumbnailDecoder: Sendable {
     let running = Mutex<Set<Content>>([])
     private let environment: any Environment
     private let logger: Logger
-    private let skippedUntil = Mutex<[Format: Instant]>([:])
+    /// What each kind of job has lacked recently.
+    private let skipped = Mutex<[String: (lacking: DecoderPackage, until: Instant)]>([:])
 
     init(_ settings: ObjectAccessSettings, _ environment: any Environment, logger: Logger) {
         (self.environment, self.logger) = (environment, logger)
@@ -80,46 +74,113 @@ final class ThumbnailDecoder: Sendable {
     /// The largest image or PDF that this edge decodes.
     var maxFileBytes: UInt64 { UInt64(min(Self.largestFileBytes, self.processBytes / 4)) }
 
-    /// Reads a file and decodes it.
+    /// Returns whether a process has lacked a package within the last minute.
+    func lacks(_ wanted: DecoderPackage) -> Bool {
+        let now = self.environment.now
+        return self.skipped.withLock { jobs in
+            jobs.values.contains { $0.lacking == wanted && now < $0.until }
+        }
+    }
+
+    /// Reads a file and decodes it to thumbnails.
     ///
+    /// - Parameters:
+    ///   - named: The decoder that the file's name suggests.
+    ///   - wantsDetails: Whether a photo is worth a process even if it can't get thumbnails.
+    /// - Returns: `nil` if neither the content nor the name has a decoder.
+    /// - Throws: As `perform` does.
+    func decode(
+        _ reader: ObjectReader, named: FileFormat.Decoder?, wantsDetails: Bool, in drive: BucketName
+    ) async throws -> Result? {
+        reader.mayStore = false
+        let size = reader.head.size
+        let start = try await reader.collect(0..<FileSignatures.prefixBytes)
+        if start.first == UInt8(ascii: "{"), size <= Item.maxSidecarBytes {
+            return Result(details: .parse(sidecar: try await reader.collect(0..<size)))
+        }
+        guard let decoder = FileSignatures.decoder(for: start, named: named) else {
+            guard let named else { return nil }
+            self.log(.failed(.damaged), job: named.rawValue, reader, in: drive)
+            return Result(error: .failed(.damaged))
+        }
+        let job = DecoderJob(
+            name: decoder.rawValue, number: size, needs: .vips, outputBytes: Self.outputBytes)
+        let isPhoto = decoder != .video && decoder != .pdf
+        var result = try await self.perform(
+            job, on: reader, in: drive, maySkip: !(isPhoto && wantsDetails))
+        // The file may have taken the process over.
+        let isValid =
+            (1...ThumbnailSize.allCases.count).contains(result.records.count)
+            && !result.records.contains(where: \.isEmpty)
+        if !isValid { (result.records, result.error) = ([], result.error ?? .failed(.damaged)) }
+        return result
+    }
+
+    /// Runs a job on a file, and logs any failure. The caller holds one of `slots`.
+    ///
+    /// - Parameter maySkip: Whether to assume that a package that was missing recently still is.
     /// - Throws: The reader's errors, or `failure` if the process fails quickly.
-    func decode(_ reader: ObjectReader, in drive: BucketName) async throws -> Result {
+    func perform(
+        _ job: DecoderJob, on reader: ObjectReader, in drive: BucketName, maySkip: Bool = true
+    ) async throws -> Result {
+        let (key, now) = ("\(job.name) \(job.needs.rawValue)", self.environment.now)
+        let last = self.skipped.withLock { $0[key] }
+        let recent = last.flatMap { now < $0.until ? $0.lacking : nil }
+        // An old libheif refuses only some files.
+        if maySkip, let recent, recent != .heif { return Result(error: .missing(recent)) }
+        let result = try await self.attempt(job, on: reader, in: drive)
+        if let lacking = result.error?.awaits {
+            guard lacking != recent else { return result }
+            self.logger.info(
+                "files wait for a missing package", ["job": job.name, "package": lacking.title])
+            self.skipped.withLock { $0[key] = (lacking, now + Self.missingToolLifetime) }
+        } else if let error = result.error {
+            self.log(error, job: job.name, reader, in: drive)
+        }
+        return result
+    }
+
+    private func attempt(
+        _ job: DecoderJob, on reader: ObjectReader, in drive: BucketName
+    ) async throws -> Result {
         reader.mayStore = false
         let (size, end) = (reader.head.size, Self.videoEndBytes)
-        let bytes = try await reader.collect(0..<16)
-        if bytes.first == UInt8(ascii: "{"), size <= Item.maxSidecarBytes {
-            return .decoded([], .parse(sidecar: try await reader.collect(0..<size)))
+        let isVideo = job.name == FileFormat.Decoder.video.rawValue
+        guard isVideo || size <= self.maxFileBytes else {
+            return Result(
+                error: size > Self.largestFileBytes ? .failed(.tooLarge) : .lacksResources)
         }
-        let format = Self.signatures.first { bytes.dropFirst($0.offset).starts(with: $0.bytes) }?
-            .format
-        guard let format, format == .video || size <= Self.largestFileBytes else { return .skipped }
-        guard format == .video || size <= self.maxFileBytes else { return .blocked }
-        if let until = self.skippedUntil.withLock({ $0[format] }), self.environment.now < until {
-            return .blocked
-        }
-        let hasGap = format == .video && size > 2 * end
+        let hasGap = isVideo && size > 2 * end
         let ranges = hasGap ? [0..<end, size - end..<size] : [0..<size]
         let outcome = try await self.run(
-            [format.rawValue, "\(size)"], on: ranges, of: reader, in: drive,
-            outputBytes: Self.outputBytes, timeout: Self.timeout)
-        guard let (result, duration) = outcome else { return .failed }
-        switch result {
-        case .done(let records): return Self.parse(records)
-        case .invalidInput:
-            // The libraries fail in the same ways for damage as for a lack of memory.
-            guard self.processBytes >= Self.ampleProcessBytes else { return .blocked }
-            return .decoded([], MediaDetails())
+            [job.name, "\(job.number)"], on: ranges, of: reader, in: drive,
+            outputBytes: job.outputBytes, timeout: Self.timeout)
+        guard let outcome else { return Result(error: .timedOut) }
+        var result = Result()
+        switch outcome.result {
+        case .done(let records): result = Self.parse(records)
+        case .invalidInput: result.error = .failed(.damaged)
+        case .unsupported: result.error = .missing(.landlock)
         case .unavailable:
-            guard duration >= Self.quickFailure else { throw Self.failure }
-            return .failed
-        case .unsupported:
-            self.logger.info(
-                "no thumbnails for this format; libvips42, ffmpeg or Landlock is missing",
-                ["format": format.rawValue])
-            let until = self.environment.now + Self.missingToolLifetime
-            self.skippedUntil.withLock { $0[format] = until }
-            return .blocked
+            guard outcome.duration >= Self.quickFailure else { throw Self.failure }
+            result.error = .timedOut
         }
+        // The libraries fail in the same ways for damage as for a lack of memory.
+        if let failure = result.error?.failure, failure == .damaged || failure == .tooLarge,
+            self.processBytes < Self.ampleProcessBytes
+        {
+            result.error = .lacksResources
+        }
+        return result
+    }
+
+    private func log(
+        _ error: DecodeError, job: String, _ reader: ObjectReader, in drive: BucketName
+    ) {
+        let manifest = reader.head.manifest.description
+        self.logger.info(
+            "cannot decode a file",
+            ["drive": drive.text, "manifest": manifest, "job": job, "reason": error.message])
     }
 
     /// Runs a process on ranges of a file. The caller holds one of `slots`.
@@ -160,12 +221,15 @@ final class ThumbnailDecoder: Sendable {
         return result.map { ($0, self.environment.now - began) }
     }
 
-    /// Validates the output of the process, which the file may have taken over.
+    /// Parses the output of a process: tags and results, or `!REASON` and perhaps tags.
     private static func parse(_ records: [[UInt8]]) -> Result {
-        let images = Array(records.dropFirst())
-        guard let tags = records.first, images.count <= ThumbnailSize.allCases.count,
-            !images.contains(where: \.isEmpty)
-        else { return .decoded([], MediaDetails()) }
-        return .decoded(images, .parse(tags: tags))
+        let (first, rest) = (records.first ?? [], Array(records.dropFirst()))
+        guard first.first == UInt8(ascii: "!") else {
+            return Result(
+                records: rest, details: .parse(tags: first),
+                error: rest.isEmpty ? .failed(.damaged) : nil)
+        }
+        return Result(
+            details: .parse(tags: rest.first ?? []), error: DecodeError(refusal: first.dropFirst()))
     }
 }

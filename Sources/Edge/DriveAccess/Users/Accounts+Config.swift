@@ -17,6 +17,11 @@ extension Accounts {
     package func change(_ section: ConfigSection, _ changes: [String: String]) async throws {
         // The command checks this too, but can't carry values that are too long.
         if let problem = section.problem(with: changes) { throw problem }
+        if section.name == ConfigSection.search.name,
+            try await !self.cluster.hasReached(.secondRelease, by: self.deadline)
+        {
+            throw ConfigProblem("contents", "This can be changed once the upgrade is confirmed")
+        }
         let field = section.secretField?.name
         let secret = field.flatMap { changes[$0] } ?? ""
         var change = ChangeConfig(

@@ -4,7 +4,7 @@ import Gateway
 import HTTPSyntax
 import Primitives
 
-/// Serves thumbnails of images, PDFs and videos.
+/// Serves thumbnails of images, documents and videos.
 enum ThumbnailOperations {
     static func get(_ request: FilesRequest) async throws {
         let version = try request.version
@@ -33,8 +33,14 @@ enum ThumbnailOperations {
         _ file: FileReference, _ size: ThumbnailSize, version: VersionID?, _ request: FilesRequest
     ) async throws {
         let exchange = request.exchange
-        let thumbnail = try await request.drive(file.drive).thumbnail(
-            of: file.path, size: size, version: version, on: exchange.loop)
+        let thumbnail: FoundObject?
+        do {
+            thumbnail = try await request.drive(file.drive).thumbnail(
+                of: file.path, size: size, version: version, explains: true, on: exchange.loop)
+        } catch {
+            guard let reason = error as? DecodeError else { throw error }
+            throw Refusal(.notFound, code: "no-thumbnail", reason.message)
+        }
         guard let thumbnail else {
             throw Refusal(
                 .notFound, code: "no-thumbnail", "No thumbnail is available for this file")

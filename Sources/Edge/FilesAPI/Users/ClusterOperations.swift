@@ -64,6 +64,23 @@ enum ClusterOperations {
         await request.respond(.ok, DocumentList(status.problems.map { self.describe($0.check) }))
     }
 
+    /// Lists the packages that edges lack, with the number of files that wait for each.
+    static func listPackages(_ request: FilesRequest) async throws {
+        let (cluster, deadline) = (request.cluster, request.deadline)
+        var files: [UInt8: UInt64] = [:]
+        if try await cluster.hasReached(.secondRelease, by: deadline) {
+            for group in cluster.dataGroups {
+                let answer = try await cluster.query(
+                    AwaitedPackagesQuery(), in: group, freshness: .linearizable, deadline: deadline)
+                files.merge(answer.found?.files ?? [:]) { $0 &+ $1 }
+            }
+        }
+        let documents = DecoderPackage.allCases.compactMap { awaited in
+            files[awaited.rawValue].map { PackageDocument(name: awaited.title, files: $0) }
+        }
+        await request.respond(.ok, DocumentList(documents))
+    }
+
     /// Says what is left to set up. Like `getHealth`, it needs no recent sign-in.
     static func getSetup(_ request: FilesRequest) async throws {
         guard request.signedIn?.user.isAdministrator == true else { throw Refusal.notAdministrator }

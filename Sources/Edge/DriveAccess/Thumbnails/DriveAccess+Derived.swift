@@ -1,0 +1,147 @@
+import Catalog
+import IORuntime
+import ObjectAccess
+import Primitives
+import Synchronization
+
+/// A PDF or a text that is ready to be stored.
+struct DerivedContent: Sendable {
+    var bytes: [UInt8] = []
+    var filter: [UInt8] = []
+    var isTruncated = false
+}
+
+extension DriveAccess {
+    /// How often a request checks whether another has finished decoding.
+    static let attemptPollInterval: Duration = .milliseconds(20)
+    private static let derivedChunkBytes = 4 << 20
+
+    /// Returns whether the cluster can store a `Derivation`.
+    func canStoreDerivations() async throws -> Bool {
+        try await self.objects.metadata.hasReached(.secondRelease, deadline: self.stepDeadline)
+    }
+
+    /// Returns the stored result for `file`, or `nil` if it has no bytes. If it is missing, runs
+    /// `job` on `source`, and stores what `finish` returns for the output, or the failure.
+    ///
+    /// The caller has checked the right to read the file, and holds none of the decoder's slots.
+    ///
+    /// - Parameter deadline: How long to wait for a process.
+    /// - Throws: `DecodeError`, also for a failure that was stored earlier.
+    func derive(
+        _ kind: DerivedKind, of file: FoundObject, from source: FoundObject, by job: DecoderJob,
+        in drive: BucketName, on loop: any EventLoop, startingBy deadline: Instant,
+        finish: @escaping @Sendable ([UInt8]) async throws -> DerivedContent
+    ) async throws -> FoundObject? {
+        guard try await self.canStoreDerivations() else { throw DecodeError.upgrading }
+        let (shared, manifest) = (self.withoutRequest, file.head.manifest)
+        let query = DerivedQuery(kind, of: manifest, in: drive)
+        var found = try await self.query(query, deadline: self.stepDeadline)
+        if found == .missing {
+            let content = ThumbnailDecoder.Content(drive: drive, manifest: manifest, kind: kind)
+            try await shared.decodeOnce(content, on: loop, startingBy: deadline) {
+                try await shared.query(query, deadline: shared.stepDeadline) == .missing
+            } work: { slot in
+                // The slot is held until the output is stored, which bounds the memory of outputs.
+                let began = loop.now
+                defer { shared.release(slot, after: loop.now - began) }
+                let reader = try await shared.objects.read(
+                    source, in: drive, on: loop, deadline: shared.objects.callDeadline)
+                let result = try await shared.thumbnails.perform(job, on: reader, in: drive)
+                if let error = result.error, error.failure == nil { throw error }
+                var derived = DerivedContent()
+                if let output = result.records.first { derived = try await finish(output) }
+                try await shared.storeDerived(
+                    derived, as: kind, of: file, in: drive, on: loop,
+                    failure: result.error?.failure)
+            }
+            found = try await self.query(query, deadline: self.stepDeadline)
+        }
+        switch found {
+        case .stored(let object): return object
+        case .empty: return nil
+        case .failed(let failure): throw DecodeError.failed(failure)
+        case .noSpace: throw DecodeError.lacksResources
+        case .missing: throw ThumbnailDecoder.failure
+        }
+    }
+
+    /// Stores a result for a file, unless it has one or is gone.
+    ///
+    /// - Throws: `DecodeError.lacksResources` if the drive refuses it.
+    func storeDerived(
+        _ content: DerivedContent, as kind: DerivedKind, of file: FoundObject, in drive: BucketName,
+        on loop: any EventLoop, failure: DecodeFailure? = nil
+    ) async throws {
+        let derivation = Derivation(
+            revision: Coverage.currentRevision, failure: failure, isTruncated: content.isTruncated,
+            filter: content.filter)
+        let chunks = stride(from: 0, to: content.bytes.count, by: Self.derivedChunkBytes).map {
+            Array(content.bytes[$0...].prefix(Self.derivedChunkBytes))
+        }
+        let outcome = try await self.commitDerived(chunks, in: drive, on: loop) {
+            StoreDerived(
+                kind, of: file.head.manifest, in: drive, derivation: derivation, content: $0)
+        }
+        if outcome == .thumbnailUnusable { throw DecodeError.lacksResources }
+    }
+
+    /// Waits for a process, and runs `work` unless another request has stored the result.
+    ///
+    /// A request joins only an attempt that is running, never one that waits in another's queue.
+    func decodeOnce(
+        _ content: ThumbnailDecoder.Content, on loop: any EventLoop, startingBy deadline: Instant,
+        isMissing: @Sendable () async throws -> Bool,
+        work: @escaping @Sendable (FairBudget.Ticket) async throws -> Void
+    ) async throws {
+        let (decoder, slots) = (self.thumbnails, self.thumbnails.slots)
+        while true {
+            var hasJoined = false
+            while decoder.running.withLock({ $0.contains(content) }) {
+                guard loop.now < deadline, !Task.isCancelled, !TenantContext.current.isAbandoned()
+                else { throw OverloadError(.thumbnails) }
+                do { try await loop.sleep(for: Self.attemptPollInterval) } catch {}
+                hasJoined = true
+            }
+            if hasJoined, try await !isMissing() { return }
+            guard let slot = await slots.take(1, on: loop, by: deadline) else {
+                throw OverloadError(.thumbnails)
+            }
+            defer { slots.release(slot) }
+            guard decoder.running.withLock({ $0.insert(content).inserted }) else { continue }
+            defer { decoder.running.withLock { _ = $0.remove(content) } }
+            guard try await isMissing() else { return }
+            // The result is kept even if the client stops waiting for it.
+            return try await TenantContext.current.detached.run { try await work(slot) }
+        }
+    }
+
+    /// Releases a decoder's slot, and charges its time to the tenant.
+    func release(_ slot: FairBudget.Ticket, after duration: Duration) {
+        self.thumbnails.slots.release(slot, charging: Int(duration / .milliseconds(1)))
+    }
+
+    /// Writes the chunks of a result, if it has any, and submits the command that references them.
+    func commitDerived<C: Command>(
+        _ chunks: [[UInt8]], in drive: BucketName, on loop: any EventLoop,
+        _ command: (ObjectContent?) -> C
+    ) async throws -> StoreThumbnail.Outcome where C.Outcome == StoreThumbnail.Outcome {
+        if chunks.isEmpty {
+            return try await self.submit(command(nil), deadline: self.objects.callDeadline)
+        }
+        func store() async throws -> StoreThumbnail.Outcome {
+            let bucket = try await self.open(drive, deadline: self.objects.callDeadline)
+            let content = try await self.objects.bodies.write(
+                chunks: chunks, in: bucket, on: loop, deadline: self.stepDeadline)
+            return try await self.submit(command(content), deadline: self.objects.callDeadline)
+        }
+        let rule = self.objects.bodies.holderRule
+        let outcome = try await store()
+        guard outcome == .thumbnailUnusable else { return outcome }
+        // The group may have learned of a drain before this edge.
+        try await self.objects.bodies.agreeOnLayout(
+            for: drive, on: loop, by: self.objects.callDeadline)
+        guard self.objects.bodies.holderRule != rule else { return outcome }
+        return try await store()
+    }
+}
