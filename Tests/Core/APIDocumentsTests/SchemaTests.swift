@@ -40,6 +40,7 @@ import Testing
         "get /v1/teams/{name}": TeamDocument.self,
         "post /v1/teams/{name}/drives": NameDocument.self,
         "get /v1/cluster/setup": SetupDocument.self,
+        "get /v1/cluster/packages": DocumentList<PackageDocument>.self,
         "get /v1/cluster/health": DocumentList<HealthDocument>.self,
         "get /v1/cluster": ClusterDocument.self,
         "get /v1/edges": EdgesDocument.self,

@@ -18,6 +18,8 @@ import Wire
             "row 182", "command 157 ", "user-lock 200 ", "folder-mode 92 ",
             "audited ", "settings-changed ", "awaited-job ", "owner-only-item ",
             "named-claims ",
+            "command 247 ", "command 248 ", "query 247 ", "query 248 ", "row 190", "row 191",
+            "derived ",
         ],
     ]
 
@@ -54,6 +56,7 @@ import Wire
         formats.append(Self.format("user-lock", DriveSamples.userLock.encoded))
         formats.append(Self.format("folder-mode", DriveSamples.folderMode.encoded))
         formats += try Self.extendedFormats()
+        formats += try DerivedTests.extendedSamples().map { Self.format("derived", $0) }
         formats += results.map { Self.format("result", Array($0.bytes)) }
         formats += CatalogFormatTests.queries.map { Self.format("query", $0.encoded) }
         formats += try CatalogFormatTests.answers().map { Self.format("answer", $0.encoded) }

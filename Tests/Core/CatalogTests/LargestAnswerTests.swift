@@ -189,7 +189,7 @@ private final class LargestAnswers {
         Inbox Item LoginApproval Manifest MasterKeys Mounts Object RepairLedger Restore
         Session Slot Team Thumbnail TwoFactor Upload UploadPreflight UploadReceipt User UserSession
         Vacancy Version FormerLayout BatchPreflight Config Webhook ACMEState
-        ItemRole MailToken Fingerprint ChunkIDs
+        ItemRole MailToken Fingerprint ChunkIDs Derived AwaitedPackages
         MediaDetails IdentityClaim ChunkSizes
         """.split(whereSeparator: \.isWhitespace).map { "\($0)Query" }
 

@@ -189,6 +189,7 @@ struct SlotMoveGroups {
             try world.change(world.put(path("\(folder)/a"), size: size, createsParents: true))
         }
         try world.send(world.storeThumbnail(of: path("\(folder)/a")))
+        try world.send(world.storeDerived(.text, of: "\(folder)/a"))
         try world.change(world.put(path("\(folder)/b")))
         try world.change(world.delete(path("\(folder)/b")))
         try world.change(world.put(path("\(folder)/c.jpg")))

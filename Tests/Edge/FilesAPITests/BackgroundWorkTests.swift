@@ -111,16 +111,31 @@ import Testing
         }
     }
 
-    @Test func `files wait for a missing tool, and are done once it is installed`() throws {
+    @Test func `a file that only has a video's name says why, and waits for no package`() throws {
         try APIClient.run(nodeCount: 1) { _, ben in
+            ben.testbed[0].hasTools = false
+            let id = try await ben.create("ben/a.mts", "export const a = 1")
+            try await Self.drain("ben", ben)
+            let refusal = try await ben.expect(404, "GET files/\(id)/thumbnail").text
+            expectTrue(refusal.contains("format isn't supported"))
+        }
+    }
+
+    @Test func `files wait for a missing tool, and are done once it is installed`() throws {
+        try APIClient.run(nodeCount: 1) { ada, ben in
             ben.testbed[0].hasTools = false
             let ids = try await Self.upload(2, to: "ben", ben)
             try await ben.wait(.seconds(15))
             try await ben.get("drives/ben/backlog").has(["thumbnails": 0, "blocked": 2])
             let metrics = try ben.testbed.node(0).registry.exposition
             expectTrue(metrics.contains("\nholdfast_work_blocked_files 2\n"))
+            let packages = try await ada.get("cluster/packages").list("packages")
+            expectTrue(packages.count == 1 && packages[0]["files"] == 2)
+            let refusal = try await ben.expect(404, "GET files/\(ids[0])/thumbnail").text
+            expectTrue(refusal.contains("install"))
             ben.testbed[0].hasTools = true
             try await Self.drain("ben", ben)
+            expectTrue(try await ada.get("cluster/packages").list("packages").isEmpty)
             try await Self.expectThumbnails(ids, ben)
         }
     }

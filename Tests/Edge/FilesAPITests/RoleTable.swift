@@ -128,6 +128,7 @@ enum RoleTable {
         Row("POST teams/<crew>/drives", #"{"name": "<new>"}"#, admins, 201),
         Row("GET cluster", admins),
         Row("GET cluster/health", admins),
+        Row("GET cluster/packages", admins),
         Row("GET cluster/setup", admins),
         Row(
             "PATCH cluster/setup", #"{"saved_master_key": "000102030405060708090a0b0c0d0e0f"}"#,
