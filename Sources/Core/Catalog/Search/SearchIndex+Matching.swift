@@ -4,9 +4,14 @@ extension SearchIndex {
     /// The best matches after a query's cursor.
     struct Matches {
         fileprivate(set) var best: [SearchPosition.Key] = []
-        /// The number of matches, including those before the cursor.
+        /// The number of matches, including those before the cursor. Candidates don't count.
         var total = 0
         var months: [UInt32: UInt32] = [:]
+        /// The files that share a photo's place in a timeline.
+        var companions: [ItemNumber: [ItemNumber]] = [:]
+        var withLocation: UInt64 = 0
+        var undecoded: UInt64 = 0
+        fileprivate(set) var content = ContentStatus()
         fileprivate(set) var hasMore = false
         /// The worst match that is known to be needed, once there are more than enough.
         private var cutoff: SearchPosition.Key?
@@ -27,8 +32,10 @@ extension SearchIndex {
 
     /// Scans all entries. The index must be up to date.
     ///
-    /// - Parameter tops: The items that the user may read with everything below them.
-    func matches(of query: SearchQuery, below tops: [ItemNumber]) -> Matches {
+    /// - Parameters:
+    ///   - tops: The items that the user may read with everything below them.
+    ///   - withTexts: Whether to find candidates too, which get rank 0.
+    func matches(of query: SearchQuery, below tops: [ItemNumber], withTexts: Bool) -> Matches {
         let (options, limit) = (query.options, query.limit)
         let matcher = NameMatcher(options.text)
         let types = options.types.reduce(options.types.isEmpty ? ~0 : 0) { $0 | 1 << $1.rawValue }
@@ -37,6 +44,8 @@ extension SearchIndex {
         )
         let after = query.after?.key
         let includesAfter = query.after.map { $0.drive < query.drive } ?? false
+        // The same in all drives, also in one whose texts aren't indexed.
+        let minNameRank: UInt8 = query.searchesContents ? 1 : 0
         var paths = VisiblePaths(self, matcher, query, tops)
 
         var matches = Matches()
@@ -54,11 +63,20 @@ extension SearchIndex {
                 if entry.parent != folder.position {
                     folder = (entry.parent, paths.words(below: entry.parent, names))
                 }
-                let name = UnsafeBufferPointer(rebasing: names[entry.name])
-                guard folder.words != nil || (query.includesTops && paths.isTop[position]),
-                    let rank = matcher.rank(of: name, inherited: folder.words ?? 0)
+                // This comes first, so that a hidden file's words can't affect the answer.
+                guard folder.words != nil || (query.includesTops && paths.isTop[position])
                 else { continue }
-                matches.total += 1
+                let isCandidate =
+                    withTexts
+                    ? self.texts.mayContain(query.tokens, in: entry, &matches.content) : false
+                let name = UnsafeBufferPointer(rebasing: names[entry.name])
+                var rank: UInt8 = 0
+                if let nameRank = matcher.rank(of: name, inherited: folder.words ?? 0) {
+                    rank = minNameRank + nameRank
+                    matches.total += 1
+                } else if !isCandidate {
+                    continue
+                }
                 let key = SearchPosition.Key(
                     rank: options.order == .relevance ? rank : 0, milliseconds: date,
                     number: entry.number)

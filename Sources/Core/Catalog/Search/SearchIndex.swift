@@ -14,6 +14,8 @@ struct SearchIndex: Sendable {
         var nameStart: UInt32 = 0
         var nameCount: UInt16 = 0
         var type = ItemType.other
+        /// The position in the `TextIndex`, or one of its constants.
+        var text = TextIndex.noText
         var modified: Int64 = 0
         var updated: Int64 = 0
         /// The position in `PhotoIndex.files`.
@@ -57,14 +59,19 @@ struct SearchIndex: Sendable {
     /// A stack. The index is consistent only while it is empty.
     private var scans: [Scan] = []
     private(set) var photos = PhotoIndex()
+    private(set) var texts = TextIndex()
 
-    var sizeBytes: Int {
+    var sizeBytes: Int { self.requiredBytes + self.texts.sizeBytes }
+
+    /// The size without the filters, which give way to names.
+    private var requiredBytes: Int {
         1_024 + self.entries.count * Self.bytesPerItem + self.names.count + self.photos.sizeBytes
     }
 
     /// Brings the index up to date, or as far as the limits allow.
     mutating func update(
-        from drive: DriveView, withDatesTaken: Bool, within limits: SearchCache.Limits
+        from drive: DriveView, withDatesTaken: Bool, withTexts: Bool,
+        within limits: SearchCache.Limits
     ) throws(StoreError) -> SearchPage.Status {
         guard let root = try drive.item(.root), let sums = root.sums, let row = try drive.row()
         else { throw .corrupt("drive \(drive.name) has no root") }
@@ -81,12 +88,23 @@ struct SearchIndex: Sendable {
         var rowsLeft = limits.rowsPerQuery
         while true {
             if self.scans.isEmpty { self.store(root, in: Entry.detached) }
+            if self.texts.count > 0,
+                self.sizeBytes > limits.indexBytes || self.texts.count > 2 * self.entries.count
+            {
+                self.texts.removeAll(from: &self.entries)
+            }
             guard self.sizeBytes <= limits.indexBytes else { return .tooLarge }
             guard var scan = self.scans.popLast() else { break }
             guard try self.read(&scan, from: drive, &rowsLeft) else {
                 self.scans.append(scan)
                 return .indexing
             }
+        }
+        if withTexts {
+            // Without a margin, each new name would displace all filters.
+            let maxBytes = (limits.indexBytes - self.requiredBytes) / 8 * 7
+            guard try self.texts.update(&self.entries, from: drive, maxBytes: maxBytes, &rowsLeft)
+            else { return .indexing }
         }
         guard withDatesTaken else { return .ready }
         let isDone = try self.photos.update(self.entries, names: self.names, from: drive, &rowsLeft)
@@ -118,6 +136,11 @@ struct SearchIndex: Sendable {
         entry.type = ItemType(of: item)
         (entry.modified, entry.updated) = (item.modified.milliseconds, item.updated.milliseconds)
         if let manifest = item.file?.head.manifest.version {
+            if !WorkKind.text.applies(to: item) {
+                entry.text = TextIndex.noText
+            } else if entry.text == TextIndex.noText || entry.content != manifest {
+                entry.text = TextIndex.unread
+            }
             entry.content = manifest
             self.photos.store(item, at: position, &entry)
         } else if entry.content < item.change {

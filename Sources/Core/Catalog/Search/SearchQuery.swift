@@ -1,3 +1,4 @@
+import Formats
 import OrderedStorage
 import Primitives
 import Wire
@@ -5,6 +6,8 @@ import Wire
 /// Returns one page of the items in a drive that match a search, from the drive's `SearchIndex`.
 @Wire public struct SearchQuery: Query {
     public static let rules = QueryRules(tag: 75, mayAnswerFromMemory: false)
+    /// The most candidates on a page. The edge must read the text of each.
+    private static let maxCandidates = 64
 
     @Label("_") public let options: SearchOptions
     /// The items to search below, at most `CatalogLimits.mountsPerUser`. Those that the subject
@@ -19,8 +22,15 @@ import Wire
     @Limit(CatalogLimits.listPage) public var limit: Int = CatalogLimits.listPage
     /// The folders that a timeline leaves out, except for `tops` below them.
     @Limit(PhotoFolders.maxCount) public var excluded: [ItemNumber] = []
+    /// The keyed hashes of the words to find in contents, if the order is by relevance. Files whose
+    /// filters have them all follow the matching names, as *candidates*. Like `pairsPhotos`, it
+    /// needs `ClusterVersion.secondRelease`.
+    @Limit(WordQuery.maxTerms) public var tokens: [UInt64] = []
+    /// Whether a timeline has one result for a photo and its video or raw file.
+    public var pairsPhotos = false
 
     public var slot: Slot? { self.drive.slot }
+    var searchesContents: Bool { !self.tokens.isEmpty && self.options.order == .relevance }
 
     /// Answers without keeping the index, which suffices only for a small drive.
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<SearchPage> {
@@ -42,25 +52,47 @@ import Wire
         guard !readable.isEmpty else { return .absent }
 
         let isTimeline = self.options.order == .taken
+        var isOff = false
+        if self.searchesContents, let coverage = try drive.row()?.derived.coverage {
+            isOff = coverage.revision > 0 && !coverage.indexesText
+        }
+        let withTexts = self.searchesContents && !isOff
         var index = cache.take(self.drive)
         var page = SearchPage()
         page.status = try index.update(
-            from: drive, withDatesTaken: isTimeline, within: cache.limits)
+            from: drive, withDatesTaken: isTimeline, withTexts: withTexts, within: cache.limits)
         defer { cache.put(index, of: self.drive) }
         guard page.status == .ready else { return .found(page) }
 
         let tops = self.tops.filter { readable[$0] != nil }
         let matches =
             isTimeline
-            ? index.timeline(of: self, below: tops) : index.matches(of: self, below: tops)
+            ? index.timeline(of: self, below: tops)
+            : index.matches(of: self, below: tops, withTexts: withTexts)
         (page.total, page.months) = (matches.total, matches.months)
+        page.content = matches.content
+        page.content.isOff = isOff
+        if self.pairsPhotos {
+            (page.withLocation, page.undecoded) = (matches.withLocation, matches.undecoded)
+        }
         view.charge(rows: index.entries.count / SearchIndex.entriesPerRow)
+        page.results = try self.results(for: matches, in: drive, readable)
+        return .found(page)
+    }
+
+    /// Reads the items of as many matches as fit on a page.
+    private func results(
+        for matches: SearchIndex.Matches, in drive: DriveView, _ readable: [ItemNumber: ItemAccess]
+    ) throws(StoreError) -> Page<SearchResult, SearchPosition> {
+        let view = drive.view
+        var page = Page<SearchResult, SearchPosition>()
         var budget = PageBudget(self.limit, in: view)
+        var candidatesLeft = Self.maxCandidates
         var paths: [ItemNumber: [Item]] = [:]
         for key in matches.best {
-            guard !budget.isSpent else { return .found(page) }
+            guard !budget.isSpent, candidatesLeft > 0 else { return page }
             let position = SearchPosition(key: key, drive: self.drive)
-            page.results.next = position
+            page.next = position
             guard let item = try drive.item(key.number) else { continue }
             if paths[item.folder] == nil { paths[item.folder] = try drive.folders(above: item) }
             guard let folders = paths[item.folder],
@@ -68,13 +100,24 @@ import Wire
             else { continue }
             var result = SearchResult(
                 located: LocatedItem(item, in: folders, for: access), position: position)
-            if isTimeline, let manifest = item.file?.head.manifest {
+            if self.options.order == .taken, let manifest = item.file?.head.manifest {
                 result.details = try view.thumbnails(of: manifest, in: self.drive)?.details
             }
-            budget.step(adding: result, to: &page.results.items)
+            for number in matches.companions[key.number] ?? [] {
+                guard let companion = try drive.item(number) else { continue }
+                result.companions.append(LocatedItem(companion, in: folders, for: access))
+            }
+            if self.searchesContents, key.rank == 0 {
+                guard let file = item.file?.head, let row = try drive.textRow(of: file.manifest)
+                else { continue }
+                result.text = try FoundObject(
+                    row.head ?? file, in: self.drive, withManifest: true, view)
+                candidatesLeft -= 1
+            }
+            budget.step(adding: result, to: &page.items)
         }
-        if !matches.hasMore { page.results.next = nil }
-        return .found(page)
+        if !matches.hasMore { page.next = nil }
+        return page
     }
 }
 
@@ -91,10 +134,28 @@ import Wire
     /// Unless it is `.ready`, the page is empty.
     public fileprivate(set) var status: Status = .ready
     public fileprivate(set) var results = Page<SearchResult, SearchPosition>()
-    /// The number of results on all pages.
+    /// The number of results on all pages, without candidates.
     @Limit(Int.max) public fileprivate(set) var total = 0
     /// A timeline's `total` by month. January 2015 is 201501.
     @Limit(200 * 12) public fileprivate(set) var months: [UInt32: UInt32] = [:]
+    /// Only for a query with `tokens`.
+    public fileprivate(set) var content = ContentStatus()
+    /// The number of photos that contain a location. Only for a query with `pairsPhotos`.
+    public fileprivate(set) var withLocation: UInt64 = 0
+    /// Likewise, the number of those for which that isn't known yet.
+    public fileprivate(set) var undecoded: UInt64 = 0
+}
+
+/// What a search in contents has left out, among the files that the user may read.
+@Wire public struct ContentStatus: WireMessage, Equatable {
+    /// The number of files whose text hasn't been extracted yet.
+    public var unindexed: UInt64 = 0
+    /// The number of files with more text than `PlainText.maxBytes`.
+    public var truncated: UInt64 = 0
+    /// Whether a file's filter didn't fit in memory, or its text couldn't be read.
+    public var isLimited = false
+    /// Whether only names were searched.
+    public var isOff = false
 }
 
 @Wire public struct SearchResult: WireMessage, Equatable {
@@ -102,6 +163,10 @@ import Wire
     public let position: SearchPosition
     /// Only in a timeline, and once the file is decoded.
     public fileprivate(set) var details: MediaDetails?
+    /// A candidate's text, which may turn out not to match.
+    public fileprivate(set) var text: FoundObject?
+    /// A photo's video or raw file.
+    @Limit(3) public fileprivate(set) var companions: [LocatedItem] = []
 }
 
 /// A result's position among the results from all drives. Lesser positions come first.
