@@ -2384,7 +2384,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/search:
     get:
-      summary: Search the user's drive, shares and team drives by name, type and date
+      summary: Search the user's drive, shares and team drives by name, contents, type and date
       description: |
         Recent files are `type=file&order=updated`.
         Declined shares and the trash are left out.
@@ -2393,6 +2393,12 @@ paths:
           in: query
           schema: {type: string, maxLength: 255}
           description: Words that the name or its visible folders must contain, in any order. Case and accents are ignored
+        - name: content
+          in: query
+          schema: {type: boolean, default: false}
+          description: >
+            With `order=relevance`, files whose text has all the words follow the matching names, newest first. Quotes
+            enclose a phrase. Each of these results has a `snippet`, and is audited as a read
         - name: type
           in: query
           schema: {type: string}
@@ -2413,7 +2419,7 @@ paths:
         - {$ref: "#/components/parameters/cursor"}
       responses:
         "200":
-          description: One page of results. All pages but the last are full
+          description: One page of results. It may be short or empty, and still have a `next_cursor`
           content:
             application/json:
               schema:
@@ -2421,7 +2427,7 @@ paths:
                 required: [files, total, next_cursor, unavailable, indexing]
                 properties:
                   files: {type: array, items: {$ref: "#/components/schemas/File"}}
-                  total: {type: integer, description: The number of results on all pages}
+                  total: {type: integer, description: The number of results on all pages that were not found by their contents}
                   next_cursor: {type: string, nullable: true}
                   unavailable:
                     type: array
@@ -2431,6 +2437,7 @@ paths:
                     type: array
                     items: {type: string}
                     description: Those in `unavailable` whose index is being built. Repeat the request to continue
+                  content: {$ref: "#/components/schemas/ContentStatus"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/photos:
     get:
@@ -2463,6 +2470,7 @@ paths:
                   next_cursor: {type: string, nullable: true}
                   unavailable: {type: array, items: {type: string}}
                   indexing: {type: array, items: {type: string}}
+                  content: {$ref: "#/components/schemas/ContentStatus"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/photos/months:
     get:
@@ -4219,6 +4227,17 @@ components:
         color: {type: string, description: The average color in the hexadecimal notation of CSS}
         duration_ms: {type: integer}
         camera: {type: string}
+        has_location: {type: boolean, description: Present if it contains the location where it was taken}
+        companions: {type: array, items: {$ref: "#/components/schemas/File"}, description: The video or raw file of the same photo}
+    ContentStatus:
+      type: object
+      description: What was left out of the files that the user can read. Only in a search for words with `content=true`
+      required: [searched, unindexed, truncated, limited]
+      properties:
+        searched: {type: boolean, description: False if search in contents is turned off or awaits an upgrade}
+        unindexed: {type: integer, description: The number of files that are not indexed yet}
+        truncated: {type: integer, description: The number of files that were searched only in their first MiB of text}
+        limited: {type: boolean, description: Whether the index did not fit in memory or a text could not be read}
     Entry:
       type: object
       description: A file or folder, with the requested members
@@ -4226,6 +4245,15 @@ components:
         id: {type: string}
         kind: {type: string, enum: [file, folder, link]}
         name: {type: string}
+        snippet:
+          type: array
+          description: The text around the words, if a search found the file by its contents. Escape it for display
+          items:
+            type: object
+            required: [text, match]
+            properties:
+              text: {type: string}
+              match: {type: boolean}
         path:
           type: string
           description: >-

@@ -85,6 +85,21 @@ import Primitives
     public let nextCursor: String?
     public let unavailable: [String]
     public let indexing: [String]
+    @Omittable public var content: Content?
+
+    /// What a search in contents has left out.
+    @Memberwise public struct Content: APIDocument {
+        public let searched: Bool
+        public let unindexed: Int
+        public let truncated: Int
+        public let limited: Bool
+    }
+
+    /// A part of a result's snippet.
+    @Memberwise public struct Piece: APIDocument {
+        public let text: String
+        public let match: Bool
+    }
 }
 
 /// The number of photos in each month, newest first.

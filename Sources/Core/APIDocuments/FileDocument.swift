@@ -9,7 +9,7 @@ public struct FileDocument: CustomJSON, Equatable {
     public enum Field: String, CaseIterable, Sendable {
         case id, kind, name, path, size, owner, status, change, role
         case executable, files, folders, shared, children
-        case width, height, color, camera, included
+        case width, height, color, camera, included, companions, snippet
         case fingerprint, sha256, chunks
         case fingerprintStatus = "fingerprint_status"
         case uploadID = "upload_id"
@@ -20,6 +20,7 @@ public struct FileDocument: CustomJSON, Equatable {
         case mimeType = "mime_type"
         case contentHash = "content_hash"
         case hasLinks = "has_links"
+        case hasLocation = "has_location"
         case ownerOnly = "owner_only"
         case createdAt = "created_at"
         case updatedAt = "updated_at"
@@ -92,6 +93,10 @@ public struct FileDocument: CustomJSON, Equatable {
     public var modified: Timestamp? { Self.time(self[.modifiedAt]) }
     public var isExecutable: Bool { self.value(.executable) == .bool(true) }
     public var isOwnerOnly: Bool { self.value(.ownerOnly) == .bool(true) }
+    /// The text around the words, if a search found the file by its contents.
+    public var snippet: [SearchDocument.Piece]? {
+        self.value(.snippet).flatMap { [SearchDocument.Piece](json: $0) }
+    }
 
     public static func time(_ text: String?) -> Timestamp? {
         text.flatMap(ISOTime.nanoseconds).map { Timestamp(milliseconds: $0 / 1_000_000) }

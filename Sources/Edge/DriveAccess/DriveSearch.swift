@@ -1,5 +1,6 @@
 import Catalog
 import ClusterClient
+import Formats
 import IORuntime
 import ObjectAccess
 import Primitives
@@ -9,11 +10,16 @@ package struct DriveSearch: Sendable {
     /// One page of merged results.
     package struct Page: Sendable {
         package fileprivate(set) var results: [SearchResult] = []
-        /// The number of results on all pages.
+        /// The number of results on all pages, except those that were found by their contents.
         package fileprivate(set) var total = 0
         /// See `SearchPage.months`.
         package fileprivate(set) var months: [UInt32: UInt32] = [:]
-        /// Where the next page begins, or `nil` if this is the last one.
+        /// See `SearchPage.withLocation` and `SearchPage.undecoded`.
+        package fileprivate(set) var withLocation: UInt64 = 0
+        package fileprivate(set) var undecoded: UInt64 = 0
+        /// What a search in contents has left out, or `nil` for any other search.
+        package fileprivate(set) var content: ContentStatus?
+        /// Where the next page begins, or `nil` after the last one. Pages may be empty.
         package fileprivate(set) var next: SearchPosition?
         /// The drives that are missing from the results. A team's name stands for its drives and
         /// shares if those couldn't be listed.
@@ -21,6 +27,15 @@ package struct DriveSearch: Sendable {
         /// Those among `unavailable` whose index is still being built.
         package fileprivate(set) var indexing: Set<BucketName> = []
         fileprivate var failure: (any Error)?
+        fileprivate var snippets: [DriveItem: [String]] = [:]
+        /// Whether the queries use the formats of `ClusterVersion.secondRelease`.
+        fileprivate var isExtended = false
+
+        /// Returns the text around the words if a result was found by its contents. The pieces at
+        /// odd indexes are matches.
+        package func snippet(of result: SearchResult) -> [String]? {
+            self.snippets[DriveItem(result.located.item.number, in: result.position.drive)]
+        }
     }
 
     /// How long to wait for a group, which allows for an election.
@@ -40,6 +55,8 @@ package struct DriveSearch: Sendable {
     package var limit = CatalogLimits.listPage
     /// Where a timeline looks, instead of everywhere.
     package var folders: PhotoFolders?
+    /// Set if the search includes contents.
+    private var snippets: Snippets?
 
     package init(_ options: SearchOptions, for subject: Subject, _ drives: DriveAccess) {
         self.options = options
@@ -47,14 +64,28 @@ package struct DriveSearch: Sendable {
         self.drives = drives
     }
 
+    /// Makes a search by relevance also find the words in files, after those in names. Each such
+    /// result is audited as a read.
+    ///
+    /// - Throws: `OverloadError` if there is no memory for reading texts.
+    package mutating func includeContents(
+        reserving memory: RequestMemory, on loop: any EventLoop
+    ) async throws {
+        let words = WordQuery(self.options.text)
+        guard self.options.order == .relevance, !words.terms.isEmpty else { return }
+        try await memory.reserve(forDocumentOf: Snippets.memoryBytes, growth: 0)
+        self.snippets = Snippets(words: words, drives: self.drives, loop: loop)
+    }
+
     /// Searches below one folder.
     ///
     /// - Throws: The errors of `DriveAccess` if the first query is refused or fails.
     package func page(below folder: DriveItem, deadline: Instant) async throws -> Page {
-        var page = Page()
+        var page = await self.emptyPage(deadline)
         let query = self.query(below: [folder.number], in: folder.drive)
-        page.add(try await self.answer(query, deadline), of: folder.drive, limit: self.limit)
-        return page
+        let answer = try await self.answer(query, isExtended: page.isExtended, deadline)
+        page.add(answer, of: folder.drive, limit: self.limit)
+        return await self.checkingCandidates(of: page, deadline)
     }
 
     /// Searches the user's own drive, their teams' drives, and all shares that they haven't
@@ -62,7 +93,8 @@ package struct DriveSearch: Sendable {
     ///
     /// - Throws: On overload, or if a drive failed and the others have no results.
     package func page(deadline: Instant) async throws -> Page {
-        var page = Page()
+        var page = await self.emptyPage(deadline)
+        let isExtended = page.isExtended
         var tops: [BucketName: [ItemNumber]] = [:]
         var titles: [BucketName: String] = [:]
         for top in try await self.tops(deadline, &page, &titles) {
@@ -82,7 +114,7 @@ package struct DriveSearch: Sendable {
             rest = rest.dropFirst(batch.count)
             let answers = await batch.concurrentResults(limit: DriveAccess.maxCalls) {
                 query in
-                try await self.answer(query, deadline)
+                try await self.answer(query, isExtended: isExtended, deadline)
             }
             for (query, answer) in zip(batch, answers) {
                 switch answer {
@@ -93,6 +125,37 @@ package struct DriveSearch: Sendable {
             }
         }
         if let failure = page.failure, page.results.isEmpty { throw failure }
+        return await self.checkingCandidates(of: page, deadline)
+    }
+
+    private func emptyPage(_ deadline: Instant) async -> Page {
+        var page = Page()
+        guard self.snippets != nil || self.options.order == .taken else { return page }
+        // During an upgrade this asks group 0, which names and photos must not depend on.
+        do {
+            page.isExtended = try await self.drives.objects.metadata.hasReached(
+                .secondRelease, deadline: self.groupDeadline(deadline))
+        } catch { page.isExtended = false }
+        if self.snippets != nil { page.content = ContentStatus(isOff: !page.isExtended) }
+        return page
+    }
+
+    /// Keeps the candidates whose text matches. The page ends with the last one that was checked.
+    private func checkingCandidates(of page: Page, _ deadline: Instant) async -> Page {
+        let candidates = page.results.filter { $0.text != nil }
+        guard let snippets, !candidates.isEmpty else { return page }
+        let checked = await snippets.check(candidates, deadline: deadline)
+        var page = page
+        page.results.removeAll { $0.text != nil }
+        if checked.count < candidates.count { page.next = candidates[checked.count - 1].position }
+        for (candidate, outcome) in zip(candidates, checked) {
+            if case .failure = outcome { page.content?.isLimited = true }
+            guard case .success(let snippet?) = outcome else { continue }
+            let (item, drive) = (candidate.located.item, candidate.position.drive)
+            page.results.append(candidate)
+            page.snippets[DriveItem(item.number, in: drive)] = snippet
+            self.drives.reads.note(item, in: drive, by: self.subject, on: snippets.loop)
+        }
         return page
     }
 
@@ -162,7 +225,16 @@ package struct DriveSearch: Sendable {
     }
 
     /// Repeats a query while the drive's index is being built.
-    private func answer(_ query: SearchQuery, _ deadline: Instant) async throws -> SearchPage {
+    private func answer(_ query: SearchQuery, isExtended: Bool, _ deadline: Instant) async throws
+        -> SearchPage
+    {
+        var query = query
+        query.pairsPhotos = isExtended && self.options.order == .taken
+        if isExtended, let snippets {
+            let bucket = try await self.drives.open(
+                query.drive, deadline: self.groupDeadline(deadline))
+            query.tokens = WordKey(bucket).tokens(of: snippets.words.terms)
+        }
         let end = self.drives.environment.now + self.indexingTimeout
         var page = try await self.drives.query(query, deadline: self.groupDeadline(deadline))
         for _ in 0..<Self.maxIndexingSteps {
@@ -198,5 +270,11 @@ extension DriveSearch.Page {
         self.next = end
         self.total += page.total
         self.months.merge(page.months, uniquingKeysWith: &+)
+        self.withLocation &+= page.withLocation
+        self.undecoded &+= page.undecoded
+        self.content?.unindexed &+= page.content.unindexed
+        self.content?.truncated &+= page.content.truncated
+        if page.content.isLimited { self.content?.isLimited = true }
+        if page.content.isOff { self.content?.isOff = true }
     }
 }

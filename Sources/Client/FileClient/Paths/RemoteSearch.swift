@@ -1,7 +1,7 @@
 import APIDocuments
 import Primitives
 
-/// A search by name in everything that the user can open.
+/// A search in everything that the user can open.
 package struct RemoteSearch: Sendable {
     /// How long to wait for a large drive to be indexed.
     private static let maxWaitSeconds = 30
@@ -18,7 +18,7 @@ package struct RemoteSearch: Sendable {
     /// Passes each page of results to `show`, and stops if that returns `false`.
     ///
     /// - Returns: The drives that could not be searched.
-    package func run(show: ([FileDocument]) -> Bool) async throws(FileClientError) -> [String] {
+    package func run(show: (SearchDocument) -> Bool) async throws(FileClientError) -> [String] {
         var unavailable: Set<String> = []
         for second in 0...Self.maxWaitSeconds {
             var hasBegun = false
@@ -28,7 +28,7 @@ package struct RemoteSearch: Sendable {
                 guard hasBegun || !isIndexing || second == Self.maxWaitSeconds else { return false }
                 hasBegun = true
                 unavailable.formUnion(page.unavailable)
-                return show(page.files)
+                return show(page)
             }
             if hasBegun { break }
             try await self.drives.edges.pause(.seconds(1))

@@ -7,10 +7,14 @@ import HTTPSyntax
 import Primitives
 import Wire
 
-/// Finds files and folders by name, type and date. Recent files are a search too.
+/// Finds files and folders by name, contents, type and date. Recent files are a search too.
 enum SearchOperations {
     static func search(_ request: FilesRequest) async throws {
-        let search = try self.prepare(try self.options(of: request), for: request)
+        var search = try self.prepare(try self.options(of: request), for: request)
+        if try request.flag("content") {
+            try await search.includeContents(
+                reserving: request.exchange.memory, on: request.exchange.loop)
+        }
         let page: DriveSearch.Page
         if let id = request.parameter("folder") {
             let folder = try FileReference(id: id, field: "folder")
@@ -18,7 +22,15 @@ enum SearchOperations {
         } else {
             page = try await search.page(deadline: request.deadline)
         }
-        let files = page.results.map { FileDocument.make($0.located, in: $0.position.drive) }
+        let files = page.results.map { (result) -> FileDocument in
+            var file = FileDocument.make(result.located, in: result.position.drive)
+            guard let snippet = page.snippet(of: result) else { return file }
+            let pieces = snippet.enumerated().filter { !$0.element.isEmpty }.map {
+                SearchDocument.Piece(text: $0.element, match: !$0.offset.isMultiple(of: 2))
+            }
+            file.add(.snippet, pieces.json)
+            return file
+        }
         await self.respond(to: request, with: files, of: page)
     }
 
@@ -36,10 +48,15 @@ enum SearchOperations {
     static func respond(
         to request: FilesRequest, with files: [FileDocument], of page: DriveSearch.Page
     ) async {
-        let document = SearchDocument(
+        var document = SearchDocument(
             files: files, total: Int(page.total), nextCursor: page.next?.cursorText,
             unavailable: page.unavailable.sorted().map(\.text),
             indexing: page.indexing.sorted().map(\.text))
+        document.content = page.content.map {
+            SearchDocument.Content(
+                searched: !$0.isOff, unindexed: Int(clamping: $0.unindexed),
+                truncated: Int(clamping: $0.truncated), limited: $0.isLimited)
+        }
         await request.respond(.ok, document)
     }
 

@@ -139,6 +139,12 @@ package indirect enum SearchCondition: Equatable {
         return Self.operands(of: element).reduce(own) { $0 + Self.cost(of: $1) }
     }
 
+    /// What a user typed into a search box, if the condition is only that a name contains it.
+    var typedText: String? {
+        guard case .compares(.like, property: "displayname", let pattern) = self else { return nil }
+        return pattern.text == "%\(self.namePart)%" ? self.namePart : nil
+    }
+
     // MARK: Optimizations
 
     /// A substring that every matching name contains, or the empty string.

@@ -7,8 +7,8 @@ import ObjectAccess
 import Primitives
 import WebDAV
 
-/// `SEARCH`, `REPORT` and unified search: by name, by date and type for galleries, and for
-/// favorites.
+/// `SEARCH`, `REPORT` and unified search: by name and contents, by date and type for galleries,
+/// and for favorites.
 enum SearchMethods {
     static let method = Method("SEARCH")
     private static let maxFiles = 5_000
@@ -115,12 +115,13 @@ enum SearchMethods {
 
     private static func entry(_ found: TreeSearch.Found, _ exchange: APIExchange) -> JSONValue {
         let names = found.names.map(\.description)
+        let folder = "/" + names.dropLast().joined(separator: "/")
         let thumbnail =
             found.located.item.mayHaveThumbnail
             ? exchange.url(of: "\(PreviewOperations.path)?fileId=\(found.id.number)") : ""
         return [
             "title": .text(names.last ?? ""),
-            "subline": .text("/" + names.dropLast().joined(separator: "/")),
+            "subline": .text(found.snippet ?? folder),
             "thumbnailUrl": .text(thumbnail),
             "resourceUrl": .text(exchange.url(of: "/index.php/f/\(found.id.number)")),
             "icon": .text(found.located.item.isFolder ? "icon-folder" : ""), "rounded": false,

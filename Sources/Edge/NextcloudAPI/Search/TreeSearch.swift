@@ -16,6 +16,8 @@ struct TreeSearch {
         /// The path from the tree's root.
         let names: [ItemName]
         let isFavorite: Bool
+        /// The text around the words, if the file was found by its contents.
+        var snippet: String?
 
         /// The approximate memory use of the path. Each name holds two arrays.
         fileprivate var pathBytes: Int { self.names.reduce(0) { $0 + 96 + 2 * $1.utf8.count } }
@@ -29,6 +31,8 @@ struct TreeSearch {
 
     /// The maximum number of items examined across all drives.
     private static let maxItems = 200_000
+    /// The most pages that a search in contents reads.
+    private static let maxContentPages = 4
     /// The apps can't be told to ask again, so a search waits longer for an index than usual.
     private static let indexingTimeout: Duration = .seconds(8)
 
@@ -53,6 +57,8 @@ struct TreeSearch {
         guard case .item(let drive, let path) = top.place,
             let folder = try await self.request.find(path, in: drive)?.item.number
         else { throw DAVProblem.notFound }
+        // Its memory must be reserved before that of any page.
+        let contents = try await self.contentSearch(for: criteria)
         var found = SearchResults(criteria)
         var folders = [DriveItem(folder, in: drive)]
         if top.isTreeRoot {
@@ -68,7 +74,56 @@ struct TreeSearch {
             let deadline = self.request.deadline
             for folder in folders { try await self.add(below: folder, to: &found, &left, deadline) }
         }
-        return found.all
+        guard let contents else { return found.all }
+        let all = await self.appending(
+            contents, below: top.isTreeRoot ? nil : folders[0], to: found.all, limit: criteria.limit
+        )
+        return found.limited(all)
+    }
+
+    private func contentSearch(for criteria: Criteria) async throws -> DriveSearch? {
+        guard let text = criteria.condition.typedText,
+            text.utf8.count <= SearchOptions.maxTextBytes,
+            !WordQuery(text).terms.isEmpty
+        else { return nil }
+        var options = SearchOptions(text)
+        options.matchesPaths = false
+        var search = DriveSearch(options, for: self.request.subject, self.request.drives)
+        search.limit = min(criteria.limit, CatalogLimits.listPage)
+        try await search.includeContents(
+            reserving: self.request.exchange.memory, on: self.request.exchange.loop)
+        return search
+    }
+
+    /// Appends the further results of a search in contents, in a folder or else everywhere.
+    private func appending(
+        _ search: DriveSearch, below folder: DriveItem?, to named: [Found], limit: Int
+    ) async -> [Found] {
+        let known = Set(named.map { DriveItem($0.located.item.number, in: $0.id.drive) })
+        let deadline = self.request.deadline
+        var (search, all) = (search, named)
+        for _ in 0..<Self.maxContentPages where all.count < limit {
+            let page: DriveSearch.Page
+            // The apps can't show a notice, and an error would hide the matching names too.
+            do {
+                if let folder {
+                    page = try await search.page(below: folder, deadline: deadline)
+                } else {
+                    page = try await search.page(deadline: deadline)
+                }
+            } catch { break }
+            for result in page.results {
+                let drive = result.position.drive
+                guard !known.contains(DriveItem(result.located.item.number, in: drive)),
+                    var found = self.locate(result.located, in: drive)
+                else { continue }
+                found.snippet = page.snippet(of: result)?.joined()
+                all.append(found)
+            }
+            guard let next = page.next else { break }
+            search.after = next
+        }
+        return all
     }
 
     /// Evaluates the condition for the items that the search index preselects, newest first.
@@ -190,7 +245,11 @@ private struct SearchResults {
     }
 
     var all: [TreeSearch.Found] {
-        let sorted = self.found.sorted { $0.located.item.modified > $1.located.item.modified }
+        self.limited(self.found.sorted { $0.located.item.modified > $1.located.item.modified })
+    }
+
+    /// Returns the first results that are within the limits.
+    func limited(_ sorted: [TreeSearch.Found]) -> [TreeSearch.Found] {
         var pathBytes = 0
         return Array(
             sorted.prefix(self.criteria.limit).prefix {
