@@ -136,7 +136,7 @@ extension AccessWorkload {
         guard let content = file.content else { return false }
         self.writeCount += 1
         let request = self.request(
-            actor, "PUT", "/v1/content/\(file.id)", .integer(100 + self.writeCount)
+            actor, "PUT", "/v1/content/\(file.id)", Self.content(100 + self.writeCount)
         ) { $0.allows(actor.user, .editor, on: file) }
         return await self.checker.write(request.body, to: content, request, through: machine) != nil
     }

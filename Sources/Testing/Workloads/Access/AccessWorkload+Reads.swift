@@ -1,3 +1,4 @@
+import APIDocuments
 import APITesting
 import Catalog
 import Formats
@@ -17,6 +18,9 @@ extension AccessWorkload {
         ]
         if self.random.chance(0.4) {
             await self.describe(self.pick(self.checker.items), as: guest, through: machine)
+        } else if self.random.chance(0.3) {
+            let top = self.random.chance(0.5) ? folder : nil
+            await self.searchContents(below: top, as: guest, through: machine)
         } else {
             let (method, target) = self.pick(listings)
             let request = self.request(guest, method, target) { model in
@@ -25,6 +29,32 @@ extension AccessWorkload {
                 return model.reveals(folder, to: guest.user) | (isShared & .maybe)
             }
             await self.checker.read(request, through: machine)
+        }
+    }
+
+    /// Searches in contents. Results, snippets and counts may cover only what the user may read.
+    private func searchContents(
+        below folder: Item?, as session: Session, through machine: SimulatedNode
+    ) async {
+        let scope = folder.map { "&folder=\($0.id)" } ?? ""
+        let target = "/v1/search?q=\(Self.word)&content=true\(scope)"
+        let request = self.request(session, "GET", target) { model in
+            guard let folder else { return .always }
+            return model.reveals(folder, to: session.user)
+        }
+        await self.checker.read(request, through: machine) { response, model in
+            let readable = self.files.filter {
+                model.allows(session.user, .viewer, on: $0) != .never
+            }
+            guard let json = response.document, let page = SearchDocument(json: json),
+                page.files.count + (page.content?.unindexed ?? 0) <= readable.count
+            else { return false }
+            return page.files.allSatisfy { result in
+                guard let content = readable.first(where: { $0.id == result.id })?.content,
+                    let snippet = result.snippet
+                else { return false }
+                return content.equals(snippet.map(\.text).joined(), since: model.since) != .never
+            }
         }
     }
 

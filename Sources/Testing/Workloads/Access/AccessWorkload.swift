@@ -32,6 +32,8 @@ package final class AccessWorkload: SimulatedWorkload, @unchecked Sendable {
     package static let needsCacheNode = true
     static let guests = ["acl-bob", "acl-cat"]
     static let teams = ["acl-crew", "acl-band"]
+    /// A word that is in every file, and in no name.
+    static let word = "needle"
 
     let checker: AccessChecker
     var random: SeededGenerator
@@ -76,15 +78,16 @@ package final class AccessWorkload: SimulatedWorkload, @unchecked Sendable {
         for (number, index) in [0, 0, 1, 2, 3].enumerated() {
             let (parent, name) = (self.checker.items[index], "secret-\(number)")
             let body: JSONValue = ["parent_id": .text(parent.id), "name": .text(name)]
-            let isFile = number >= 3
+            let (isFile, content) = (number >= 3, Self.content(number))
             let created =
                 isFile
-                ? try await self.call("PUT", "content/\(parent.id)/\(name)", .integer(number))
+                ? try await self.call("PUT", "content/\(parent.id)/\(name)", content)
                 : try await self.call("POST", "folders", body)
             self.checker.items.append(
                 Item(
                     id: created?["id"]?.text ?? "", name: name, in: parent,
-                    content: isFile ? "\(number)" : nil, recipients: recipients))
+                    content: isFile ? String(decoding: content.bytes, as: UTF8.self) : nil,
+                    recipients: recipients))
         }
         for _ in 0..<8 { await self.change(through: self.cluster.machines[0]) }
     }
@@ -137,6 +140,9 @@ package final class AccessWorkload: SimulatedWorkload, @unchecked Sendable {
         let nodes = machines + self.cluster.caches.map(\.machine)
         for link in self.links { await self.follow(link, through: self.pick(nodes)) }
     }
+
+    /// Returns the content of a file's version, which its number identifies.
+    static func content(_ number: Int) -> JSONValue { .text("\(Self.word) \(number)") }
 
     func pause(_ span: Duration) async throws {
         try await self.cluster.simulator.loop.sleep(for: span)
