@@ -249,6 +249,24 @@ import Testing
         }
     }
 
+    @Test func `the search screen lists files with the word after those with the name`() throws {
+        try MobileApp.iOS.run { phone in
+            let paths = MobileApp.folders.map { "\($0)/a.txt" }
+            try await phone.create("walrus.txt")
+            for path in paths { try await phone.expect(201, "PUT \(path)", "a walrus") }
+            let line = "GET search/providers/files/search?term=walrus"
+            let sublines = ["/"] + paths.map { _ in "a walrus" }
+            try await phone.api.eventually {
+                try await phone.ocs(line).rows("entries", "subline") == sublines
+            }
+            for (pattern, others) in [("%walrus%", paths), ("walrus%", [])] {
+                let found = try await MobileApp.iOS.search(
+                    phone, MobileApp.compare("like", "d:displayname", pattern))
+                expectEqual(Self.rows(found).sorted(), (others + ["walrus.txt"]).sorted())
+            }
+        }
+    }
+
     @Test func `automatic upload on Android creates missing folders from the bottom up`() throws {
         try MobileApp.android.run { phone in
             for top in MobileApp.folders {

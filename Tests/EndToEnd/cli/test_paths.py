@@ -6,7 +6,7 @@ import subprocess
 import pytest
 
 from cli.shell import FAILED, NOT_FOUND, USAGE
-from support.cluster import unique
+from support.cluster import unique, wait_for
 from support.sync_client import contents
 
 
@@ -108,6 +108,15 @@ def test_search_prints_paths_that_other_commands_accept(ada, plan):
     assert ada.run("cat", ada.run("search", "2026", "muller").strip()) == "dear"
     assert ada.run("search", "muller", "--in", "notes") == ada.run("search", "plan", "--before", "2020-01-01") == ""
     assert [line["path"] for line in ada.json("search", "notes", "--type", "folder")] == [f"{ada}/notes"]
+
+
+def test_search_finds_a_phrase_in_a_file_and_shows_it(ada):
+    ada.put("a.txt", "two\x1b invoices are due")
+    wait_for("the file is indexed", lambda: ada.json("search", "invoice", "two"))
+    assert ada.run("search", "two invoices") == f"{ada}/a.txt\n"
+    assert ada.run("search", "invoices two") == ada.run("search", "--names", "invoices") == ""
+    assert ada.run("search", "-l", "invoice").endswith("a.txt\n    two *invoices* are due\n")
+    assert {"text": "due", "match": True} in ada.json("search", "due")[0]["snippet"]
 
 
 def test_search_names_a_shared_item_whose_path_is_an_id(ada, bob):

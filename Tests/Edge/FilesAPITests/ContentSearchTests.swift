@@ -1,0 +1,114 @@
+import Formats
+import Primitives
+import SimulatedAPI
+import SimulatedRuntime
+import Simulation
+import TestSupport
+import Testing
+
+extension APIClient {
+    /// Waits until the user's files are indexed, and returns the names of a search's results.
+    fileprivate func hits(_ query: String) async throws -> [String] {
+        let target = "search?content=true&q=\(query)"
+        try await self.eventually {
+            let content = try await self.get(target).value("content")
+            return content["searched"] == true && content["unindexed"] == 0
+        }
+        return try await self.pages(target).flatMap { $0.rows("files", "name") }
+    }
+}
+
+@Suite struct ContentSearchTests {
+    @Test func `words and phrases are found after names, with snippets`() throws {
+        try APIClient.run { _, ben in
+            try await ben.create("ben/invoice.txt")
+            try await ben.create("ben/a.txt", "Two <Invoices> are due")
+            try await ben.create("ben/b.txt", "user1 will invoice two")
+            expectEqual(try await ben.hits("invoice&limit=1"), ["invoice.txt", "b.txt", "a.txt"])
+            expectEqual(try await ben.hits("%22two%20invoices%22&limit=1"), ["a.txt"])
+            expectEqual(try await ben.hits("will%20user1"), ["b.txt"])
+            let page = try await ben.get("search?content=true&q=invoice").has(["total": 1])
+            page.value("files.2.snippet").has([
+                ["text": "Two <", "match": false], ["text": "Invoices", "match": true],
+                ["text": "> are due", "match": false],
+            ])
+            try await ben.get("search?q=due").has(["files": []])
+        }
+    }
+
+    @Test func `copies, restored versions and files that became text are found`() throws {
+        try APIClient.run { _, ben in
+            let file = try await ben.create("ben/a.txt", "walrus")
+            let other = try await ben.create("ben/c.bin", "a walrus")
+            let version = try await ben.get("files/\(file)").string("version_id")
+            try await ben.expect(201, "POST files/\(file)/copy", ["path": "ben/b.txt"])
+            try await ben.put(file, "seal")
+            expectEqual(try await ben.hits("walrus"), ["b.txt"])
+            try await ben.expect(200, "POST files/\(file)/versions/\(version)/restore")
+            try await ben.expect(200, "PATCH files/\(other)", ["name": "c.txt"])
+            expectEqual(try await ben.hits("walrus").sorted(), ["a.txt", "b.txt", "c.txt"])
+        }
+    }
+
+    @Test func `a snippet needs the right to read, and is audited`() throws {
+        try APIClient.run { ada, ben in
+            try await ada.create("ada/open/a.txt", "walrus")
+            try await ada.create("ada/b.txt", "walrus")
+            expectEqual(try await ada.hits("walrus"), ["b.txt", "a.txt"])
+            let share = try await ada.id("ada/open")
+            try await ada.grant("viewer", on: share, to: "ben")
+            try await ben.accept(share)
+            expectEqual(try await ben.hits("walrus"), ["a.txt"])
+            try await ada.eventually { try await ada.auditLog("ada").contains("read ben a.txt") }
+            try await ada.expect(204, "DELETE files/\(share)/grants/ben")
+            expectEqual(try await ben.hits("walrus"), [])
+        }
+    }
+
+    @Test func `files that arrived while it was turned off are indexed afterwards`() throws {
+        try APIClient.run { ada, ben in
+            let target = "search?content=true&q=TL072"
+            try await ben.create("ben/a.txt", "TL072")
+            expectEqual(try await ben.hits("TL072"), ["a.txt"])
+            try await ada.expect(200, "PATCH config/search", ["contents": "off"])
+            try await ben.eventually {
+                try await ben.get(target).value("content.searched") == false
+            }
+            try await ben.create("ben/b.txt", "a TL072")
+            try await ben.get(target).has(["files": []])
+            try await ada.expect(200, "PATCH config/search", ["contents": "on"])
+            expectEqual(try await ben.hits("TL072"), ["b.txt", "a.txt"])
+        }
+    }
+
+    @Test func `long texts end a page early, and the next one continues`() throws {
+        try APIClient.run { _, ben in
+            let text = "walrus" + String(repeating: " ", count: PlainText.maxBytes)
+            let file = try await ben.create("ben/0.txt", text)
+            for number in 1..<6 {
+                try await ben.expect(201, "POST files/\(file)/copy", ["path": "ben/\(number).txt"])
+            }
+            expectEqual(try await ben.hits("walrus").sorted(), (0..<6).map { "\($0).txt" })
+            let page = try await ben.get("search?content=true&q=walrus")
+            expectTrue(page.has(["content": ["truncated": 6]]).list("files").count <= 4)
+        }
+    }
+
+    @Test func `no disk has a word of an indexed file`() throws {
+        try APIClient.run { _, ben in
+            try await ben.create("ben/zebra.txt", "narwhal")
+            try await ben.create("ben/b.pdf", "%PDF-1.4 narwhal")
+            expectEqual(try await ben.hits("narwhal"), ["b.pdf", "zebra.txt"])
+            let disks = ben.testbed.cluster.machines.flatMap(\.disks)
+            var pages: [[UInt8]] = []
+            for file in disks.flatMap({ $0.durableFiles(suffix: "") }) {
+                pages += stride(from: 0, to: file.sizeBytes, by: 4_096).compactMap(file.page)
+            }
+            // Names aren't encrypted, which shows that the scan covers the metadata.
+            let found = ["zebra", "narwhal"].filter { word in
+                pages.contains { $0[...].containsBytes(Array(word.utf8)[...]) }
+            }
+            expectEqual(found, ["zebra"])
+        }
+    }
+}
