@@ -1,9 +1,11 @@
 #define _GNU_SOURCE
-#include "CThumbnail.h"
+#include "Exif.h"
+#include "Heif.h"
+#include "Process.h"
+#include "Raw.h"
 #include "Sandbox.h"
 #include "Video.h"
 #include <dlfcn.h>
-#include <endian.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,11 +27,12 @@ static const struct {
     {"image", "VipsForeignLoadNsgif"}, {"image", "VipsForeignLoadWebp"},
     {"image", "VipsForeignLoadTiff"},  {"heif", "VipsForeignLoadHeif"},
     {"pdf", "VipsForeignLoadPdf"},     {"video", "VipsForeignLoadJpeg"},
+    {"image", "VipsForeignLoadJxl"},   {"raw", "VipsForeignLoadJpeg"},
 };
 
 typedef struct VipsImage Image;
-/// Values of `VipsSize` and `VipsInterpretation`.
-enum { size_both = 0, size_down = 2, interpretation_srgb = 22 };
+/// Values of `VipsSize`, `VipsBandFormat` and `VipsInterpretation`.
+enum { size_both = 0, size_down = 2, format_uchar = 0, interpretation_srgb = 22 };
 
 /// libvips (8.13 or later) is loaded at run time. It depends on a hundred other libraries, which
 /// neither the build nor a node should need. Its operations return 0 on success, and end with
@@ -52,33 +55,44 @@ enum { size_both = 0, size_down = 2, interpretation_srgb = 22 };
     F(int, jpegsave_buffer, Image *in, const void **bytes, size_t *count, ...) \
     F(int, webpsave_buffer, Image *in, const void **bytes, size_t *count, ...) \
     F(Image *, image_new_from_buffer, const void *bytes, size_t count, const char *options, ...) \
+    F(Image *, image_new_from_memory, const void *, size_t, int x, int y, int bands, int format) \
+    F(int, rot, Image *in, Image **out, int quarter_turns, ...) \
+    F(int, image_get_orientation, Image *) \
     F(int, image_get_orientation_swap, Image *) \
     F(Image *, image_copy_memory, Image *) \
     F(int, image_get_width, const Image *) \
     F(int, image_get_height, const Image *) \
     F(size_t, image_get_typeof, const Image *, const char *name) \
-    F(int, image_get_string, const Image *, const char *name, const char **out)
+    F(int, image_get_blob, const Image *, const char *name, const void **bytes, size_t *count)
 
 #define DECLARE(result, name, ...) result (*name)(__VA_ARGS__);
 #define RESOLVE(result, name, ...) &&(vips.name = dlsym(library, "vips_" #name))
 static struct { VIPS_FUNCTIONS(DECLARE) } vips;
 
-static bool load_library(const char *format) {
+static bool is(const char *format, const char *name) {
+    return strcmp(format, name) == 0;
+}
+
+/// Loads what a format needs. Returns the `DecoderPackage` that is missing, or `NULL`.
+static const char *load_libraries(const char *format) {
+    if (is(format, "raw") && !load_raw_library()) return "raw";
+    if (is(format, "heif")) load_heif_plugins();
     // The sandbox allows neither generated code nor temporary files.
     setenv("VIPS_NOVECTOR", "1", 1);
     setenv("VIPS_DISC_THRESHOLD", "100g", 1);
     void *library = dlopen("libvips.so.42", RTLD_LAZY | RTLD_LOCAL);
-    if (!(library VIPS_FUNCTIONS(RESOLVE)) || vips.init("holdfast") != 0) return false;
+    if (!(library VIPS_FUNCTIONS(RESOLVE)) || vips.init("holdfast") != 0) return "vips";
     size_t (*type_named)(const char *) = dlsym(library, "g_type_from_name");
     vips.concurrency_set(1);
     vips.operation_block_set("VipsForeignLoad", true);
     bool has_loader = false;
     for (size_t i = 0; i < sizeof loaders / sizeof loaders[0]; i++) {
-        if (strcmp(loaders[i].format, format) != 0) continue;
+        if (!is(format, loaders[i].format)) continue;
         vips.operation_block_set(loaders[i].loader, false);
         has_loader |= type_named(loaders[i].loader) != 0;
     }
-    return has_loader;
+    if (has_loader) return NULL;
+    return is(format, "pdf") ? "poppler" : is(format, "heif") ? "heif" : "vips";
 }
 
 static int longer_side(const Image *image) {
@@ -108,6 +122,7 @@ static Image *open_image(struct bytes file, bool is_pdf) {
 
 /// Computes an image's pixels in sRGB, or returns `NULL`.
 static Image *decode(Image *image) {
+    if (image == NULL) return NULL;
     Image *converted;
     // A broken color profile is ignored.
     if (vips.image_get_typeof(image, "icc-profile-data")
@@ -122,6 +137,25 @@ static Image *shrink(Image *image, int side) {
     if (vips.thumbnail_image(image, &small, side, "height", side, "size", size_down, NULL))
         return NULL;
     return vips.image_copy_memory(small);
+}
+
+/// Computes the upright pixels of a raw file's preview, or returns `NULL`.
+static Image *decode_preview(struct preview preview) {
+    struct bytes content = preview.content;
+    if (content.count == 0) return NULL;
+    Image *stored = preview.bands == 0
+        ? vips.image_new_from_buffer(content.start, content.count, "", NULL)
+        : vips.image_new_from_memory(
+            content.start, content.count, preview.width, preview.height, preview.bands,
+            format_uchar);
+    if (stored == NULL) return NULL;
+    Image *image = decode(
+        preview.bands == 0 ? open_image(content, false) : shrink(stored, sides[size_count - 1]));
+    // Some previews have an orientation of their own, and some are stored upright.
+    bool is_upright = vips.image_get_orientation(stored) != 1
+        || vips.image_get_height(stored) > vips.image_get_width(stored);
+    if (image == NULL || is_upright) return image;
+    return vips.rot(image, &image, preview.turns, NULL) ? NULL : image;
 }
 
 static bool is_transparent(Image *image) {
@@ -159,11 +193,7 @@ static unsigned average_color(Image *image) {
 }
 
 /// Returns the `name: value` lines that describe a photo or video.
-static struct bytes describe(Image *largest, Image *smallest, struct bytes video_tags) {
-    static const char *const names[] = {
-        "exif-ifd2-DateTimeOriginal", "exif-ifd2-DateTimeDigitized", "exif-ifd0-DateTime",
-        "exif-ifd0-Make", "exif-ifd0-Model",
-    };
+static struct bytes describe(Image *largest, Image *smallest, struct bytes tags) {
     struct bytes text = {"", 0};
     char *start;
     FILE *out = open_memstream(&start, &text.count);
@@ -171,75 +201,95 @@ static struct bytes describe(Image *largest, Image *smallest, struct bytes video
     fprintf(
         out, "width: %d\nheight: %d\ncolor: %u\n", vips.image_get_width(largest),
         vips.image_get_height(largest), average_color(smallest));
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        const char *value;
-        // libvips appends the type in parentheses.
-        if (!vips.image_get_string(largest, names[i], &value))
-            fprintf(out, "%s: %.*s\n", names[i], (int)strcspn(value, "(\n"), value);
-    }
-    if (video_tags.count > max_tag_bytes) video_tags.count = max_tag_bytes;
-    fwrite(video_tags.start, 1, video_tags.count, out);
+    fwrite(tags.start, 1, tags.count, out);
     return fclose(out) == 0 ? (struct bytes){start, text.count} : (struct bytes){"", 0};
 }
 
-/// Returns the lines with the size of the upright image in a file. Only its header is read.
-static struct bytes describe_size(struct bytes file) {
-    static char text[64];
+/// Writes the lines with the size of the upright image in a file. Only its header is read.
+static void describe_header(struct bytes file, FILE *out) {
     Image *image = vips.image_new_from_buffer(file.start, file.count, "", NULL);
-    if (image == NULL) return (struct bytes){"", 0};
+    if (image == NULL) return;
+    // JPEG XL may compress its Exif block, which hides it from the search in the file.
+    struct bytes exif;
+    if (!vips.image_get_blob(image, "exif-data", &exif.start, &exif.count))
+        describe_exif(exif, out);
     int size[] = {vips.image_get_width(image), vips.image_get_height(image)};
     bool swaps = vips.image_get_orientation_swap(image);
-    snprintf(text, sizeof text, "full-width: %d\nfull-height: %d\n", size[swaps], size[!swaps]);
-    return (struct bytes){text, strlen(text)};
+    fprintf(out, "full-width: %d\nfull-height: %d\n", size[swaps], size[!swaps]);
 }
 
-static bool write_record(struct bytes record) {
-    uint32_t count = htole32((uint32_t)record.count);
-    return fwrite(&count, sizeof count, 1, stdout) == 1
-        && fwrite(record.start, 1, record.count, stdout) == record.count && fflush(stdout) == 0;
-}
-
+/// Writes nothing if it returns `UNREADABLE`.
 static enum status write_thumbnails(Image *largest, struct bytes tags, size_t allowance) {
     int count = 1;
     while (count < size_count && sides[count - 1] < longer_side(largest)) count++;
-    Image *images[size_count];
-    images[count - 1] = largest;
-    for (int i = count - 2; i >= 0; i--)
-        if ((images[i] = shrink(images[i + 1], sides[i])) == NULL) return UNREADABLE;
-    if (!write_record(describe(largest, images[0], tags))) return FAILED;
     bool as_webp = is_transparent(largest);
-    for (int i = 0; i < count; i++) {
-        struct bytes encoded = encode(images[i], as_webp, allowance);
-        if (encoded.count == 0) return UNREADABLE;
-        if (!write_record(encoded)) return FAILED;
+    struct bytes encoded[size_count];
+    Image *image = largest;
+    for (int i = count - 1; i >= 0; i--) {
+        if (i < count - 1) image = shrink(image, sides[i]);
+        if ((encoded[i] = encode(image, as_webp, allowance)).count == 0) return UNREADABLE;
     }
+    if (!write_record(describe(largest, image, tags))) return FAILED;
+    for (int i = 0; i < count; i++)
+        if (!write_record(encoded[i])) return FAILED;
     return DONE;
 }
 
-static enum status create_thumbnails(const char *format, int64_t size) {
-    struct bytes input = map_file(STDIN_FILENO), tags = {"", 0};
-    if (input.count == 0) return FAILED;
+/// Computes the largest thumbnail, or returns `NULL`. Writes what the libraries find out to `out`.
+static Image *decode_file(const char *format, struct bytes file, FILE *out) {
+    if (is(format, "raw")) return decode_preview(extract_preview(file, out));
+    if (is(format, "heif")) hide_empty_profiles(file);
+    if (is(format, "heif") || is(format, "image")) describe_header(file, out);
+    return decode(open_image(file, is(format, "pdf")));
+}
+
+/// Returns the word for `refuse` after decoding has failed.
+static const char *failure_reason(const char *format, struct bytes file) {
+    if (is(format, "heif") && !is_heif_supported(file)) return "heif";
+    Image *image;
+    bool has_password = is(format, "pdf")
+        && vips.pdfload_buffer(file.start, file.count, &image, NULL)
+        && strstr(vips.error_buffer(), "encrypted");
+    return has_password ? "password" : "damaged";
+}
+
+enum status create_thumbnails(const char *format, int64_t size) {
+    struct bytes input = map_file(STDIN_FILENO);
+    char *text;
+    size_t text_bytes;
+    FILE *out = open_memstream(&text, &text_bytes);
+    if (input.count == 0 || out == NULL) return FAILED;
     size_t allowance = 2 * input.count;
     if (allowance < min_allowance_bytes) allowance = min_allowance_bytes;
     if (allowance > max_allowance_bytes) allowance = max_allowance_bytes;
-    enum status status = strcmp(format, "video") == 0 ? extract_frame(&input, size, &tags) : DONE;
-    if (status != DONE) return status;
+    if (is(format, "video")) {
+        // A BMP image without its middle would get a black stripe.
+        if ((size_t)size > input.count && !memcmp(input.start, "BM", 2)) return refuse("tooLarge");
+        if (access(FFMPEG_PATH, X_OK) != 0) return refuse("ffmpeg");
+        struct bytes log;
+        enum status status = extract_frame(&input, size, &log);
+        if (status != DONE) return status;
+        fwrite(log.start, 1, log.count < max_tag_bytes ? log.count : max_tag_bytes, out);
+    }
+    const char *missing = load_libraries(format);
     // A PDF may use fonts that it doesn't contain.
-    bool is_pdf = strcmp(format, "pdf") == 0;
-    if (!load_library(format) || !enter_sandbox(is_pdf ? READ_SYSTEM_FILES : COMPUTE))
-        return UNSUPPORTED;
-    Image *image = open_image(input, is_pdf);
-    if (image == NULL || (image = decode(image)) == NULL) return UNREADABLE;
-    if (!is_pdf && strcmp(format, "video") != 0) tags = describe_size(input);
-    return write_thumbnails(image, tags, allowance);
+    if (!enter_sandbox(is(format, "pdf") ? READ_SYSTEM_FILES : COMPUTE)) return UNSUPPORTED;
+    if (!is(format, "pdf") && !is(format, "video")) describe_exif(input, out);
+    Image *image = missing ? NULL : decode_file(format, input, out);
+    if (fclose(out) != 0) return FAILED;
+    struct bytes tags = {text, text_bytes};
+    enum status status = image ? write_thumbnails(image, tags, allowance) : UNREADABLE;
+    if (status != UNREADABLE) return status;
+    status = refuse(missing ? missing : failure_reason(format, input));
+    return tags.count == 0 || write_record(tags) ? status : FAILED;
 }
 
-static enum status render_page(int64_t number) {
+enum status render_page(int64_t number) {
     // Small print stays legible when a phone zooms in.
     enum { width = 1800, max_height = 5400 };
     struct bytes file = map_file(STDIN_FILENO);
     if (file.count == 0) return FAILED;
-    if (!load_library("pdf") || !enter_sandbox(READ_SYSTEM_FILES)) return UNSUPPORTED;
+    if (load_libraries("pdf") != NULL || !enter_sandbox(READ_SYSTEM_FILES)) return UNSUPPORTED;
     Image *image;
     int count = 0;
     char text[32] = "encrypted";
@@ -258,8 +308,4 @@ static enum status render_page(int64_t number) {
     struct bytes encoded = encode(decode(image), false, max_allowance_bytes);
     if (encoded.count == 0) return UNREADABLE;
     return write_record(encoded) ? DONE : FAILED;
-}
-
-_Noreturn void holdfast_thumbnail_process(const char *format, int64_t size) {
-    _exit(strcmp(format, "page") == 0 ? render_page(size) : create_thumbnails(format, size));
 }

@@ -13,19 +13,14 @@ static const int not_started = 127;
 static char *const command[] = {
     "ffmpeg", "-nostdin", "-hide_banner", "-nostats", "-threads", "1", "-filter_threads", "1",
     // Playlists and other formats that refer to more files or to URLs are not among these.
-    "-format_whitelist", "mov,matroska,avi", "-protocol_whitelist", "file",
+    "-format_whitelist", "mov,matroska,avi,mpegts,mpeg,mpegvideo,asf,ogg,bmp_pipe",
+    "-protocol_whitelist", "file",
     // A pipe would not do, since the index of an MP4 file is often at its end.
     "-i", "/proc/self/fd/0",
     "-map", "0:V:0", "-frames:v", "1", "-threads", "1",
     // Makes the pixels square.
     "-vf", "scale=iw*sar:ih", "-c:v", "mjpeg", "-q:v", "2", "-f", "image2pipe", "pipe:1", NULL,
 };
-
-struct bytes map_file(int file) {
-    off_t size = lseek(file, 0, SEEK_END);
-    void *start = size > 0 ? mmap(NULL, (size_t)size, PROT_READ, MAP_PRIVATE, file, 0) : MAP_FAILED;
-    return start == MAP_FAILED ? (struct bytes){"", 0} : (struct bytes){start, (size_t)size};
-}
 
 /// Returns a sparse file of `size` bytes that begins and ends with the halves of `input`, or -1.
 static int sparse_file(struct bytes input, int64_t size) {

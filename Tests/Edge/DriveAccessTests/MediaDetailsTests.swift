@@ -25,6 +25,30 @@ import Testing
             MediaDetails.parse(tags: Array(tags.utf8)).taken == MediaDate(.wallClock, 3_607_000))
     }
 
+    @Test func `the photo and the video of a Live Photo have the same identifier`() {
+        let ids = [
+            "content-identifier: E905", "  com.apple.quicktime.content.identifier: E905",
+            "content-identifier: E906", "content-identifier: ",
+        ].map { MediaDetails.parse(tags: Array($0.utf8)).pairID }
+        #expect(ids[0] == ids[1])
+        #expect(ids[0] != ids[2])
+        #expect(ids[3] == 0)
+    }
+
+    @Test(arguments: [
+        ("has-location: 1", true), ("  location  : +00.0000-078.4550/", true),
+        ("com.apple.quicktime.location.ISO6709: +52.2097-000.8955+103.640/", true),
+        ("location: +00.0000+000.0000+012.000/", false), ("width: 1", false),
+    ])
+    func `a position counts unless it is zero`(tags: String, expected: Bool) {
+        #expect(MediaDetails.parse(tags: Array(tags.utf8)).hasLocation == expected)
+    }
+
+    @Test(arguments: ["171546-03-04T10:11:12.000000Z", "0000-00-00", "    :  :     :  :  "])
+    func `a video with an impossible time has no date`(time: String) {
+        #expect(MediaDetails.parse(tags: Array("creation_time: \(time)".utf8)).taken == nil)
+    }
+
     @Test(arguments: ["0", "x", "99999999999", "9223372036854775807"])
     func `a sidecar with an impossible time has no date`(time: String) {
         let sidecar = #"{"photoTakenTime": {"timestamp": "\#(time)"}}"#

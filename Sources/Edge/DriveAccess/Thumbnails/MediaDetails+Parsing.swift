@@ -37,6 +37,12 @@ extension MediaDetails {
             details.durationMilliseconds = zip(length, units).reduce(0) { $0 + UInt32($1.0) * $1.1 }
         }
         details.camera = self.camera(in: tags)
+        details.hasLocation = self.containsLocation(tags)
+        if let identifier = tags["content-identifier"]
+            ?? tags["com.apple.quicktime.content.identifier"]
+        {
+            details.pairID = StableHash.of(identifier.utf8)
+        }
         return details
     }
 
@@ -45,6 +51,17 @@ extension MediaDetails {
         let text = JSONValue(sidecar)?["photoTakenTime"]?["timestamp"]?.text ?? ""
         guard text.utf8.count < 12, let seconds = Int64(text) else { return MediaDetails() }
         return MediaDetails(taken: .checked(.instant, seconds * 1_000))
+    }
+
+    /// Videos give latitude, longitude and altitude as in `+52.2097-000.8955+103.640/` (ISO 6709).
+    /// Cameras without a fix write zeros.
+    private static func containsLocation(_ tags: [String: String]) -> Bool {
+        if tags["has-location"] != nil { return true }
+        let names = ["com.apple.quicktime.location.ISO6709", "location", "LOCATION"]
+        return names.compactMap { tags[$0] }.contains { position in
+            let angles = Array(position.utf8).split { "+-/".utf8.contains($0) }.prefix(2)
+            return angles.joined().contains { "123456789".utf8.contains($0) }
+        }
     }
 
     /// Joins the brand and the model, unless the model names it: "NIKON CORPORATION", "NIKON D70".

@@ -1,0 +1,13 @@
+// What libheif needs besides libvips, which calls it for HEIC and AVIF files.
+#pragma once
+#include "Process.h"
+
+/// Loads the codecs, which are plugins that the sandbox would keep libheif from loading.
+void load_heif_plugins(void);
+
+/// Whether libheif is recent enough and has the file's codec, so that a failure is due to the file.
+bool is_heif_supported(struct bytes file);
+
+/// Hides empty color profiles, in a file from `map_file`. Tools that strip metadata leave them, and
+/// libvips then refuses the image.
+void hide_empty_profiles(struct bytes file);
