@@ -33,15 +33,57 @@ def dimensions(image):
     return tuple(map(int, re.search(rb"(\d+)x(\d+)", run("vipsheader", "stdin", content=image)).groups()))
 
 
-def photo():
-    """A JPEG that is stored as 300 by 200 pixels, was taken upright at 14:00 +02:00, and says so."""
-    def entry(*fields):
-        return struct.pack("<HHII", *fields)
+def directory(tags, offset):
+    """A big-endian TIFF directory. Values are numbers, subdirectories, or pairs of a type and bytes."""
+    entries, values = b"", b""
+    for tag, value in sorted(tags.items()):
+        position = offset + 6 + 12 * len(tags) + len(values)
+        if isinstance(value, int):
+            is_long = tag in (0xfe, 0x111, 0x117)
+            entries += struct.pack(">HHII" if is_long else ">HHIHxx", tag, 4 if is_long else 3, 1, value)
+        elif isinstance(value, dict):
+            entries += struct.pack(">HHII", tag, 4, 1, position)
+            values += directory(value, position)
+        else:
+            kind, content = value
+            entries += struct.pack(">HHI", tag, kind, len(content) // (8 if kind == 5 else 1))
+            entries += content.ljust(4, b"\0") if len(content) <= 4 else struct.pack(">I", position)
+            values += content
+    return struct.pack(">H", len(tags)) + entries + bytes(4) + values
 
-    exif = (b"Exif\0\0II*\0" + struct.pack("<IH", 8, 2) + entry(0x112, 3, 1, 6) + entry(0x8769, 4, 1, 38) + bytes(4)
-            + struct.pack("<H", 2) + entry(0x9003, 2, 20, 68) + entry(0x9011, 2, 7, 88) + bytes(4)
-            + b"2024:05:01 14:00:00\0+02:00\0")
+
+def tiff(tags, pixels=b""):
+    return b"MM\0*" + struct.pack(">I", 8 + len(pixels)) + pixels + directory(tags, 8 + len(pixels))
+
+
+def exif_tags(latitude=0):
+    """The tags of a Live Photo that was taken upright at 14:00 +02:00."""
+    apple = b"Apple iOS\0\0\1MM" + directory({0x11: (2, b"E905-E6C6\0")}, 14)
+    return {0x112: 6, 0x8825: {2: (5, struct.pack(">6I", latitude, 1, 0, 1, 0, 1))},
+            0x8769: {0x9003: (2, b"2024:05:01 14:00:00\0"), 0x9011: (2, b"+02:00\0"), 0x927c: (7, apple)}}
+
+
+def photo(latitude=0):
+    """A JPEG with `exif_tags` that is stored as 300 by 200 pixels."""
+    exif = b"Exif\0\0" + tiff(exif_tags(latitude))
     return b"\xff\xd8\xff\xe1" + struct.pack(">H", len(exif) + 2) + exif + convert(png(300, 200), ".jpg[strip]")[2:]
+
+
+def dng(preview, width=300, height=200):
+    """A raw file of 120 by 80 pixels with `exif_tags`. Its preview is a JPEG, RGB samples, or empty."""
+    pixels = bytes(range(240)) * 80
+    tags = {0xfe: 0, 0x100: 120, 0x101: 80, 0x102: 16, 0x103: 1, 0x106: 32803, 0x111: 8, 0x115: 1,
+            0x117: len(pixels), 0x828e: (1, b"\0\1\1\2")}
+    if preview:
+        tags = {0xfe: 1, 0x100: width, 0x101: height, 0x102: 8, 0x103: 7 if preview[0] == 255 else 1, 0x106: 2,
+                0x111: 8 + len(pixels), 0x115: 3, 0x117: len(preview), 0x14a: tags}
+    camera = {0x10f: (2, b"Acme\0"), 0x110: (2, b"One\0"), 0xc612: (1, b"\1\4\0\0")}
+    return tiff(tags | camera | exif_tags(), pixels + preview)
+
+
+def clip(path, *options):
+    run("ffmpeg", "-v", "error", "-f", "lavfi", "-i", "testsrc2=s=128x96:d=0.2", *options, path)
+    return path.read_bytes()
 
 
 @pytest.fixture
@@ -85,6 +127,50 @@ def test_a_heic_photo_is_turned_upright(decode):
     assert dimensions(image) == (64, 96)
 
 
+def test_a_heic_photo_with_an_empty_color_profile_opens(decode):
+    content = convert(png(60, 40), ".heic[strip]")
+    start = content.index(b"pixi") - 4
+    # Replaces a property, and keeps the length by padding the one before it.
+    before, spare = content.rindex(b"ispe", 0, start) - 4, content[start + 3] - 12
+    content = bytearray(content[:start] + bytes(spare) + b"\0\0\0\14colrprof" + content[start + 12 + spare:])
+    content[before + 3] += spare
+    _, (_, image) = decode("heif", content)
+    assert dimensions(image) == (60, 40)
+
+
+@pytest.mark.parametrize("latitude", [0, 52])
+def test_a_photo_gives_up_its_identifier_and_whether_it_has_a_position(decode, latitude):
+    _, (tags, *_) = decode("image", photo(latitude))
+    assert b"content-identifier: E905-E6C6\n" in tags and (b"has-location" in tags) == (latitude != 0)
+
+
+@pytest.mark.parametrize("kind", ["image", "heif", "raw"])
+def test_a_photo_without_pixels_keeps_its_date(decode, kind):
+    status, (reason, tags) = decode(kind, b"II*\0 is no header here" + tiff(exif_tags(), bytes(100_000)))
+    assert status == 0 and reason in (b"!damaged", b"!heif") and b"DateTimeOriginal: 2024:05:01 14:00:00" in tags
+
+
+@pytest.mark.parametrize("content, size", [
+    pytest.param(lambda: dng(convert(png(300, 200), ".jpg")), (200, 300), id="sideways preview"),
+    pytest.param(lambda: dng(photo()), (200, 300), id="preview with an orientation"),
+    pytest.param(lambda: dng(bytes(90 * 60 * 3), 90, 60), (60, 90), id="bitmap"),
+    pytest.param(lambda: dng(b""), (80, 120), id="no preview"),
+])
+def test_a_raw_photo_is_turned_upright_once(decode, content, size):
+    _, (tags, *_, image) = decode("raw", content())
+    assert dimensions(image) == size and b"full-width: 80\n" in tags
+    assert set(re.findall(rb"DateTimeOriginal: (.*)", tags)) == {b"2024:05:01 14:00:00"}
+
+
+@pytest.mark.parametrize("suffix", ["jxl", "bmp", "mts", *(
+    pytest.param(suffix, marks=pytest.mark.long) for suffix in ("m2ts", "3gp", "mpg", "m2v", "wmv", "ogv"))])
+def test_a_format_is_recognized_by_its_content(user, tmp_path, suffix):
+    options = ["-frames:v", "1"] if suffix == "bmp" else []
+    content = convert(png(128, 96), ".jxl") if suffix == "jxl" else clip(tmp_path / f"a.{suffix}", *options)
+    file = user.send("PUT", f"content/{user.name}/{suffix}", content, status=201)
+    assert dimensions(user.send("GET", f"files/{file['id']}/thumbnail")) == (128, 96)
+
+
 def test_a_pdf_is_rendered_with_the_systems_fonts(decode, tmp_path):
     _, (_, _, medium, _) = decode("pdf", PDF)
     (tmp_path / "page.jpg").write_bytes(medium)
@@ -96,10 +182,18 @@ def test_a_video_is_turned_upright_and_gives_up_its_date(decode, video):
     assert dimensions(medium) == (180, 320) and re.search(rb"creation_time *: 2024-05-01T12:00:00", tags)
 
 
+@pytest.mark.long
+def test_a_video_with_a_reserved_color_matrix_has_a_thumbnail(decode, tmp_path):
+    _, (_, image) = decode("video", clip(tmp_path / "a.mp4", "-bsf:v", "h264_metadata=matrix_coefficients=3"))
+    assert dimensions(image) == (128, 96)
+
+
 def test_formats_that_can_refer_to_other_files_are_not_decoded(decode, video):
-    assert decode("image", b'<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9"/>') == (1, [])
-    assert decode("image", PDF) == (1, [])
-    assert decode("video", f"#EXTM3U\n#EXT-X-TARGETDURATION:1\n#EXTINF:1,\n{video}\n#EXT-X-ENDLIST\n".encode()) == (1, [])
+    assert decode("image", b'<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9"/>') == (0, [b"!damaged"])
+    assert decode("image", PDF) == (0, [b"!damaged"])
+    playlist = f"#EXTM3U\n#EXT-X-TARGETDURATION:1\n#EXTINF:1,\n{video}\n#EXT-X-ENDLIST\n".encode()
+    _, (reason, log) = decode("video", playlist)
+    assert reason == b"!damaged" and b"Duration" not in log
 
 
 @pytest.mark.long
