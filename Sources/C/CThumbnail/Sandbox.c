@@ -29,15 +29,20 @@
 
 /// Enough for a progressive JPEG of 200 megapixels.
 static const rlim_t max_memory_bytes = 1536 << 20;
-static const rlim_t processor_seconds = 30;
 /// ffmpeg writes its frame to a file in memory.
-static const rlim_t file_bytes = 16 << 20;
+static const rlim_t frame_bytes = 16 << 20;
 
 /// What `READ_SYSTEM_FILES` covers.
 static const char *const system_files[] = {
     "/lib", "/lib64", "/usr/lib", "/usr/lib64", "/etc/ld.so.cache", FFMPEG_PATH,
     "/etc/fonts", "/usr/share/fonts", "/usr/share/fontconfig", "/usr/share/poppler",
     "/var/cache/fontconfig",
+};
+
+/// What LibreOffice reads besides. A document can include any of it in its pages.
+static const char *const office_files[] = {
+    "/etc/libreoffice", "/usr/share/libreoffice", "/var/lib/libreoffice", "/var/spool/libreoffice",
+    "/usr/share/liblangtag", "/usr/share/hyphen", "/usr/local/share/fonts", "/dev/urandom",
 };
 
 #define LOAD(field) BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, field))
@@ -54,6 +59,11 @@ static const char *const system_files[] = {
     BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, __NR_##call, 0, 4), LOAD(args[argument]), \
         BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, flag, 0, 1), RETURN(SECCOMP_RET_ALLOW), \
         RETURN(SECCOMP_RET_ERRNO | EPERM)
+/// Returns the action for a system call if the masked argument has the value.
+#define WHEN(call, argument, mask, value, action) \
+    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, __NR_##call, 0, 5), LOAD(args[argument]), \
+        BPF_STMT(BPF_ALU | BPF_AND | BPF_K, mask), \
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, 0, 1), RETURN(action), LOAD(nr)
 
 /// The system calls that decoding needs. None of them opens anything.
 static const struct sock_filter computing[] = {
@@ -118,6 +128,45 @@ static const struct sock_filter executing[] = {
 #endif
 };
 
+/// What LibreOffice needs. Landlock confines all of these that change a file.
+static const struct sock_filter converting[] = {
+    // Before Linux 6.2, Landlock lets a file be truncated if it isn't opened for writing.
+    WHEN(openat, 2, O_ACCMODE | O_TRUNC, O_RDONLY | O_TRUNC, SECCOMP_RET_ERRNO | EPERM),
+    WHEN(openat, 2, O_ACCMODE, O_ACCMODE, SECCOMP_RET_ERRNO | EPERM),
+    ALLOW(openat),
+    // The commands up to F_SETLKW. Later ones can direct signals to another process.
+    ALLOW_WITHOUT(fcntl, 1, ~7u),
+    ALLOW(mmap),
+    ALLOW(pwrite64),
+    ALLOW(ftruncate),
+    ALLOW(fallocate),
+    ALLOW(fsync),
+    ALLOW(mkdirat),
+    ALLOW(unlinkat),
+    ALLOW(renameat),
+    ALLOW(readlinkat),
+    ALLOW(faccessat2),
+    ALLOW(statfs),
+    ALLOW(fstatfs),
+    ALLOW(sysinfo),
+    ALLOW(umask),
+    ALLOW(uname),
+    ALLOW(getuid),
+    ALLOW(geteuid),
+    ALLOW(getgid),
+    ALLOW(getegid),
+    ALLOW(pipe2),
+    ALLOW(ppoll),
+#ifdef __x86_64__
+    ALLOW(mkdir),
+    ALLOW(rmdir),
+    ALLOW(unlink),
+    ALLOW(rename),
+    ALLOW(readlink),
+    ALLOW(poll),
+#endif
+};
+
 static const struct sock_filter otherwise[] = {
     ALLOW_WITHOUT(mmap, 2, PROT_EXEC),
     RETURN(SECCOMP_RET_ERRNO | EPERM),
@@ -128,32 +177,47 @@ static void append(struct sock_fprog *program, const struct sock_filter *rules, 
     program->len += count;
 }
 
-static bool restrict_calls(enum privilege privilege) {
-    struct sock_filter
-        rules[COUNT(computing) + COUNT(reading) + COUNT(executing) + COUNT(otherwise)];
+static bool restrict_calls(enum privilege privilege, bool is_office) {
+    struct sock_filter rules[
+        COUNT(computing) + COUNT(converting) + COUNT(reading) + COUNT(executing)
+        + COUNT(otherwise)];
     struct sock_fprog program = {.filter = rules};
     append(&program, computing, COUNT(computing));
+    if (is_office) append(&program, converting, COUNT(converting));
     if (privilege >= READ_SYSTEM_FILES) append(&program, reading, COUNT(reading));
     if (privilege >= RUN_FFMPEG) append(&program, executing, COUNT(executing));
     append(&program, otherwise, COUNT(otherwise));
     return syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_TSYNC, &program) == 0;
 }
 
-/// Denies reading anything but `system_files`. The seccomp filter denies all other file access.
-static bool restrict_files(void) {
-    const __u64 of_files = LANDLOCK_ACCESS_FS_READ_FILE | LANDLOCK_ACCESS_FS_EXECUTE;
-    const __u64 of_folders = of_files | LANDLOCK_ACCESS_FS_READ_DIR;
-    struct landlock_ruleset_attr handled = {.handled_access_fs = of_folders};
-    int ruleset = (int)syscall(SYS_landlock_create_ruleset, &handled, sizeof handled, 0);
-    if (ruleset < 0) return false;
-    for (size_t i = 0; i < COUNT(system_files); i++) {
-        int file = open(system_files[i], O_PATH | O_CLOEXEC);
+static void allow_files(int ruleset, const char *const *paths, size_t count, __u64 rights) {
+    for (size_t i = 0; i < count; i++) {
+        int file = open(paths[i], O_PATH | O_CLOEXEC);
         struct stat status;
         if (file < 0 || fstat(file, &status) != 0) continue;
-        struct landlock_path_beneath_attr rule = {
-            .allowed_access = S_ISDIR(status.st_mode) ? of_folders : of_files, .parent_fd = file};
+        struct landlock_path_beneath_attr rule = {.allowed_access = rights, .parent_fd = file};
+        if (S_ISDIR(status.st_mode)) rule.allowed_access |= LANDLOCK_ACCESS_FS_READ_DIR;
         syscall(SYS_landlock_add_rule, ruleset, LANDLOCK_RULE_PATH_BENEATH, &rule, 0);
         close(file);
+    }
+}
+
+/// Denies all but reading `system_files`. With a folder, it also allows reading `office_files`, and
+/// changing regular files and folders in that one.
+static bool restrict_files(const char *office_folder) {
+    const __u64 to_read = LANDLOCK_ACCESS_FS_READ_FILE, to_run = LANDLOCK_ACCESS_FS_EXECUTE;
+    const __u64 to_write = LANDLOCK_ACCESS_FS_WRITE_FILE | LANDLOCK_ACCESS_FS_MAKE_REG
+        | LANDLOCK_ACCESS_FS_MAKE_DIR | LANDLOCK_ACCESS_FS_REMOVE_FILE
+        | LANDLOCK_ACCESS_FS_REMOVE_DIR;
+    // All rights of Landlock's first version. The seccomp filter denies what later ones added.
+    struct landlock_ruleset_attr handled = {
+        .handled_access_fs = (LANDLOCK_ACCESS_FS_MAKE_SYM << 1) - 1};
+    int ruleset = (int)syscall(SYS_landlock_create_ruleset, &handled, sizeof handled, 0);
+    if (ruleset < 0) return false;
+    allow_files(ruleset, system_files, COUNT(system_files), to_read | to_run);
+    if (office_folder != NULL) {
+        allow_files(ruleset, office_files, COUNT(office_files), to_read);
+        allow_files(ruleset, &office_folder, 1, to_read | to_write);
     }
     return syscall(SYS_landlock_restrict_self, ruleset, 0) == 0 && close(ruleset) == 0;
 }
@@ -171,15 +235,27 @@ static void lower_priority(void) {
     close(score);
 }
 
-bool enter_sandbox(enum privilege privilege) {
-    lower_priority();
+size_t allowed_memory_bytes(void) {
     const char *allowed = getenv("MEMORY_BYTES");
     rlim_t memory_bytes = allowed == NULL ? max_memory_bytes : strtoull(allowed, NULL, 10);
-    if (memory_bytes > max_memory_bytes) memory_bytes = max_memory_bytes;
+    return memory_bytes < max_memory_bytes ? memory_bytes : max_memory_bytes;
+}
+
+static bool restrict_resources(rlim_t memory_bytes, rlim_t file_bytes) {
+    lower_priority();
     return limit(RLIMIT_CORE, 0, 0) && limit(RLIMIT_FSIZE, file_bytes, file_bytes)
         && limit(RLIMIT_DATA, memory_bytes, memory_bytes)
         // The soft limit sends SIGXCPU. SIGKILL would be taken for a lack of memory, and retried.
         && limit(RLIMIT_CPU, processor_seconds, processor_seconds + 1)
-        && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0
-        && (privilege == COMPUTE || restrict_files()) && restrict_calls(privilege);
+        && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0;
+}
+
+bool enter_sandbox(enum privilege privilege) {
+    return restrict_resources(allowed_memory_bytes(), frame_bytes)
+        && (privilege == COMPUTE || restrict_files(NULL)) && restrict_calls(privilege, false);
+}
+
+bool enter_office_sandbox(const char *folder, size_t memory_bytes) {
+    return restrict_resources(memory_bytes, memory_bytes) && restrict_files(folder)
+        && restrict_calls(READ_SYSTEM_FILES, true);
 }

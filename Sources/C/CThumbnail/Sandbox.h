@@ -1,6 +1,7 @@
 // The sandbox in which untrusted files are decoded.
 #pragma once
 #include <stdbool.h>
+#include <stddef.h>
 
 /// What a sandboxed process may do besides computing and using its open descriptors. Each level
 /// includes the previous one, and all but the first need Landlock (Linux 5.13).
@@ -14,6 +15,16 @@ enum privilege {
 
 #define FFMPEG_PATH "/usr/bin/ffmpeg"
 
+/// The CPU time after which a sandboxed process gets SIGXCPU.
+enum { processor_seconds = 30 };
+
+/// Returns how much memory this job may use.
+size_t allowed_memory_bytes(void);
+
 /// Confines the process, and limits its memory and CPU time. It must have only one thread. Returns
 /// false on failure.
 bool enter_sandbox(enum privilege privilege);
+
+/// Like `enter_sandbox`, for LibreOffice. The process may load libraries, read LibreOffice's own
+/// files, and change what is in `folder`. It needs Landlock.
+bool enter_office_sandbox(const char *folder, size_t memory_bytes);
