@@ -1683,18 +1683,24 @@ paths:
         default: {description: "An error, without a body"}
   /v1/files/{id}/pages/{number}:
     get:
-      summary: Render a page of a PDF
+      summary: Render a page of a PDF or an office file
       description: >
-        The error `no-page` says why a page can't be rendered: the file is encrypted, damaged, or larger than 128 MiB.
+        The error `no-page` says why a page can't be rendered: the file is encrypted, damaged, or larger than 128 MiB,
+        or the server lacks a package. The first request for an office file converts it, which can take 90 seconds.
         The request is recorded as a read in the audit log.
       parameters:
         - {$ref: "#/components/parameters/id"}
-        - {name: number, in: path, required: true, schema: {type: integer, minimum: 1}}
+        - name: number
+          in: path
+          required: true
+          schema: {type: string}
+          description: A number from 1, or `all` for a whole office file as a PDF
         - {name: version_id, in: query, schema: {type: string}, description: Defaults to the current version}
       responses:
         "200":
-          description: At most 1800 pixels wide. `Holdfast-Page-Count` has the number of pages
+          description: An image is at most 1800 pixels wide, and its `Holdfast-Page-Count` has the number of pages
           content:
+            application/pdf: {schema: {type: string, format: binary}}
             image/jpeg: {schema: {type: string, format: binary}}
         "304": {description: The cached page is current}
         default: {$ref: "#/components/responses/Problem"}

@@ -1,24 +1,29 @@
 import Catalog
 import DriveAccess
 import HTTPSyntax
+import ObjectAccess
 import Primitives
 
-/// Serves a page of a PDF as an image, for browsers that have no viewer of their own.
+/// Serves a page of a PDF or an office file as an image, for browsers that have no PDF viewer.
 package enum PDFPageResponse {
     package static let countHeader = "Holdfast-Page-Count"
 
     /// Responds with a page, and records the read in the audit log.
     ///
+    /// - Parameter page: A number from 1, or `all` for a whole office file as a PDF.
     /// - Throws: 404 with a message for the user if the page can't be rendered.
     package static func serve(
         _ page: String, of found: FoundItem, in drive: BucketName, for subject: Subject,
         _ drives: DriveAccess, to exchange: APIExchange
     ) async throws {
         func missing(_ reason: String) -> Refusal { Refusal(.notFound, code: "no-page", reason) }
-        guard found.located.isPresent, let file = found.object, let etag = ETag(file.head.etag.text)
+        guard found.located.isPresent, var file = found.object, let etag = ETag(file.head.etag.text)
         else { throw DriveRefusal.noSuchItem }
-        let noSuchPage = missing("This PDF has no such page")
-        guard let number = UInt32(page), number > 0 else { throw noSuchPage }
+        let noSuchPage = missing("This file has no such page")
+        let (format, number) = (found.item.format, UInt32(page) ?? 0)
+        let isWhole = page == "all" && format.decoder == .office
+        guard number > 0 || isWhole else { throw noSuchPage }
+        guard file.head.size > 0 else { throw missing("This file is empty") }
         drives.reads.note(found.item, in: drive, by: subject, on: exchange.loop)
         drives.requireReadPermission(to: DriveItem(found.item.number, in: drive), for: subject)
         var headers = exchange.makeHeaders()
@@ -28,6 +33,24 @@ package enum PDFPageResponse {
         {
             return await exchange.respond(.notModified, headers)
         }
+        if format.decoder == .office {
+            do {
+                file = try await OfficeConversion.pdf(
+                    of: file, format, in: drive, drives, on: exchange.loop,
+                    startingBy: exchange.deadline)
+            } catch {
+                guard let reason = error as? DecodeError else { throw error }
+                throw missing(reason.message)
+            }
+        }
+        if isWhole {
+            let reader = try await drives.objects.read(
+                file, in: drive, on: exchange.loop, deadline: exchange.deadline)
+            headers.addChecked("Content-Type", "application/pdf")
+            return try await exchange.stream(.ok, headers, lengthBytes: file.head.size, as: nil) {
+                try await reader.next()
+            }
+        }
         switch try await PDFPage.render(
             number, of: file, in: drive, drives, on: exchange.loop, startingBy: exchange.deadline)
         {
@@ -36,10 +59,10 @@ package enum PDFPageResponse {
             headers.addChecked(Self.countHeader, "\(count)")
             await exchange.respond(.ok, headers, body: jpeg)
         case .noSuchPage: throw noSuchPage
-        case .encrypted: throw missing("This PDF is password protected")
-        case .unreadable: throw missing("This PDF is damaged, or too complex to preview")
-        case .tooLarge: throw missing("This PDF is too large to preview")
-        case .unsupported: throw missing("This server isn't set up to preview PDFs")
+        case .encrypted: throw missing("This file is password protected")
+        case .unreadable: throw missing("This file is damaged, or too complex to preview")
+        case .tooLarge: throw missing("This file is too large to preview")
+        case .unsupported: throw missing("This server isn't set up to preview this file")
         }
     }
 }

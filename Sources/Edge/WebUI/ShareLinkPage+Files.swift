@@ -12,27 +12,11 @@ extension ShareLinkPage {
         let content: String
         let isComplete: Bool
 
-        /// Decodes UTF-16 with a byte order mark, else UTF-8, else Latin-1. Returns `nil` for
-        /// binary content.
+        /// Returns `nil` for binary content.
         init?(_ bytes: [UInt8], isComplete: Bool) {
+            guard let text = PlainText.utf8(of: bytes, isComplete: isComplete) else { return nil }
+            self.content = String(validating: text, as: UTF8.self) ?? ""
             self.isComplete = isComplete
-            let boms: [(bytes: [UInt8], high: Int)] = [([0xff, 0xfe], 1), ([0xfe, 0xff], 0)]
-            if let bom = boms.first(where: { bytes.starts(with: $0.bytes) }) {
-                let units = stride(from: 2, to: bytes.count - 1, by: 2).map { at in
-                    UInt16(bytes[at + bom.high]) << 8 | UInt16(bytes[at + 1 - bom.high])
-                }
-                self.content = String(decoding: units, as: UTF16.self)
-                return
-            }
-            guard !bytes.contains(0) else { return nil }
-            // Truncation may have split the last character.
-            let lengths = isComplete ? 0...0 : 0...3
-            let text = lengths.lazy.compactMap {
-                String(validating: bytes.dropLast($0), as: UTF8.self)
-            }.first
-            var scalars = String.UnicodeScalarView()
-            if text == nil { scalars.append(contentsOf: bytes.map { Unicode.Scalar($0) }) }
-            self.content = text ?? String(scalars)
         }
     }
 
@@ -55,7 +39,7 @@ extension ShareLinkPage {
             let type = child.isFolder ? "" : " data-type=\"\(Self.escape(child.mediaType ?? ""))\""
             return """
                 <li data-size="\(child.bytes)"\(type)>\
-                <span class="thumbnail">\(Self.icon(FileType(of: child).icon))\(image ?? "")</span>\
+                <span class="thumbnail">\(Self.icon(of: child))\(image ?? "")</span>\
                 <a href="\(childURL)">\(Self.visible(child.name.description))</a>\
                 \(Self.date(child.modified))<span>\(Self.size(child.bytes))</span></li>
                 """
@@ -70,7 +54,7 @@ extension ShareLinkPage {
             lines.isEmpty
             ? "<div class=\"message\">\(Self.icon("type-folder"))<p>This folder is empty.</p></div>"
             : "<ul class=\"files\">\n\(lines.joined(separator: "\n"))\n</ul>"
-        let photo = children.first { $0.mayHaveThumbnail && FileType(of: $0).isPhoto }
+        let photo = children.first { $0.mayHaveThumbnail && $0.format.type == .image }
         let cover = photo.flatMap {
             Self.thumbnailURL(of: $0, at: ShareLinkRequest.url(of: $0.name.utf8, in: url), .large)
         }
@@ -90,8 +74,8 @@ extension ShareLinkPage {
     ///
     /// - Parameters:
     ///   - view: The kind of preview, or `nil` if there is none or the link has a download limit.
-    ///   - text: The content for a text or Markdown preview.
-    func file(_ item: Item, at url: String, view: FileType.Preview?, text: Text?) -> [UInt8] {
+    ///   - text: The content for a preview of text, Markdown or a table.
+    func file(_ item: Item, at url: String, view: FileFormat.Viewer?, text: Text?) -> [UInt8] {
         let source = "\(url)?show"
         let name = Self.visible(item.name.description)
         let preview: String
@@ -104,12 +88,13 @@ extension ShareLinkPage {
                 } ?? Self.noPreview(of: item)
         case .video: preview = "<video src=\"\(source)\" controls playsinline></video>"
         case .audio: preview = "<audio src=\"\(source)\" controls></audio>"
-        case .pdf:
-            let attributes = " data-pdf=\"\(url)\" data-size=\"\(item.bytes)\""
+        case .pdf, .office:
+            let office = view == .office ? " data-office" : ""
+            let attributes = " data-pdf=\"\(url)\" data-size=\"\(item.bytes)\"\(office)"
             preview = Self.noPreview(of: item, attributes: attributes)
-        case .markdown, .text:
+        case .markdown, .table, .text:
             preview =
-                text.map { Self.show($0, isMarkdown: view == .markdown) }
+                text.map { Self.show($0, named: name, isMarkdown: view == .markdown) }
                 ?? Self.noPreview(of: item)
         case nil: preview = Self.noPreview(of: item)
         }
@@ -119,15 +104,21 @@ extension ShareLinkPage {
             action: Self.button("Download", "\(url)?download"))
     }
 
+    private static func icon(of item: Item) -> String {
+        self.icon(item.isFolder ? "type-folder" : "type-\(item.format.icon)")
+    }
+
     private static func noPreview(of item: Item, attributes: String = "") -> String {
         """
-        <div class="message"\(attributes)>\(self.icon(FileType(of: item).icon))\
+        <div class="message"\(attributes)>\(self.icon(of: item))\
         <p>No preview available. Download the file to view it.</p></div>
         """
     }
 
-    private static func show(_ text: Text, isMarkdown: Bool) -> String {
-        let type = isMarkdown && text.isComplete ? " data-markdown" : ""
+    /// - Parameter name: The file's name, already escaped.
+    private static func show(_ text: Text, named name: String, isMarkdown: Bool) -> String {
+        let plain = " data-name=\"\(name)\"" + (text.isComplete ? "" : " data-truncated")
+        let type = isMarkdown && text.isComplete ? " data-markdown" : plain
         let rest = "<p class=\"hint\">Preview truncated. Download the file to see all of it.</p>"
         // HTML drops a newline directly after `<pre>`.
         return "<pre\(type)>\n\(text.content.escapedForXML)</pre>\(text.isComplete ? "" : rest)"

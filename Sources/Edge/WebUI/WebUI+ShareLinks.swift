@@ -167,9 +167,9 @@ extension WebUI {
                 page.image = ShareLinkPage.thumbnailURL(of: item, at: url, .medium).map(
                     exchange.url)
             }
-            let view = link.hasPreviews ? FileType(of: item).preview : nil
+            let view = link.hasPreviews ? item.format.viewer : nil
             let text =
-                (view == .text || view == .markdown) && request.client == .browser
+                (view == .text || view == .markdown || view == .table) && request.client == .browser
                 ? try await self.readText(found, opened) : nil
             return await Self.respond(
                 page.file(item, at: url, view: view, text: text), exchange,

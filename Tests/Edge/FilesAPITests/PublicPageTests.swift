@@ -58,4 +58,23 @@ import Testing
             try await visitor.expect(404, request, headers: ["If-None-Match": etag])
         }
     }
+
+    /// The simulated conversion puts "%PDF " before the file.
+    @Test func `an office file is served as a PDF, except under a download limit`() throws {
+        try ShareLinkTests.run { ben, _, visitor, _ in
+            let id = try await ben.create("ben/a.docx", "words")
+            let whole = try await ben.get("files/\(id)/pages/all")
+            expectEqual(whole.text, "%PDF words")
+            expectEqual(whole.requiredHeader("content-type"), "application/pdf")
+            expectEqual(whole.requiredHeader("cache-control"), "private, no-cache")
+            let open = try await ben.link(id, [:]).string("url")
+            let limited = try await ben.link(id, ["max_downloads": 1]).string("url")
+            for query in ["?thumbnail&page=1", "?thumbnail&page=all"] {
+                expectEqual(try await visitor.expect(200, "GET \(open)\(query)").text, "%PDF words")
+                try await visitor.expect(404, "GET \(limited)\(query)")
+            }
+            let other = try await ben.create("ben/a.txt", "words")
+            try await ben.expect(404, "GET files/\(other)/pages/all")
+        }
+    }
 }

@@ -1,0 +1,33 @@
+import Catalog
+import IORuntime
+import Primitives
+
+/// Converts office files to PDF with LibreOffice. See ops/design/previews.md.
+package enum OfficeConversion {
+    /// The largest PDF that `CThumbnail/Office.c` writes, and the lengths of its two records.
+    private static let outputBytes = (32 << 20) + 8
+
+    /// Returns the stored PDF of an office file, and converts the file first if there is none. The
+    /// caller has checked the right to read, and holds no decoder's slot.
+    ///
+    /// - Parameter deadline: How long to wait for a process.
+    /// - Throws: `DecodeError` if the file can't be converted.
+    package static func pdf(
+        of file: FoundObject, _ format: FileFormat, in drive: BucketName, _ drives: DriveAccess,
+        on loop: any EventLoop, startingBy deadline: Instant
+    ) async throws -> FoundObject {
+        let (number, needs): (UInt64, DecoderPackage) =
+            switch format.type {
+            case .spreadsheet: (1, .calc)
+            case .presentation: (2, .impress)
+            case .document, .folder, .image, .video, .audio, .pdf, .archive, .other: (0, .writer)
+            }
+        let job = DecoderJob(
+            name: "office", number: number, needs: needs, outputBytes: Self.outputBytes)
+        let pdf = try await drives.derive(
+            .pdf, of: file, from: file, by: job, in: drive, on: loop, startingBy: deadline
+        ) { DerivedContent(bytes: $0) }
+        guard let pdf else { throw DecodeError.failed(.damaged) }
+        return pdf
+    }
+}
