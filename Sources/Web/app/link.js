@@ -1,9 +1,11 @@
-// Enhances share link pages (ShareLinkPage.swift): the web app's list and viewer for folders, local times, Markdown
-// and PDF previews, the cache node, and upload progress.
+// Enhances share link pages (ShareLinkPage.swift): the web app's list and viewer for folders, local times, previews,
+// the cache node, and upload progress.
 
 import * as format from "./core/format.js";
 import {renderMarkdown} from "./files/markdown.js";
-import {createPDF, noPreview} from "./files/pdf.js";
+import {createPDF, noPreview, reasonOf} from "./files/pdf.js";
+import {createTextView} from "./files/text-view.js";
+import {requireVideoTrack, unplayableVideo} from "./files/video.js";
 import {retryAtEdge, useCacheNode} from "./sharing/link-cache.js";
 import {LinkFolder, markdownURLs, pathOf, source} from "./sharing/link-folder.js";
 import {FileRequestForm} from "./uploads/file-request-form.js";
@@ -25,15 +27,30 @@ function handleLoadErrors() {
 
 async function showPDF(node) {
     const file = {url: node.dataset.pdf, size: node.dataset.size, name: document.title};
-    node.querySelector("p").textContent = "Loading…";
+    const isOffice = "office" in node.dataset;
+    node.querySelector("p").textContent = isOffice ? "Preparing preview…" : "Loading…";
     node.replaceWith(await createPDF(file, {
-        readFile: () => source.read(file), readPage: number => source.readPage(file, number),
+        isOffice, readFile: () => source.read(file), readPage: number => source.readPage(file, number),
         signal: new AbortController().signal,
-    }).catch(() => noPreview()));
+    }).catch(error => noPreview(reasonOf(error))));
 }
 
 async function showMarkdown(node) {
     node.replaceWith(await renderMarkdown(node.textContent, pathOf(location.pathname), markdownURLs));
+}
+
+async function showText(node) {
+    const file = {kind: "file", name: node.dataset.name};
+    // This also replaces the page's own notice of truncation.
+    node.parentNode.replaceChildren(await createTextView(node.textContent, file, {isComplete: !("truncated" in node.dataset)}));
+}
+
+function checkVideo(player) {
+    // A retry at the edge has cleared the error by now.
+    const check = () => player.error?.code >= MediaError.MEDIA_ERR_DECODE && player.replaceWith(noPreview(unplayableVideo));
+    player.addEventListener("error", check);
+    check();
+    requireVideoTrack(player);
 }
 
 showTimes(document);
@@ -41,6 +58,8 @@ handleLoadErrors();
 for (const page of document.querySelectorAll("[data-cache-node]")) useCacheNode(page.dataset.cacheNode, page);
 for (const text of document.querySelectorAll("[data-markdown]")) showMarkdown(text);
 for (const node of document.querySelectorAll("[data-pdf]")) showPDF(node);
+for (const text of document.querySelectorAll("pre[data-name]:not([data-markdown])")) showText(text);
+for (const player of document.querySelectorAll(".preview > video")) checkVideo(player);
 const listing = document.querySelector(".listing");
 const folder = listing && new LinkFolder(listing);
 for (const form of document.querySelectorAll(".upload-form")) new FileRequestForm(form, () => folder?.reload());

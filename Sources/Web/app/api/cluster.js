@@ -75,6 +75,11 @@ function outage({kind, message}) {
     return {severity: "error", summary, advice, details: []};
 }
 
+/** Returns `{name, files}` for each missing package that previews or search wait for. */
+export function awaitedPackages(signal) {
+    return send("GET", "cluster/packages", {signal, timeoutMilliseconds, mayPrompt: false}).then(response => response.packages);
+}
+
 /** Returns all drives of a user or team, with their storage usage. */
 export function drivesOf(owner) {
     return send("GET", "drives", {query: {owner}}).then(response => response.drives);

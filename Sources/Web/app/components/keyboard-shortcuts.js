@@ -13,6 +13,7 @@ const keys = [
     ["Delete", "Move to trash"],
     ["Ctrl+C, X, V", "Copy, cut, paste"],
     ["A–Z", "Search this folder, or with Enter all files"],
+    ["+ − 0", "Zoom a photo in, out or to fit (Shift and arrows move it)"],
 ];
 
 export function showShortcuts() {

@@ -16,7 +16,8 @@ export function onSwipe(area, callback) {
     area.addEventListener("touchstart", ({touches, target}) => {
         const {clientX, clientY} = touches[0];
         const isSeeking = target.matches("video, audio") && clientY > target.getBoundingClientRect().bottom - controlsPixels;
-        const isPanning = visualViewport.scale > 1.01 || target.closest(".markdown :is(pre, table)") !== null;
+        const isPanning = visualViewport.scale > 1.01
+            || target.closest(".zoomed, .text-view:has(table), .markdown :is(pre, table)") !== null;
         start = touches.length > 1 || isSeeking || isPanning ? null : {clientX, clientY};
         shift(0);
     }, {passive: true});

@@ -24,7 +24,16 @@ export function nameCell(file, summary) {
     return element("div", {class: "names"},
         element("div", {class: "file-name"}, link, sharingMarks(file), favoriteMark(file)),
         file.locked_by ? element("small", {class: "lock"}, "Locked by ", nameOf(file.locked_by))
-            : element("small", {}, summary));
+            : element("small", {}, summary),
+        file.snippet ? snippetLine(file.snippet) : null);
+}
+
+/** The text before the first match is a box of its own, which loses its start if the line is too narrow. */
+function snippetLine(pieces) {
+    const nodes = pieces.map(({text, match}) => match ? element("mark", {}, text) : text);
+    const before = nodes.splice(0, pieces.findIndex(({match}) => match)).join("");
+    return element("div", {class: "snippet", dir: "auto"},
+        before.trim() !== "" && element("span", {class: "before"}, before), element("span", {}, nodes));
 }
 
 /** Resolves after the first rows have been painted, and is null from then on. */

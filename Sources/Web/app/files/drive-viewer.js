@@ -1,4 +1,4 @@
-// The viewer for signed-in users: it reads through the files API, and can edit, share and delete.
+// The viewer for signed-in users: it reads through the files API, and can edit, star, share and delete.
 
 import {readCached} from "../api/cached-content.js";
 import {contentURL, readContent} from "../api/client.js";
@@ -6,10 +6,12 @@ import {checkEdge, currentEdge, edgeURL} from "../api/edges.js";
 import {queryString} from "../api/queries.js";
 import {showError} from "../components/toasts.js";
 import {loadDeferred} from "../core/deferred.js";
+import {iconButton} from "../core/dom.js";
 import {canEdit, canShare} from "../core/roles.js";
 import {linkToPath} from "../core/route.js";
 import {openShareDialog} from "../sharing/dialog.js";
 import {downloadAttributes} from "./downloads.js";
+import {favoriteButton} from "./favorites.js";
 import {pageOf} from "./pdf.js";
 import {thumbnailPath} from "./thumbnails.js";
 import {Viewer} from "./viewer.js";
@@ -43,11 +45,12 @@ export class DriveViewer extends Viewer {
         };
         const remove = async file => { if (await actions.remove([file])) this.leave(file); };
         super({...options, source, actions: (file, {isEditable}) => !actions ? [] : [
-            isEditable && canEdit(file) && {text: "Edit", icon: "rename",
-                run: () => edit(file).catch(error => showError(error, `Couldn’t edit “${file.name}”`))},
-            canShare(file) && {text: "Share", icon: "share", run: () => openShareDialog(file, user)},
+            isEditable && canEdit(file) && iconButton("rename", "Edit",
+                () => edit(file).catch(error => showError(error, `Couldn’t edit “${file.name}”`))),
+            favoriteButton(file),
+            canShare(file) && iconButton("share", "Share", () => openShareDialog(file, user)),
             // Only the owner can delete a file that is shared by itself.
-            canEdit(file) && file.parent_id !== null && {text: "Delete", icon: "trash", run: () => remove(file)},
+            canEdit(file) && file.parent_id !== null && iconButton("trash", "Delete", () => remove(file)),
         ].filter(Boolean)});
     }
 }

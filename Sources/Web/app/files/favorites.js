@@ -2,7 +2,7 @@
 
 import {send} from "../api/client.js";
 import {showError} from "../components/toasts.js";
-import {element, icon} from "../core/dom.js";
+import {element, icon, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
 
 let ids = new Set();
@@ -22,6 +22,11 @@ export async function loadFavorites(options) {
 export function favoriteMark(file) {
     return element("span", {class: "favorite", role: "img", "aria-label": "Starred", "data-id": file.id,
         hidden: !ids.has(file.id)}, icon("star"));
+}
+
+export function favoriteButton(file) {
+    return iconButton("star", "Star", () => setFavorites([file], !ids.has(file.id)),
+        {"data-stars": file.id, "aria-pressed": String(ids.has(file.id))});
 }
 
 export function favoriteMenuItem(files) {
@@ -46,4 +51,5 @@ async function setFavorites(files, isAdding) {
 
 function updateMarks() {
     for (const mark of document.querySelectorAll(".favorite")) mark.hidden = !ids.has(mark.dataset.id);
+    for (const star of document.querySelectorAll("[data-stars]")) star.setAttribute("aria-pressed", ids.has(star.dataset.stars));
 }

@@ -1,4 +1,5 @@
 // Shows a PDF in the browser's own viewer, which can search and print, or else as images that the server renders.
+// The server converts office files to PDF.
 
 import {button, element, icon} from "../core/dom.js";
 
@@ -8,18 +9,14 @@ const maxEmbeddedBytes = 200_000_000;
 const maxPages = 5_000;
 
 /** Options: `readFile()` returns a blob, and `readPage(number)` the result of `pageOf`. `signal` ends the loading. */
-export async function createPDF(file, {readFile, readPage, signal}) {
+export async function createPDF(file, {isOffice, readFile, readPage, signal}) {
     // iOS claims to have a viewer, but shows only the first page in a frame.
     if (navigator.pdfViewerEnabled && !matchMedia("(pointer: coarse)").matches && Number(file.size) <= maxEmbeddedBytes) {
         // The type is fixed, so the content can't be treated as HTML.
-        const blob = new Blob([await readFile()], {type: "application/pdf"});
+        const blob = new Blob([isOffice ? (await readPage("all")).blob : await readFile()], {type: "application/pdf"});
         return element("iframe", {src: objectURL(blob, signal), title: file.name});
     }
-    try {
-        return await createPages(file, await readPage(1), readPage, signal);
-    } catch (error) {
-        return noPreview(error.message);
-    }
+    return createPages(file, await readPage(1), readPage, signal);
 }
 
 export async function pageOf(response) {
@@ -33,7 +30,7 @@ async function createPages(file, first, readPage, signal) {
     const indexes = new Map(sheets.map((sheet, index) => [sheet, index]));
     const position = element("span", {class: "position"}, `1 of ${first.count}`);
     const node = element("div", {class: "pdf", tabindex: 0, role: "group", "aria-label": file.name},
-        first.count > 1 && position, sheets, first.count > maxPages && noPreview("This PDF has more pages"));
+        first.count > 1 && position, sheets, first.count > maxPages && noPreview("This file has more pages"));
     const put = async (index, page) => {
         if (page.etag !== first.etag) throw new Error("The file has changed. Open it again");
         const image = element("img", {src: objectURL(page.blob, signal), alt: `Page ${index + 1}`});
@@ -77,7 +74,14 @@ export function objectURL(blob, signal) {
     return url;
 }
 
-export function noPreview(reason = "No preview available") {
+/** Returns the server's explanation of an error, if it sent one. */
+export function reasonOf(error) {
+    return error.status && error.message || undefined;
+}
+
+/** @param download the attributes of a download link, unless the page has a prominent one */
+export function noPreview(reason = "No preview available", download = null) {
     return element("div", {class: "message"}, icon("hidden"),
-        element("h2", {}, reason), element("p", {}, "Download the file to view it."));
+        element("h2", {}, reason), element("p", {}, "Download the file to view it."),
+        download && element("a", {class: "button primary", ...download}, icon("download"), "Download file"));
 }

@@ -1,16 +1,17 @@
-// The full-screen viewer for images, video, audio, PDF, Markdown and text. The pages of shared links use it too, so it
+// The full-screen viewer for images, video, audio, documents and text. The pages of shared links use it too, so it
 // reaches files only through a source.
 
 import {onSwipe} from "../components/swipe.js";
+import {Zoom} from "../components/zoom.js";
 import {element, icon, iconButton, visible} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {browserShowsImage, hasThumbnail, viewerOf} from "./file-types.js";
 import {renderMarkdown} from "./markdown.js";
-import {createPDF, noPreview, objectURL} from "./pdf.js";
+import {createPDF, noPreview, objectURL, reasonOf} from "./pdf.js";
 import {decodeText, maxTextBytes} from "./text-encoding.js";
+import {createTextView, maxTextLines} from "./text-view.js";
+import {requireVideoTrack, unplayableVideo} from "./video.js";
 
-/** Browsers take seconds to lay out much more. */
-const maxTextLines = 20_000;
 /** A smaller image arrives as quickly as its thumbnail would. */
 const minBytesForThumbnail = 256 << 10;
 /** The original replaces the thumbnail, for zooming and animation, unless the user has moved on by then. */
@@ -22,7 +23,7 @@ const originalDelayMilliseconds = 1_000;
  *   `renderMarkdown`. `read(file, {signal, headers})` returns a blob. Optionally `readCached(file,
  *   {signal})`, which may return a blob from elsewhere; and `failOver(url)`, which returns whether to try again.
  *   `readPage(file, number, {signal})` reads a page for `createPDF`.
- * - `actions(file, {isEditable})`, optional: buttons as `{text, icon, run}`.
+ * - `actions(file, {isEditable})`, optional: buttons for the header.
  * - `caption(file)`, optional: a node to show instead of the size.
  * - `onShow(file)`, called when the user steps to another file, and `onClose()`.
  */
@@ -34,6 +35,7 @@ export class Viewer {
     #detail = element("span", {class: "detail"});
     #actions = element("div", {class: "actions"});
     #stage = element("div", {class: "stage"});
+    #zoom = new Zoom(this.#stage);
     #previous = iconButton("chevron-left", "Previous", () => this.#step(-1), {class: "icon-button previous"});
     #next = iconButton("chevron-right", "Next", () => this.#step(1), {class: "icon-button next"});
     #file = null;
@@ -53,7 +55,7 @@ export class Viewer {
         },
         element("header", {}, iconButton("close", "Close", () => options.onClose()),
             this.#title, this.#detail, this.#actions),
-        this.#stage, this.#previous, this.#next);
+        this.#stage, this.#zoom.controls, this.#previous, this.#next);
         onSwipe(this.#stage, step => this.#step(step));
     }
 
@@ -78,8 +80,8 @@ export class Viewer {
         }
         if (!isShown) this.#load(file);
         // The control that had the focus may be gone, and keys must still reach the dialog.
-        if ([document.body, this.#previous.hidden && this.#previous, this.#next.hidden && this.#next]
-            .includes(document.activeElement)) this.#dialog.querySelector("button").focus();
+        if ([document.body, this.#previous.hidden && this.#previous, this.#next.hidden && this.#next,
+            ...isShown ? [] : this.#zoom.controls.children].includes(document.activeElement)) this.#dialog.querySelector("button").focus();
     }
 
     hide() {
@@ -108,9 +110,10 @@ export class Viewer {
     }
 
     #handleKey(event) {
+        if (event.altKey || event.ctrlKey || event.metaKey) return;
+        if (this.#zoom.handleKey(event)) return event.preventDefault();
         const step = {ArrowLeft: -1, ArrowRight: 1}[event.key];
-        const isPlain = !(event.altKey || event.ctrlKey || event.metaKey || event.shiftKey);
-        if (!step || !isPlain || event.target.closest("video, audio")) return;
+        if (!step || event.shiftKey || event.target.closest("video, audio, .text-view:has(table)")) return;
         event.preventDefault();
         this.#step(step);
     }
@@ -121,7 +124,7 @@ export class Viewer {
             class: "icon-button", "aria-label": "Download", title: "Download", ...this.#source.downloadAttributes(file),
         }, icon("download"));
         const others = this.#options.actions?.(file, {isEditable}) ?? [];
-        this.#actions.replaceChildren(...others.map(action => iconButton(action.icon, action.text, action.run)), download);
+        this.#actions.replaceChildren(...others, download);
         if (focused) ([...this.#actions.children].find(({title}) => title === focused) ?? download).focus();
     }
 
@@ -130,17 +133,19 @@ export class Viewer {
         const {signal} = this.#loading = new AbortController();
         const put = node => { if (!signal.aborted) this.#stage.replaceChildren(node); };
         this.#showActions(file, {isEditable: false});
-        put(element("div", {class: "message waiting", role: "status"}, "Loading…"));
         const kind = viewerOf(file);
+        const download = this.#source.downloadAttributes(file);
+        put(element("div", {class: "message waiting", role: "status"}, kind === "office" ? "Preparing preview…" : "Loading…"));
+        this.#zoom.reset();
         this.#dialog.dataset.kind = kind;
         try {
-            if (kind === "pdf") return put(await this.#createPDF(file, signal));
+            if (kind === "pdf" || kind === "office") return put(await this.#createPDF(file, signal));
             if (kind === "image" && await this.#showImage(file, put, signal)) return;
-            if (kind === "video" || kind === "audio") await this.#play(kind, file, put, signal);
-            // An extension proves nothing: `.ts` is MPEG video or TypeScript.
-            if (!signal.aborted) put(await this.#createText(file, signal));
-        } catch {
-            put(noPreview());
+            const failure = kind === "video" || kind === "audio" ? await this.#play(kind, file, put, signal) : undefined;
+            // An extension proves nothing: `.mts` is MPEG video or TypeScript.
+            if (!signal.aborted) put(await this.#createText(file, signal) ?? noPreview(failure, download));
+        } catch (error) {
+            put(noPreview(reasonOf(error), download));
         }
     }
 
@@ -177,7 +182,7 @@ export class Viewer {
         return null;
     }
 
-    /** Plays video or audio, and returns if the browser can't. After a failover it resumes at the same position. */
+    /** Plays video or audio, and returns the reason if that fails. After a failover it resumes at the same position. */
     async #play(tag, file, put, signal) {
         const player = element(tag, {controls: true, autoplay: true, playsinline: true});
         // Otherwise the download would continue.
@@ -186,34 +191,34 @@ export class Viewer {
             player.load();
         });
         put(player);
+        if (tag === "video") requireVideoTrack(player, this.#source.downloadAttributes(file));
         do {
             const {currentTime} = player;
             await new Promise(onerror => Object.assign(player, {onerror, src: this.#source.contentURL(file), currentTime}));
         } while (!signal.aborted && await this.#source.failOver?.(player.src) && !signal.aborted);
+        if (player.error?.code === MediaError.MEDIA_ERR_NETWORK) return "The connection was lost";
+        return tag === "video" ? unplayableVideo : "This browser can’t play this audio format";
     }
 
     #createPDF(file, signal) {
         return createPDF(file, {
-            signal, readPage: number => this.#source.readPage(file, number, {signal}),
+            signal, isOffice: viewerOf(file) === "office", readPage: number => this.#source.readPage(file, number, {signal}),
             readFile: async () => await this.#source.readCached?.(file, {signal}) ?? this.#source.read(file, {signal}),
         });
     }
 
+    /** Returns null for a binary file. */
     async #createText(file, signal) {
         const isComplete = Number(file.size) <= maxTextBytes;
         const blob = await this.#source.read(file, {signal, headers: isComplete ? {} : {Range: `bytes=0-${maxTextBytes - 1}`}});
         const content = decodeText(await blob.arrayBuffer());
-        if (content === null || signal.aborted) return noPreview();
+        if (content === null || signal.aborted) return null;
         this.#dialog.dataset.kind = "text";
         if (isComplete) this.#showActions(file, {isEditable: true});
-        const shown = content.split("\n", maxTextLines).join("\n");
-        const isTruncated = !isComplete || shown.length < content.length;
-        if (viewerOf(file) === "markdown" && !isTruncated) {
+        if (viewerOf(file) === "markdown" && isComplete && content.split("\n").length <= maxTextLines) {
             return renderMarkdown(content, file.path, this.#source.markdownURLs);
         }
-        const text = element("pre", {tabindex: 0, "aria-label": file.name});
-        text.textContent = isTruncated ? `${shown}\n\n… Preview truncated. Download the file to see all of it.` : shown;
-        return text;
+        return createTextView(content, file, {isComplete, signal});
     }
 }
 

@@ -34,8 +34,10 @@ export const source = {
 
 async function get(url, options) {
     const response = await fetch(url, options);
-    if (!response.ok) throw new Error(await response.text());
-    return response;
+    if (response.ok) return response;
+    // A proxy answers with HTML.
+    const isPlain = response.headers.get("Content-Type")?.startsWith("text/plain");
+    throw Object.assign(new Error(isPlain ? await response.text() : "Couldn’t load the preview"), {status: response.status});
 }
 
 export class LinkFolder {
@@ -58,7 +60,7 @@ export class LinkFolder {
         this.#url = listing.dataset.url;
         this.#hasPreviews = "previews" in listing.dataset;
         this.#files = filesIn(listing);
-        const photos = this.#files.filter(file => file.thumbnail && viewerOf(file) !== "pdf");
+        const photos = this.#files.filter(file => file.thumbnail && ["image", "video"].includes(viewerOf(file)));
         this.#grid = new Grid({
             label: "Files", scrollsWithPage: true, areTiles: photos.length > this.#files.length / 2, preview,
             columns: [

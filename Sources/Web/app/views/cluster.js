@@ -1,15 +1,20 @@
 // The cluster view for administrators: failing health checks, nodes, fault tolerance, operations, caches and tenants.
 
+import {awaitedPackages} from "../api/cluster.js";
 import {Grid} from "../components/grid.js";
 import {tabs} from "../components/tabs.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
+
+const packagesIntervalMilliseconds = 60_000;
 
 export class ClusterView {
     element;
     /** The view is needed most when the change feed can't connect. */
     awaitsFeed = true;
     #health = element("section", {class: "card health"});
+    #packages = element("section", {class: "card packages", hidden: true});
+    #packagesRequested = -Infinity;
     #usage = element("table");
     #tenants = element("details", {class: "card figures"},
         element("summary", {}, "Busiest users in the last minute"), this.#usage);
@@ -43,7 +48,7 @@ export class ClusterView {
         });
         this.element = element("div", {class: "view cluster"},
             element("header", {class: "top"}, tabs("cluster"), element("div", {class: "tools"}, this.#unlock)),
-            this.#health, this.#operations, this.#disks, this.#tenants, this.#grid.element);
+            this.#health, this.#packages, this.#operations, this.#disks, this.#tenants, this.#grid.element);
     }
 
     open() {
@@ -68,6 +73,7 @@ export class ClusterView {
         this.#disks.hidden = !state || isStale || state.nodes.flatMap(({disks}) => disks).length < 2;
         this.#operations.hidden = isStale || !state?.operations?.length;
         if (!state) return this.#grid.show([]);
+        if (!isStale) this.#showPackages();
         this.#operationTable.replaceChildren(...operationRows(state.operations ?? []));
         this.#diskTable.replaceChildren(...diskRows(state.nodes));
         this.#usage.replaceChildren(...usageRows(state.tenants));
@@ -77,6 +83,19 @@ export class ClusterView {
             ...node, id: `${node.id}`, name: `Node ${node.id}`, cache: state.caches.find(({id}) => id === node.id),
             isStale,
         })));
+    }
+
+    /** Keeps the last list after an error, which the health checks explain. */
+    async #showPackages() {
+        if (performance.now() - this.#packagesRequested < packagesIntervalMilliseconds) return;
+        this.#packagesRequested = performance.now();
+        const packages = await awaitedPackages(this.#lifetime.signal).catch(() => null);
+        if (!packages) return;
+        this.#packages.hidden = packages.length === 0;
+        this.#packages.replaceChildren(element("h2", {}, "Missing for previews and search"),
+            ...packages.map(({name, files}) =>
+                element("p", {}, `${format.count(files, "file waits", "files wait")} for `, element("strong", {}, name))),
+            element("p", {class: "hint"}, "Add what is missing on every edge. The files are then processed automatically."));
     }
 
     #describe({nodes, copies, tolerated_losses: losses, repairs, problems}) {

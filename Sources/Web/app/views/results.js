@@ -24,6 +24,8 @@ import {openShareDialog, sharingEvents} from "../sharing/dialog.js";
 /** "Show more" multiplies it by ten. */
 const initialResultLimit = 200;
 const maxResultsPerRequest = 1_000;
+/** The server reads a file for each snippet. So these shares of the limit bound them, and the pages without names. */
+const contentShares = {snippets: 1 / 4, pages: 1 / 40};
 /** How often to ask again while the server is indexing a drive, and the pause before that. */
 const indexingRetries = {count: 30, delayMilliseconds: 300};
 const typingDebounceMilliseconds = 200;
@@ -134,6 +136,7 @@ class ResultsView {
     /** @param summary the content of the status line */
     show({files, unavailable = [], indexing = []}, {icon: iconName, title, text}, ...summary) {
         this.grid.element.classList.toggle("has-authors", files.some(isByOthers));
+        this.grid.element.classList.toggle("has-snippets", files.some(file => file.snippet));
         this.grid.show(files);
         const names = drives => drives.map(drive => `“${titleOfRoot(drive)}”`).join(", ");
         const missing = unavailable.filter(drive => !indexing.includes(drive));
@@ -196,6 +199,7 @@ export class SearchView extends ResultsView {
     #box;
     #type = select(types, "any", {"aria-label": "Type", onchange: () => this.submitSearch()});
     #period = select(periods, "any", {"aria-label": "Modified", onchange: () => this.submitSearch()});
+    #gaps = element("p", {class: "search-status", "aria-live": "polite"});
     #refresh;
     /** The route whose results are shown. */
     #route = null;
@@ -207,6 +211,7 @@ export class SearchView extends ResultsView {
         this.#box = context.search;
         this.#refresh = context.refresh;
         this.status.before(element("div", {class: "filters"}, this.#type, this.#period));
+        this.status.after(this.#gaps);
     }
 
     async open(names) {
@@ -224,17 +229,20 @@ export class SearchView extends ResultsView {
             this.grid.element.scrollTop = 0;
         }
         if (names.length === 0) {
+            this.#gaps.textContent = "";
             return this.load(() => this.show({files: []}, {icon: "search", title: "Search all files",
-                text: "Find your own files, those shared with you, and those in team drives by name or path."}));
+                text: "Find your own files, those shared with you, and those in team drives by name, path or content."}));
         }
         const now = new Date();
         const [after, before] = period.range(now.getFullYear(), now.getMonth(), now.getDate());
-        const query = {q: text, type: type === types[0] ? null : type.key,
+        const query = {q: text, content: text === "" ? null : true, type: type === types[0] ? null : type.key,
             after: after?.toISOString(), before: before?.toISOString()};
         if (this.status.textContent === "") this.status.textContent = "Searching…";
-        await this.search(query, this.#limit, results => this.show(results,
-            {icon: "search", title: "No results", text: "Try other words, or fewer filters."},
-            ...this.#summary(results)));
+        await this.search(query, this.#limit, results => {
+            this.#gaps.textContent = describeGaps(results.content);
+            const title = results.next_cursor ? "No results so far" : "No results";
+            this.show(results, {icon: "search", title, text: "Try other words, or fewer filters."}, ...this.#summary(results));
+        });
     }
 
     close() {
@@ -242,11 +250,13 @@ export class SearchView extends ResultsView {
         clearTimeout(this.#timer);
     }
 
-    #summary({files, total}) {
-        if (files.length === 0) return [];
-        if (files.length >= total) return [format.count(total, "result")];
-        return [`Showing ${format.number(files.length)} of ${format.count(total, "result")}.`,
-            element("button", {class: "button link", type: "button", onclick: () => this.#showMore()}, "Show more")];
+    /** `total` counts only the matching names. */
+    #summary({files, total, next_cursor: cursor}) {
+        const more = text => element("button", {class: "button link", type: "button", onclick: () => this.#showMore()}, text);
+        if (!cursor) return files.length === 0 ? [] : [format.count(files.length, "result")];
+        return files.length < total
+            ? [`Showing ${format.number(files.length)} of ${format.count(total, "result")}.`, more("Show more")]
+            : [`${format.count(files.length, "result")} so far.`, more("Search further")];
     }
 
     #showMore() {
@@ -281,13 +291,30 @@ async function findFiles(query, limit, signal, onBusy) {
     const files = new Map();
     let page = null;
     let gaps = null;
+    let content;
+    const left = {snippets: limit * contentShares.snippets, pages: limit * contentShares.pages};
     do {
         page = await send("GET", "search", {signal, onBusy, isPaged: true,
             query: {...query, limit: Math.min(limit - files.size, maxResultsPerRequest), cursor: page?.next_cursor}});
         for (const file of page.files) files.set(file.id, file);
         if (page.unavailable.length > 0) gaps ??= {unavailable: page.unavailable, indexing: page.indexing};
-    } while (page.next_cursor && files.size < limit);
-    return {...page, ...gaps, files: [...files.values()]};
+        content ??= page.content;
+        if (page.content?.limited) content.limited = true;
+        left.snippets -= page.files.filter(file => file.snippet).length;
+        if (page.files.every(file => file.snippet)) left.pages -= 1;
+    } while (page.next_cursor && files.size < limit && left.snippets > 0 && left.pages > 0);
+    return {...page, ...gaps, content, files: [...files.values()]};
+}
+
+/** Says which contents a search didn't cover. */
+function describeGaps(content) {
+    if (!content) return "";
+    if (!content.searched) return "Only names were searched. Search in contents is off.";
+    return [
+        content.unindexed > 0 && `${format.count(content.unindexed, "file isn’t", "files aren’t")} indexed yet.`,
+        content.truncated > 0 && `Only the beginning of ${format.count(content.truncated, "long file")} was searched.`,
+        content.limited && "The contents of some files couldn’t be searched.",
+    ].filter(Boolean).join(" ");
 }
 
 /** The user can't see the folder of an item that is shared by itself. */
