@@ -50,6 +50,16 @@ extension APIClient {
         }
     }
 
+    @Test func `a document that was saved under a temporary name is found`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            ben.testbed[0].durations.isolated = .milliseconds(1)
+            let file = try await ben.create("ben/4F2A1000", "PK\u{3}\u{4}\0\0 walrus")
+            expectEqual(try await ben.hits("seal"), [])
+            try await ben.expect(200, "PATCH files/\(file)", ["name": "a.xlsx"])
+            expectEqual(try await ben.hits("walrus"), ["a.xlsx"])
+        }
+    }
+
     @Test func `a snippet needs the right to read, and is audited`() throws {
         try APIClient.run { ada, ben in
             try await ada.create("ada/open/a.txt", "walrus")

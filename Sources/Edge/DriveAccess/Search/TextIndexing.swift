@@ -18,7 +18,7 @@ enum TextIndexing {
         let drive = drives.drive(item.drive, for: owner.subject)
         let found = try await drive.find(ItemPath(from: item.number), withBytes: true)
         let format = found.item.format
-        guard let file = found.object, let kind = format.text else { return }
+        guard let file = found.object, var kind = format.text else { return }
         let key = WordKey(try await drives.open(item.drive, deadline: drives.stepDeadline))
         let version = file.head.manifest.version
         let filter: @Sendable ([UInt8]) -> [UInt8] = { text in
@@ -26,10 +26,17 @@ enum TextIndexing {
             if tokens.isEmpty { return [] }
             return WordFilter(tokens: tokens, salt: version.history ^ version.position).bytes
         }
+        var start: [UInt8] = []
         if kind == .plain {
             let reader = try await drive.read(file, on: loop)
             reader.mayStore = false
-            let bytes = try await reader.collect(0..<UInt64(PlainText.maxBytes))
+            start = try await reader.collect(0..<UInt64(PlainText.maxBytes))
+            // The result outlives the name, and programs save documents under temporary names.
+            if start.starts(with: "%PDF-".utf8) { kind = .pdf }
+            if start.starts(with: "PK\u{3}\u{4}".utf8) { kind = .zipped }
+        }
+        if kind == .plain {
+            let bytes = start
             let isComplete = file.head.size <= UInt64(PlainText.maxBytes)
             let content = await drives.environment.blocking(.compute) { () -> DerivedContent in
                 guard let text = PlainText.utf8(of: bytes, isComplete: isComplete) else {
