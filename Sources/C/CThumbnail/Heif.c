@@ -34,9 +34,10 @@ static size_t header_bytes(struct bytes file) {
     return file.count < max_header_bytes ? file.count : max_header_bytes;
 }
 
-bool is_heif_supported(struct bytes file) {
-    return has_decoder != NULL
-        && has_decoder(memmem(file.start, header_bytes(file), "av1C", 4) ? av1 : hevc);
+const char *missing_heif_package(struct bytes file) {
+    bool is_avif = memmem(file.start, header_bytes(file), "av1C", 4) != NULL;
+    if (has_decoder != NULL && has_decoder(is_avif ? av1 : hevc)) return NULL;
+    return is_avif ? "avif" : "heif";
 }
 
 void hide_empty_profiles(struct bytes file) {

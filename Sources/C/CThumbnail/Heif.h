@@ -5,8 +5,8 @@
 /// Loads the codecs, which are plugins that the sandbox would keep libheif from loading.
 void load_heif_plugins(void);
 
-/// Whether libheif is recent enough and has the file's codec, so that a failure is due to the file.
-bool is_heif_supported(struct bytes file);
+/// Returns the `DecoderPackage` for the file's codec if it is missing or too old, or else `NULL`.
+const char *missing_heif_package(struct bytes file);
 
 /// Hides empty color profiles, in a file from `map_file`. Tools that strip metadata leave them, and
 /// libvips then refuses the image.

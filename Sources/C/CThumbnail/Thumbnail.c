@@ -69,6 +69,10 @@ enum { size_both = 0, size_down = 2, format_uchar = 0, interpretation_srgb = 22 
 #define RESOLVE(result, name, ...) &&(vips.name = dlsym(library, "vips_" #name))
 static struct { VIPS_FUNCTIONS(DECLARE) } vips;
 
+/// libjxl 0.11, as in Debian 13. Debian 12's refuses some valid files.
+static const uint32_t min_jxl_version = 11000;
+static bool has_recent_jxl;
+
 static bool is(const char *format, const char *name) {
     return strcmp(format, name) == 0;
 }
@@ -83,6 +87,10 @@ static const char *load_libraries(const char *format) {
     void *library = dlopen("libvips.so.42", RTLD_LAZY | RTLD_LOCAL);
     if (!(library VIPS_FUNCTIONS(RESOLVE)) || vips.init("holdfast") != 0) return "vips";
     size_t (*type_named)(const char *) = dlsym(library, "g_type_from_name");
+    // libvips either links libjxl, or has loaded it with a module.
+    uint32_t (*jxl_version)(void) = dlsym(library, "JxlDecoderVersion");
+    if (jxl_version == NULL) jxl_version = dlsym(RTLD_DEFAULT, "JxlDecoderVersion");
+    has_recent_jxl = jxl_version != NULL && jxl_version() >= min_jxl_version;
     vips.concurrency_set(1);
     vips.operation_block_set("VipsForeignLoad", true);
     bool has_loader = false;
@@ -243,9 +251,16 @@ static Image *decode_file(const char *format, struct bytes file, FILE *out) {
     return decode(open_image(file, is(format, "pdf")));
 }
 
+static bool is_jxl(struct bytes file) {
+    return file.count >= 8
+        && (!memcmp(file.start, "\377\n", 2) || !memcmp(file.start, "\0\0\0\14JXL ", 8));
+}
+
 /// Returns the word for `refuse` after decoding has failed.
 static const char *failure_reason(const char *format, struct bytes file) {
-    if (is(format, "heif") && !is_heif_supported(file)) return "heif";
+    const char *missing = is(format, "heif") ? missing_heif_package(file) : NULL;
+    if (missing != NULL) return missing;
+    if (is(format, "image") && is_jxl(file) && !has_recent_jxl) return "jxl";
     Image *image;
     bool has_password = is(format, "pdf")
         && vips.pdfload_buffer(file.start, file.count, &image, NULL)

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import ctypes.util
 import os
 import pathlib
 import random
@@ -169,6 +170,16 @@ def test_a_format_is_recognized_by_its_content(user, tmp_path, suffix):
     content = convert(png(128, 96), ".jxl") if suffix == "jxl" else clip(tmp_path / f"a.{suffix}", *options)
     file = user.send("PUT", f"content/{user.name}/{suffix}", content, status=201)
     assert dimensions(user.send("GET", f"files/{file['id']}/thumbnail")) == (128, 96)
+
+
+def test_an_avif_file_does_not_wait_for_the_codec_of_heic(decode):
+    assert decode("heif", b"\0\0\0\x10ftypavif\0\0\0\0av1C")[1][0] in (b"!damaged", b"!avif")
+
+
+def test_only_a_recent_libjxl_calls_a_file_damaged(decode):
+    is_recent = ctypes.CDLL(ctypes.util.find_library("jxl")).JxlDecoderVersion() >= 11000
+    _, (reason, *_) = decode("image", convert(png(128, 96), ".jxl")[:12])
+    assert reason == (b"!damaged" if is_recent else b"!jxl")
 
 
 def test_a_pdf_is_rendered_with_the_systems_fonts(decode, tmp_path):

@@ -45,6 +45,8 @@ final class ThumbnailDecoder: Sendable {
     static let failure = AccessError.unavailable("can't generate a preview right now")
     /// How long a job is skipped once its tool was found missing.
     private static let missingToolLifetime: Duration = .seconds(60)
+    /// Only some files of a job need these, so the job is never skipped for them.
+    private static let codecs: [DecoderPackage] = [.heif, .avif, .jxl]
 
     /// The processes that may run at a time. A caller of `decode` holds one. A full reserve leaves
     /// one even beside a user and the visitors of that user's links.
@@ -56,7 +58,7 @@ final class ThumbnailDecoder: Sendable {
     let running = Mutex<Set<Content>>([])
     private let environment: any Environment
     private let logger: Logger
-    /// What each kind of job has lacked recently.
+    /// What each kind of job has lacked recently. Each of `codecs` has an entry of its own.
     private let skipped = Mutex<[String: (lacking: DecoderPackage, until: Instant)]>([:])
 
     init(_ settings: ObjectAccessSettings, _ environment: any Environment, logger: Logger) {
@@ -126,14 +128,15 @@ final class ThumbnailDecoder: Sendable {
         let (key, now) = ("\(job.name) \(job.needs.rawValue)", self.environment.now)
         let last = self.skipped.withLock { $0[key] }
         let recent = last.flatMap { now < $0.until ? $0.lacking : nil }
-        // An old libheif refuses only some files.
-        if maySkip, let recent, recent != .heif { return Result(error: .missing(recent)) }
+        if maySkip, let recent { return Result(error: .missing(recent)) }
         let result = try await self.attempt(job, on: reader, in: drive)
         if let lacking = result.error?.awaits {
-            guard lacking != recent else { return result }
+            let isCodec = Self.codecs.contains(lacking)
+            if isCodec ? self.lacks(lacking) : lacking == recent { return result }
             self.logger.info(
                 "files wait for a missing package", ["job": job.name, "package": lacking.title])
-            self.skipped.withLock { $0[key] = (lacking, now + Self.missingToolLifetime) }
+            let entry = isCodec ? "\(lacking)" : key
+            self.skipped.withLock { $0[entry] = (lacking, now + Self.missingToolLifetime) }
         } else if let error = result.error {
             self.log(error, job: job.name, reader, in: drive)
         }
