@@ -2517,7 +2517,7 @@ paths:
                 required: [with_location, complete]
                 properties:
                   with_location: {type: integer}
-                  complete: {type: boolean, description: False while some files haven't been examined}
+                  complete: {type: boolean, description: False if some files haven't been or can't be examined}
         default: {$ref: "#/components/responses/Problem"}
   /v1/me/photo-folders:
     get:

@@ -161,13 +161,22 @@ extension Searcher {
         try expectEqual(counts("x"), [0, 4])
         for file in files { try searcher.examine(file, id: 1, hasLocation: true) }
         try searcher.decode("x/old.jpg", MediaDate(.wallClock, 5))
-        try expectEqual(counts("x"), [3, 1])
+        try expectEqual(counts("x"), [2, 1])
         try expectEqual(counts("x/a.mov"), [1, 0])
         try searcher.world.send(
             CoverDrive(searcher.world.drive, with: Coverage(revision: Coverage.currentRevision)))
-        try expectEqual(counts("x"), [3, 1])
+        try expectEqual(counts("x"), [2, 1])
         try searcher.examine("x/old.jpg", hasLocation: true)
-        try expectEqual(counts("x"), [4, 0])
+        try expectEqual(counts("x"), [3, 0])
+    }
+
+    @Test func `a failed photo may have a location, and a pair has that of either file`() throws {
+        let searcher = try Searcher(["a.jpg", "a.mov"])
+        try searcher.examine("a.jpg", id: 1)
+        try searcher.examine("a.mov", id: 1, hasLocation: true)
+        let page = try searcher.paired()
+        expectEqual([page.withLocation, page.undecoded], [1, 1])
+        #expect(page.results.items.first?.details?.hasLocation == true)
     }
 
     @Test func `dates are read in bounded steps, and only once`() throws {

@@ -112,14 +112,22 @@ struct PhotoIndex: Sendable {
         let row = try drive.view.thumbnails(of: ManifestID(entry.content), in: drive.name)
         self.files[index].decoded = row?.details.taken
         self.files[index].pairID = row?.details.pairID ?? 0
-        // Release 0.1.0 didn't look for locations.
-        self.files[index].hasLocation =
-            row?.derivation == Derivation() ? nil : row?.details.hasLocation
+        self.files[index].hasLocation = row?.hasLocation
         guard row?.isOutdated(under: self.coverage) ?? true, file.isDecodable, !file.isAwaited,
             entry.parent != SearchIndex.Entry.detached
         else { return }
         self.files[index].isAwaited = true
         self.awaited.append(index)
+    }
+}
+
+extension ThumbnailRow {
+    /// It is `nil` if unknown: release 0.1.0 didn't look, and a decoder may fail before the tags.
+    fileprivate var hasLocation: Bool? {
+        if self.details.hasLocation { return true }
+        let isDecoded = self.head != nil && self.derivation.failure == nil
+        return isDecoded && self.derivation.revision > 0 && !self.derivation.isProvisional
+            ? false : nil
     }
 }
 
@@ -135,13 +143,18 @@ extension SearchIndex {
         )
         var matches = Matches()
         var files = self.photoFiles(below: tops, except: query.excluded)
+        var located: Set<ItemNumber> = []
         // A link also exposes the files that have no tile.
         for file in files where query.pairsPhotos && self.entries[Int(file.position)].isPhoto {
-            if file.hasLocation == true { matches.withLocation += 1 }
+            if file.hasLocation == true { located.insert(self.entries[Int(file.position)].number) }
             if file.hasLocation == nil, file.isDecodable { matches.undecoded += 1 }
         }
         files.removeAll { $0.isLitter }
         if query.pairsPhotos { matches.companions = self.takeCompanions(from: &files) }
+        for (still, others) in matches.companions {
+            for other in others where located.remove(other) != nil { located.insert(still) }
+        }
+        matches.withLocation = located
         for (number, date) in self.distinctPhotos(among: files, matches.companions).reversed() {
             let time = date.wallClock(utcOffsetMinutes: options.utcOffsetMinutes)
             guard from <= time, time < until else { continue }

@@ -9,7 +9,8 @@ extension SearchIndex {
         var months: [UInt32: UInt32] = [:]
         /// The files that share a photo's place in a timeline.
         var companions: [ItemNumber: [ItemNumber]] = [:]
-        var withLocation: UInt64 = 0
+        /// The photos that contain a location, or whose companions do.
+        var withLocation: Set<ItemNumber> = []
         var undecoded: UInt64 = 0
         fileprivate(set) var content = ContentStatus()
         fileprivate(set) var hasMore = false

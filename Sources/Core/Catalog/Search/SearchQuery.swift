@@ -73,7 +73,8 @@ import Wire
         page.content = matches.content
         page.content.isOff = isOff
         if self.pairsPhotos {
-            (page.withLocation, page.undecoded) = (matches.withLocation, matches.undecoded)
+            page.withLocation = UInt64(matches.withLocation.count)
+            page.undecoded = matches.undecoded
         }
         view.charge(rows: index.entries.count / SearchIndex.entriesPerRow)
         page.results = try self.results(for: matches, in: drive, readable)
@@ -102,6 +103,7 @@ import Wire
                 located: LocatedItem(item, in: folders, for: access), position: position)
             if self.options.order == .taken, let manifest = item.file?.head.manifest {
                 result.details = try view.thumbnails(of: manifest, in: self.drive)?.details
+                if matches.withLocation.contains(key.number) { result.details?.hasLocation = true }
             }
             for number in matches.companions[key.number] ?? [] {
                 guard let companion = try drive.item(number) else { continue }
