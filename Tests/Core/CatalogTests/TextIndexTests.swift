@@ -97,6 +97,15 @@ extension Searcher {
         #expect(query.after == nil)
     }
 
+    @Test func `the answer says that a document exceeded a decoder's limits`() throws {
+        let searcher = try Searcher(["a.pdf"])
+        let manifest = unwrap(try searcher.world.item(path("a.pdf"))?.file).head.manifest
+        let failed = Derivation(revision: 1, failure: .tooLarge)
+        try searcher.world.send(
+            StoreDerived(.text, of: manifest, in: searcher.world.drive, derivation: failed))
+        try expectEqual(searcher.page(searcher.wordQuery).content, ContentStatus(isLimited: true))
+    }
+
     @Test func `filters give way to names, and the answer says so`() throws {
         let searcher = try Searcher(["a.txt"], capacityBytes: 8_000)
         try searcher.index("a.txt", (0..<2_000).map { UInt64($0) })
