@@ -86,6 +86,8 @@ struct WordsTests {
         }
         #expect(PlainText.utf8(of: [0x80, 0x9f], isComplete: true) == Array("€Ÿ".utf8))
         #expect(PlainText.utf8(of: [0xc3, 0xa9, 0xe8, 0xaa], isComplete: false) == [0xc3, 0xa9])
+        let stray: [UInt8] = [0xe8] + Array("東京".utf8)
+        #expect(PlainText.utf8(of: stray, isComplete: true) == Array(" 東京".utf8))
         #expect(PlainText.utf8(of: [0x61, 0], isComplete: true) == nil)
     }
 

@@ -20,6 +20,11 @@ public enum PlainText {
         if bytes.count - end <= (isComplete ? 0 : 3) {
             return Array(bytes[(bytes.starts(with: "\u{feff}".utf8) ? 3 : 0)..<end])
         }
+        // A stray byte, as in a log with a cut line, must not garble all other characters.
+        let repaired = Self.repairing(bytes)
+        let before = bytes.count(where: { $0 >= 0x80 })
+        let after = repaired.count(where: { $0 >= 0x80 })
+        if 4 * after > 3 * before { return repaired }
         return bytes.flatMap {
             ($0 & 0xe0 == 0x80 ? Self.windows1252[Int($0 & 0x1f)] : Unicode.Scalar($0)).utf8
         }
