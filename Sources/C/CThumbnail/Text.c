@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <dlfcn.h>
 #include <fnmatch.h>
+#include <iconv.h>
 #include <string.h>
 #include <sys/param.h>
 #include <unistd.h>
@@ -120,6 +121,8 @@ enum status extract_pdf_text(void) {
     if (file.count == 0) return FAILED;
     void *library = dlopen("libpoppler-glib.so.8", RTLD_LAZY | RTLD_LOCAL);
     if (!(library POPPLER_FUNCTIONS(RESOLVE_FUNCTION))) return refuse("poppler");
+    // Forms need this converter, which is a library that can't be loaded in the sandbox.
+    iconv_open("UTF-8", "UTF-16BE");
     // A PDF may use fonts and character maps that it doesn't contain.
     if (!enter_sandbox(READ_SYSTEM_FILES)) return UNSUPPORTED;
     struct error *error = NULL;
