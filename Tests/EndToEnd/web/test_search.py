@@ -1,5 +1,7 @@
 """Search, favorites and the details panel."""
 
+from urllib.parse import parse_qs
+
 import pytest
 from playwright.sync_api import expect
 
@@ -87,3 +89,25 @@ def test_the_time_follows_a_right_to_left_folder_in_one_piece(user, sign_in):
         range.selectNode(line.lastChild);
         return range.getClientRects().length;
     }""") == 1
+
+
+def test_a_search_in_contents_pauses_after_empty_pages_and_marks_the_word(user, sign_in):
+    file = user.send("PUT", f"content/{user.name}/notes.txt", b"x", status=201)
+    file["snippet"] = [{"text": "… and so on" * 8 + " two ", "match": False}, {"text": "invoices", "match": True},
+                       {"text": " <b>are</b> due at the end of the month", "match": False}]
+
+    def respond(route):
+        page = int(parse_qs(route.request.url).get("cursor", [1])[0])
+        route.fulfill(json={
+            "files": [file] * (page == 6), "next_cursor": str(page + 1) if page < 6 else None, "total": 0,
+            "unavailable": [], "indexing": [],
+            "content": {"searched": True, "unindexed": 3, "truncated": 1, "limited": page == 2}})
+
+    ada = sign_in(user, device=PHONE, routes={"**/search?*content=true*": respond})
+    ada.page.goto(f"{user.url}/ui/#/search/invoice")
+    expect(ada.heading("No results so far")).to_be_visible()
+    ada.press("Search further")
+    expect(ada.page.locator("mark", has_text="invoices")).to_be_in_viewport(ratio=1)
+    for text in "<b>are</b>", "1 result", "3 files aren’t indexed", "1 long file", "couldn’t be searched":
+        expect(ada.text(text)).to_be_visible()
+    ada.expect_accessible()

@@ -29,6 +29,7 @@ export const source = {
     read: (file, options) => readContent(pathOf(file), response => response.blob(), options),
     readPage: ({id, version_id}, number, options) =>
         readContent(`/v1/files/${id}/pages/${number}${queryString({version_id})}`, pageOf, options),
+    checkThumbnail: (file, options) => readContent(thumbnailPath(file, "large"), response => response.blob(), options),
     readCached,
     async failOver(url) {
         await checkEdge(currentEdge());

@@ -11,7 +11,7 @@ const numeric = /^[-+$€£]{0,2}\d[\d.,' ]{0,30}[%€]?$/;
 
 /** @returns `{rows, isTruncated}`, with rows of equal length */
 export async function parseTable(content, name, isComplete) {
-    const {dsvFormat} = await loadLibraries();
+    const {dsvFormat} = await loadLibraries("dsv.js");
     // Excel names the delimiter in a line of its own.
     const [prefix, declared] = content.match(/^\ufeff?(?:sep=([,;|\t])\r?\n)?/);
     const text = content.slice(prefix.length);

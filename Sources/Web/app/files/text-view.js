@@ -8,11 +8,15 @@ import {createTable, parseTable} from "./table.js";
 /** Browsers take seconds to lay out much more. */
 export const maxTextLines = 20_000;
 const maxColoredRuns = 30_000;
+/** Only the blocks in view are laid out. */
+const linesPerBlock = 200;
+/** A longer line is generated, and too slow to lay out in colours. */
+const maxColoredLineLength = 5_000;
 /** The rest of a longer text stays plain. */
 const maxColoredLength = 256 << 10;
 
 /** Prism's languages, with their extensions or whole file names. */
-export const languages = {
+const languages = {
     bash: "sh bash zsh bashrc", c: "c h", cpp: "cc cpp cxx hh hpp", csharp: "cs", css: "css", dart: "dart",
     diff: "diff patch", docker: "dockerfile containerfile", go: "go", ini: "ini cfg conf env properties service",
     java: "java", json: "json jsonl geojson ipynb", jsx: "js cjs mjs jsx", kotlin: "kt kts", latex: "tex", lua: "lua",
@@ -50,10 +54,17 @@ export async function createTextView(content, file, {isComplete, signal}) {
     const extension = file.name.split(".").pop().toLowerCase();
     if (extension === "txt") return view(verbatim("pre", shown), isTruncated);
 
-    const nodes = lines.map(line => verbatim("span", line));
+    const nodes = lines.map(line => verbatim("span", line, {class: "line"}));
     const language = languageByExtension.get(extension);
     if (language) highlight(shown.slice(0, maxColoredLength), language, signal).then(runs => color(nodes, runs));
-    return view(element("pre", {class: "numbered"}, nodes), isTruncated);
+    const blocks = Array.from({length: Math.ceil(nodes.length / linesPerBlock)}, (_, index) => {
+        const start = index * linesPerBlock;
+        const block = element("span", {}, nodes.slice(start, start + linesPerBlock));
+        block.firstChild.style.counterReset = `line ${start}`;
+        block.style.containIntrinsicHeight = `auto ${block.childElementCount}lh`;
+        return block;
+    });
+    return view(element("pre", {class: "numbered"}, blocks), isTruncated);
 }
 
 /** Unlike `element`, this leaves white space alone. */
@@ -68,11 +79,12 @@ function color(lines, runs) {
         if (index === runs.length || count >= maxColoredRuns) return;
         const parts = document.createDocumentFragment();
         let rest = line.textContent;
+        const isColored = rest.length <= maxColoredLineLength;
         let plain = "";
-        while (rest !== "" && index < runs.length && count < maxColoredRuns) {
+        while (rest !== "" && index < runs.length) {
             const [length, types] = runs[index];
             const text = rest.slice(0, length);
-            const name = types.split(" ").map(type => colorByType.get(type)).find(Boolean);
+            const name = isColored && types.split(" ").map(type => colorByType.get(type)).find(Boolean);
             if (name) {
                 parts.append(plain, verbatim("span", text, {class: name}));
                 count += 1;
@@ -82,6 +94,6 @@ function color(lines, runs) {
             runs[index][0] -= text.length;
             if (text.length === length) index += 1;
         }
-        line.replaceChildren(parts, plain + rest);
+        if (parts.hasChildNodes()) line.replaceChildren(parts, plain + rest);
     }
 }

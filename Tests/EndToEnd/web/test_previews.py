@@ -1,0 +1,160 @@
+"""Tables, code, office files, videos and zoom, in the viewer and on the pages of links."""
+
+import re
+import subprocess
+
+import pytest
+from playwright.sync_api import expect
+
+from support.cluster import ROOT, wait_for
+from web.visitor import DESKTOP, PHONE, png
+
+CODE = 'def greet(name):\n\t"""Two\n\tlines"""\n\n\treturn "<b>é😀</b>" * 2  # twice'
+TABLE = 'état;price\n"<b>a;b</b>";1,50\n'
+
+
+def store(user, name, content):
+    """Uploads a file, and returns the URL of a link to it."""
+    file = user.send("PUT", f"content/{user.name}/{name}", content, status=201)
+    return user.send("POST", f"files/{file['id']}/links", {}, status=201)["url"]
+
+
+def expect_code(visitor):
+    expect(visitor.page.locator(".numbered .keyword")).to_have_text(["def", "return"])
+    expect(visitor.page.locator(".numbered .line")).to_have_count(5)
+    assert visitor.page.locator(".numbered").evaluate(
+        "code => (getSelection().selectAllChildren(code), getSelection().toString())") == CODE
+
+
+def expect_table(visitor):
+    expect(visitor.page.locator(".text-view :is(th, td)")).to_have_text(["état", "price", "<b>a;b</b>", "1,50"])
+
+
+def test_code_and_tables_load_their_libraries_on_demand(user, sign_in):
+    user.put_files(user.name, {"a.txt": b"plain", "b.py": CODE.encode(), "c.csv": TABLE.encode("cp1252")})
+    ada = sign_in(user)
+    ada.open("a.txt")
+    expect(ada.text("plain", exact=True)).to_be_visible()
+    assert not any(request.url.endswith(("dsv.js", "highlighter.js")) for request in ada.requests)
+    ada.press("Next")
+    expect_code(ada)
+    ada.press("Next")
+    expect_table(ada)
+    ada.press("Edit")
+    expect(ada.field("Text")).to_have_value(TABLE)
+
+
+@pytest.mark.long
+def test_links_show_code_and_tables(user, visit):
+    for name, content, check in ("a.py", CODE.encode(), expect_code), ("b.csv", TABLE.encode("utf-16"), expect_table):
+        guest = visit(store(user, name, content), device=PHONE)
+        check(guest)
+        guest.expect_accessible()
+
+
+@pytest.mark.long
+def test_the_highlighter_has_every_language(ada):
+    table = (ROOT / "Sources/Web/app/files/text-view.js").read_text().split("const languages")[1].split("}")[0]
+    ada.page.evaluate("""async languages => {
+        const worker = new Worker("highlighter.js");
+        for (const language of languages) await new Promise((onmessage, reject) =>
+            Object.assign(worker, {onmessage, onerror: () => reject(language)}).postMessage({text: "a", language}));
+    }""", re.findall(r"(\w+):", table))
+
+
+@pytest.mark.long
+def test_text_is_readable_while_a_library_hangs_or_is_missing(user, sign_in):
+    user.put_files(user.name, {"a.cpp": b"int a;\n" * 20_001, "b.csv": b"a,b"})
+    ada = sign_in(user, allow=["ERR_FAILED"], routes={
+        "**/highlighter.js": lambda route: route.fulfill(body="onmessage = () => { for (;;); }", content_type="text/javascript"),
+        "**/dsv.js*": lambda route: route.abort()})
+    with ada.page.expect_worker() as started:
+        ada.open("a.cpp")
+    expect(ada.page.locator(".numbered .line")).to_have_count(20_000)
+    expect(ada.page.locator(".text-view .hint")).to_contain_text("truncated")
+    wait_for("the worker is stopped", lambda: ada.page.title() and started.value not in ada.page.workers)
+    ada.key("ArrowRight")
+    expect(ada.page.locator(".numbered")).to_have_text("a,b")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("device", [DESKTOP, PHONE], ids=["desktop", "phone"])
+def test_an_office_file_opens(user, sign_in, visit, device):
+    url = store(user, "a.rtf", rb"{\rtf1 Hello}")
+    ada = sign_in(user, device=device)
+    ada.open("a.rtf")
+    for visitor in ada, visit(url, device=device):
+        expect(visitor.page.locator(".pdf-page img" if device is PHONE else "iframe[src^=blob]")).to_be_visible()
+        assert not any("/content/" in request.url or "?show" in request.url for request in visitor.requests)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name, pattern", [("a.docx", "**/pages/*"), ("a.heic", "**/thumbnail?*")])
+def test_a_refused_preview_shows_its_reason_and_the_download(user, sign_in, name, pattern):
+    store(user, name, b"\0")
+    ada = sign_in(user, allow=["404"], routes={
+        pattern: lambda route: route.fulfill(status=404, json={"detail": "This file is too complex"})})
+    ada.open(name)
+    expect(ada.heading("too complex")).to_be_visible()
+    assert ada.download(ada.link("Download file")).suggested_filename == name
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name, codec, plays", [("a.mov", "prores", False), ("a.wmv", "wmv2", False), ("a.webm", "vp8", True)])
+def test_a_video_plays_or_says_that_its_codec_is_missing(user, sign_in, visit, tmp_path, name, codec, plays):
+    subprocess.run(["ffmpeg", "-v", "error", "-f", "lavfi", "-i", "color=s=64x64[out0];sine[out1]", "-t", "0.3",
+                    "-c:v", codec, tmp_path / name], check=True)
+    url = store(user, name, (tmp_path / name).read_bytes())
+    ada = sign_in(user)
+    ada.open(name)
+    for visitor in ada, visit(url):
+        if plays:
+            expect(visitor.page.locator("video")).to_have_js_property("videoWidth", 64)
+        expect(visitor.heading("can’t play this video")).to_have_count(0 if plays else 1)
+    expect(ada.link("Download file")).to_have_count(0 if plays else 1)
+
+
+@pytest.mark.long
+def test_a_photo_is_zoomed_and_starred(ada, user):
+    ada.open("trip", "photos", "beach 1.png")
+    image = ada.page.locator(".stage img")
+    for act, width in ((lambda: ada.press("Zoom in"), 90), (lambda: ada.key("0"), 60), (image.dblclick, 180),
+                       (lambda: ada.key("-"), 120), (lambda: ada.page.mouse.wheel(0, -300), 240),
+                       (lambda: ada.key("ArrowRight"), 40)):
+        act()
+        wait_for(f"the width is {width}", lambda: round(image.evaluate("node => node.getBoundingClientRect().width")) == width)
+    for pressed, names in ("true", ["beach 2.png"]), ("false", []):
+        ada.press("Star")
+        expect(ada.button("Star")).to_have_attribute("aria-pressed", pressed)
+        assert [file["name"] for file in user.send("GET", "favorites")["files"]] == names
+
+
+@pytest.mark.long
+def test_a_finger_moves_a_pinched_photo_and_swipes_a_whole_one(user, sign_in):
+    user.put_files(user.name, {"a.png": png(720, 720), "b.png": png(9, 9)})
+    ada = sign_in(user, device=PHONE)
+    ada.open("a.png")
+    image = ada.page.locator(".stage img")
+    expect(image).to_be_visible()
+    devtools = ada.context.new_cdp_session(ada.page)
+
+    def touch(start, end):
+        for kind, points in ("touchStart", start), ("touchMove", end), ("touchEnd", []):
+            devtools.send("Input.dispatchTouchEvent", {"type": kind, "touchPoints": [{"x": x, "y": 398} for x in points]})
+
+    touch([130, 230], [80, 280])
+    touch([330], [30])
+    expect(image).to_have_css("transform", "matrix(2, 0, 0, 2, -180, 0)")
+    ada.expect_accessible()
+    touch([30, 330], [150, 210])
+    expect(ada.heading("a.png")).to_be_visible()
+    touch([330], [30])
+    expect(ada.heading("b.png")).to_be_visible()
+
+
+@pytest.mark.long
+def test_an_administrator_sees_which_package_files_wait_for(admin):
+    admin.page.route("**/cluster/packages", lambda route: route.fulfill(json={"packages": [{"name": "ffmpeg", "files": 12}]}))
+    admin.page.evaluate("location.hash = '#/cluster'")
+    expect(admin.text("12 files wait for ffmpeg")).to_be_visible()
+    admin.expect_accessible()
