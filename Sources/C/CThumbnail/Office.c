@@ -13,7 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -155,6 +154,9 @@ static int convert(const struct scratch *scratch, const char *input, int stages)
     if (!is_known(file)) return unknown_format;
     struct kit *kit = start_kit(scratch->path);
     if (kit == NULL || write(stages, "", 1) != 1) return FAILED;
+    // LibreOffice's handlers would hide why the process ended.
+    for (int number = 1; number <= SIGSYS; number++)
+        if (number != SIGPIPE) signal(number, SIG_DFL);
     kit->calls->register_callback(kit, notified, NULL);
     kit->calls->set_optional_features(kit, feature_password);
     char url[128];
@@ -183,9 +185,8 @@ static time_t now_seconds(void) {
 /// Waits for the child, and kills it if it exceeds a limit.
 static struct outcome supervise(pid_t child, int stages, const struct scratch *scratch) {
     time_t deadline = now_seconds() + timeout_seconds;
-    struct rusage usage;
     int status;
-    for (pid_t ended; (ended = wait4(child, &status, WNOHANG, &usage)) != child;) {
+    for (pid_t ended; (ended = waitpid(child, &status, WNOHANG)) != child;) {
         if (ended < 0) return (struct outcome){FAILED};
         bool is_large = scratch_exceeds(scratch, allowed_memory_bytes() / 4);
         // Without space, LibreOffice would leave out images, or call the file damaged.
@@ -202,11 +203,9 @@ static struct outcome supervise(pid_t child, int stages, const struct scratch *s
     if (code == converted) return (struct outcome){DONE};
     if (code == needs_password) return (struct outcome){.refusal = "password"};
     if (code == unknown_format) return (struct outcome){.refusal = "damaged"};
-    // LibreOffice handles SIGXCPU, so the signal doesn't tell. Both times are rounded down.
-    if (usage.ru_utime.tv_sec + usage.ru_stime.tv_sec + 2 >= processor_seconds)
-        return (struct outcome){.refusal = "tooComplex"};
-    int signal = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
-    return (struct outcome){signal == SIGKILL || signal == SIGTERM ? FAILED : UNREADABLE};
+    int cause = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
+    if (cause == SIGXCPU) return (struct outcome){.refusal = "tooComplex"};
+    return (struct outcome){cause == SIGKILL || cause == SIGTERM ? FAILED : UNREADABLE};
 }
 
 static struct outcome run(const struct component *component, const struct scratch *scratch) {

@@ -29,6 +29,7 @@
 
 /// Enough for a progressive JPEG of 200 megapixels.
 static const rlim_t max_memory_bytes = 1536 << 20;
+static const rlim_t processor_seconds = 30;
 /// ffmpeg writes its frame to a file in memory.
 static const rlim_t frame_bytes = 16 << 20;
 

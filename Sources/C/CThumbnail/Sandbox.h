@@ -15,9 +15,6 @@ enum privilege {
 
 #define FFMPEG_PATH "/usr/bin/ffmpeg"
 
-/// The CPU time after which a sandboxed process gets SIGXCPU.
-enum { processor_seconds = 30 };
-
 /// Returns how much memory this job may use.
 size_t allowed_memory_bytes(void);
 
