@@ -11,6 +11,7 @@ x-node: &node
   <<: *container
   depends_on:
     secret: {condition: service_completed_successfully}
+  tmpfs: ["/run/holdfast-scratch:exec,mode=1777,size=512m"]
   restart: unless-stopped
   stop_grace_period: 30s
 

@@ -10,6 +10,7 @@ services:
     environment:
       HOLDFAST_MEMORY: ${HOLDFAST_MEMORY:-1G}
     volumes: ["node1:/var/lib/holdfast"]
+    tmpfs: ["/run/holdfast-scratch:exec,mode=1777,size=512m"]
     restart: unless-stopped
     stop_grace_period: 30s
     read_only: true

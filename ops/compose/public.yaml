@@ -12,6 +12,7 @@ services:
       HOLDFAST_HTTP_LISTEN: 0.0.0.0:9001
       HOLDFAST_MEMORY: ${HOLDFAST_MEMORY:-1G}
     volumes: ["node1:/var/lib/holdfast"]
+    tmpfs: ["/run/holdfast-scratch:exec,mode=1777,size=512m"]
     restart: unless-stopped
     stop_grace_period: 30s
     read_only: true

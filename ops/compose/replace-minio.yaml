@@ -16,6 +16,7 @@ services:
       HOLDFAST_INITIAL_ADMIN_PASSWORD: ${ADMIN_PASSWORD:-change-this-password}
       HOLDFAST_MEMORY: ${HOLDFAST_MEMORY:-1G}
     volumes: ["holdfast:/var/lib/holdfast"]
+    tmpfs: ["/run/holdfast-scratch:exec,mode=1777,size=512m"]
     restart: unless-stopped
     stop_grace_period: 30s
     read_only: true

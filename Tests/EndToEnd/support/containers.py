@@ -183,6 +183,9 @@ class Compose:
             {"source": str(self.directory / "resolv.conf"), "destination": "/etc/resolv.conf", "options": ["bind"]})
         if self.program:
             spec["mounts"].append({"source": str(self.program), "destination": "/opt/holdfast", "options": ["bind"]})
+        for destination, options in (text.split(":") for text in service.get("tmpfs", [])):
+            spec["mounts"].append({"type": "tmpfs", "source": "tmpfs", "destination": destination,
+                                   "options": ["noexec", *options.split(",")]})  # Docker's default comes first.
         for volume, destination, mode in (text.split(":") for text in service.get("volumes", [])):
             source = self.directory / f"volume-{volume}"
             if not source.exists():

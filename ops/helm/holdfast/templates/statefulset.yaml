@@ -75,6 +75,7 @@ spec:
             - {name: data, mountPath: /var/lib/holdfast}
             - {name: identity, mountPath: /etc/holdfast}
             - {name: tmp, mountPath: /tmp}
+            - {name: scratch, mountPath: /run/holdfast-scratch}
             {{- if .Values.backup.existingClaim }}
             - {name: backup, mountPath: /backup}
             {{- end }}
@@ -83,6 +84,7 @@ spec:
             {{- end }}
       volumes:
         - {name: tmp, emptyDir: {}}
+        - {name: scratch, emptyDir: {medium: Memory, sizeLimit: 512Mi}}
         {{- with .Values.backup.existingClaim }}
         - name: backup
           persistentVolumeClaim: {claimName: {{ quote . }}}
