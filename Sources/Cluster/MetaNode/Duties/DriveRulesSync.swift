@@ -9,8 +9,10 @@ import Primitives
 struct DriveRulesSync: LeaderDuty {
     static let name = "drive rules sync"
     private let lead: LeaderContext
-    /// Where the endless pass over the drives is, which also finds new and restored ones.
+    /// Where the pass over the drives is, which also finds new and restored ones.
     private var lastDrive: BucketName?
+    /// How the latest pass began, unless it has found a drive. Until that changes, none is due.
+    private var cleanPass: (applied: AppliedPosition?, coverage: Coverage)?
 
     private static let period: Duration = .seconds(2)
 
@@ -41,11 +43,23 @@ struct DriveRulesSync: LeaderDuty {
             guard try await lead.cluster.hasReached(.secondRelease, by: lead.now + Self.period)
             else { return }
         } catch { return }
+        if last == nil {
+            let applied = try await lead.read { (view) throws(StoreError) in try view.applied() }
+            guard let applied else { return }
+            if let clean = self.cleanPass, clean == (applied, coverage) { return }
+            self.cleanPass = (applied, coverage)
+        }
+        // A read that fails leaves the pass unclean.
+        let pass = self.cleanPass.take()
         let due = try await lead.read { (view) throws(StoreError) in
             try CoverDrive.due(for: coverage, after: last, in: view)
         }
         guard let due else { return }
         self.lastDrive = due.last
-        if !due.commands.isEmpty { _ = await lead.propose(due.commands.map { AnyCommand($0) }) }
+        if due.commands.isEmpty {
+            self.cleanPass = pass
+        } else {
+            _ = await lead.propose(due.commands.map { AnyCommand($0) })
+        }
     }
 }
