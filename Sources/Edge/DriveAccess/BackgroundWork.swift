@@ -5,14 +5,18 @@ import ObjectAccess
 import Primitives
 import Synchronization
 
-/// Attempts the tasks that leaders assign to this edge, one at a time, on behalf of their drives'
-/// owners. See ops/design/background-work.md.
+/// Attempts the tasks that leaders assign to this edge, on behalf of their drives' owners.
+/// See ops/design/background-work.md.
 package final class BackgroundWork: Sendable {
     /// After this long, an assignment's remaining tasks are left for the drive's next turn.
     private static let timeSlice: Duration = .seconds(2)
+    /// How many small text files are indexed at a time, so that their commits share log entries.
+    private static let maxSmallTexts = 8
 
     private let drives: DriveAccess
-    private let turns = FairBudget(capacity: 1)
+    /// A file can outlast its turn. The reserve lets a second tenant work meanwhile.
+    private let turns = Dictionary(
+        uniqueKeysWithValues: WorkKind.allCases.map { ($0, FairBudget(capacity: 1, reserve: 1)) })
     private let accepted = Mutex<Set<DriveWork>>([])
 
     package init(_ drives: DriveAccess) { self.drives = drives }
@@ -26,13 +30,18 @@ package final class BackgroundWork: Sendable {
             guard let owner = UserName(bucket.owner.text) else { return }
             TenantContext.current.identify(as: .user(owner.text))
             let namesPackages = try await self.drives.canStoreDerivations()
-            guard let turn = await self.turns.take(1, on: loop, by: deadline) else { return }
+            guard let turns = self.turns[work.kind],
+                let turn = await turns.take(1, on: loop, by: deadline)
+            else { return }
             let began = loop.now
-            var attempts: [WorkAttempt] = []
-            for task in assignment.tasks where loop.now - began < Self.timeSlice {
+            let end = began + Self.timeSlice
+            let done = await self.indexSmallTexts(of: assignment, owner, until: end, on: loop)
+            var attempts = done.map { WorkAttempt($0, .done) }
+            // The leader recognizes the report by the first task.
+            for task in assignment.tasks
+            where !done.contains(task) && (loop.now < end || task == assignment.tasks.first) {
                 do {
-                    let verdict = try await self.attempt(
-                        task, work, owner, until: began + Self.timeSlice, on: loop)
+                    let verdict = try await self.attempt(task, work, owner, until: end, on: loop)
                     attempts.append(WorkAttempt(task, verdict))
                 } catch {
                     let reason = error as? DecodeError
@@ -42,12 +51,30 @@ package final class BackgroundWork: Sendable {
                             awaits: namesPackages ? reason?.awaits : nil))
                 }
             }
-            self.turns.release(turn, charging: Int((loop.now - began) / .milliseconds(1)))
+            turns.release(turn, charging: Int((loop.now - began) / .milliseconds(1)))
             _ = try await self.drives.submit(
                 ReportWork(attempts, of: work), deadline: self.drives.stepDeadline)
         } catch {
             // The leader assigns the tasks again.
         }
+    }
+
+    /// Does the tasks that need no decoder and little memory, and returns those that succeeded.
+    private func indexSmallTexts(
+        of assignment: WorkAssignment, _ owner: UserName, until end: Instant, on loop: any EventLoop
+    ) async -> [WorkTask] {
+        guard assignment.work.kind == .text else { return [] }
+        let done = await assignment.tasks.concurrentMap(limit: Self.maxSmallTexts) {
+            task -> WorkTask? in
+            guard task.awaits == nil, loop.now < end else { return nil }
+            do {
+                let isDone = try await TextIndexing.index(
+                    DriveItem(task.item, in: assignment.work.drive), for: owner, self.drives,
+                    onlySmallText: true, on: loop)
+                return isDone ? task : nil
+            } catch { return nil }
+        }
+        return done.compactMap { $0 }
     }
 
     private func attempt(
@@ -66,7 +93,7 @@ package final class BackgroundWork: Sendable {
         case .thumbnails:
             try await self.drives.generateThumbnailsAhead(
                 ThumbnailQuery(of: ItemPath(from: task.item), in: work.drive, for: owner), on: loop)
-        case .text: try await TextIndexing.index(item, for: owner, self.drives, on: loop)
+        case .text: _ = try await TextIndexing.index(item, for: owner, self.drives, on: loop)
         }
         return .done
     }

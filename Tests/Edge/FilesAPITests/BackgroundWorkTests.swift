@@ -87,6 +87,36 @@ import Testing
         }
     }
 
+    @Test func `an endless document doesn't delay the files of other users`() throws {
+        try APIClient.run(nodeCount: 1) { ada, ben in
+            ben.testbed[0].durations.isolated = .seconds(90)
+            try await ben.create("ben/endless.doc", "endless")
+            try await ben.wait(.seconds(5))
+            let ids = try await Self.upload(3, to: "ada", ada)
+            try await ada.create("ada/a.txt", "walrus")
+            try await ada.create("ada/b.pdf", "%PDF- walrus")
+            try await ada.wait(.seconds(9))
+            expectEqual(try await ada.get("search?content=true&q=walrus").list("files").count, 2)
+            try await Self.expectThumbnails(ids, ada)
+        }
+    }
+
+    @Test func `a file that may have lacked memory isn't decoded again`() throws {
+        var settings = SimulatedClusterSettings()
+        (settings.nodeCount, settings.access.decoderBytes) = (1, 256 << 20)
+        settings.buckets += ["ada", "ben"].compactMap { BucketName($0) }
+        try Testbed(settings).run { testbed in
+            let ben = try await APIClient(testbed, "ben")
+            let id = try await ben.create("ben/a.doc", "damaged")
+            // A second process would report the missing tools.
+            for hasTools in [true, false] {
+                testbed[0].hasTools = hasTools
+                let refusal = try await ben.expect(404, "GET files/\(id)/thumbnail").text
+                expectTrue(refusal.contains("lacks memory"))
+            }
+        }
+    }
+
     @Test func `a viewer of one folder gets thumbnails ahead of the backlog`() throws {
         try APIClient.run(nodeCount: 1) { ada, ben in
             let last = try #require(try await Self.upload(40, to: "ada/trip", ada).last)

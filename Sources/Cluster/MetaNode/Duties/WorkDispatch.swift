@@ -6,7 +6,7 @@ import Primitives
 import Wire
 
 /// Advances the cursors of background work, and assigns their tasks to edges. Drives take turns at
-/// both, and an edge has one assignment at a time. See ops/design/background-work.md.
+/// both, and each kind of work has turns of its own. See ops/design/background-work.md.
 struct WorkDispatch: LeaderDuty {
     static let name = "background work"
     private static let busyPause: Duration = .milliseconds(100)
@@ -15,20 +15,22 @@ struct WorkDispatch: LeaderDuty {
     private static let resendInterval: Duration = .seconds(2)
     /// How long an edge has its tasks to itself. A later report still counts.
     private static let assignmentLifetime: Duration = .seconds(30)
+    /// After this long, an assignment is stuck on a slow file, and its edge may get another.
+    private static let maxTurn: Duration = .seconds(3)
     private static let countInterval: Duration = .seconds(10)
     private static let maxCountedDrives = 10_000
 
     private struct Assigned {
         let edge: NodeID
         let message: WorkAssignment
-        let expires: Instant
+        let began: Instant
         var nextSend: Instant
     }
 
     private let lead: LeaderContext
     private var assigned: [Assigned] = []
     private var lastScanned: DriveWork?
-    private var lastAssigned: DriveWork?
+    private var lastAssigned: [WorkKind: DriveWork] = [:]
     private var nextCount: Instant
 
     init(_ lead: LeaderContext) { (self.lead, self.nextCount) = (lead, lead.now) }
@@ -73,29 +75,40 @@ struct WorkDispatch: LeaderDuty {
         to edges: [NodeID], in view: CatalogView, at now: Instant
     ) throws(StoreError) {
         for old in exchange(&self.assigned, with: [])
-        where now < old.expires && edges.contains(old.edge) {
+        where now < old.began + Self.assignmentLifetime && edges.contains(old.edge) {
             // Every report includes the first task.
             if try old.message.work.has(old.message.tasks[0], in: view) {
                 self.assigned.append(old)
             }
         }
-        var idle = edges.filter { edge in !self.assigned.contains { $0.edge == edge } }
+        for kind in WorkKind.allCases { try self.assign(kind, to: edges, in: view, at: now) }
+    }
+
+    private mutating func assign(
+        _ kind: WorkKind, to edges: [NodeID], in view: CatalogView, at now: Instant
+    ) throws(StoreError) {
+        let busy = self.assigned.filter {
+            $0.message.work.kind == kind && now < $0.began + Self.maxTurn
+        }
+        var idle = edges.filter { edge in !busy.contains { $0.edge == edge } }
         for work in try DriveWork.active(
-            after: self.lastAssigned, limit: Self.drivesPerStep, in: view) where !idle.isEmpty
+            after: self.lastAssigned[kind], limit: Self.drivesPerStep, in: view) where !idle.isEmpty
         {
-            self.lastAssigned = work
-            let taken = Set(
-                self.assigned.filter { $0.message.work == work }.flatMap(\.message.tasks)
-                    .map(\.item))
+            self.lastAssigned[kind] = work
+            let running = self.assigned.filter { $0.message.work == work }
+            let free = idle.filter { edge in !running.contains { $0.edge == edge } }
+            guard work.kind == kind, !free.isEmpty else { continue }
+            let taken = Set(running.flatMap(\.message.tasks).map(\.item))
             let tasks = try work.readyTasks(limit: taken.count + ReportWork.maxTasks, in: view)
                 .filter { !taken.contains($0.item) }.prefix(ReportWork.maxTasks)
             guard !tasks.isEmpty else { continue }
             // At random, since one edge may have a tool that another lacks.
-            let edge = idle.remove(at: Int(self.lead.environment.randomBytes(1)[0]) % idle.count)
+            let edge = free[Int(self.lead.environment.randomBytes(1)[0]) % free.count]
+            idle.removeAll { $0 == edge }
             self.assigned.append(
                 Assigned(
                     edge: edge, message: WorkAssignment(work: work, tasks: Array(tasks)),
-                    expires: now + Self.assignmentLifetime, nextSend: now))
+                    began: now, nextSend: now))
         }
     }
 

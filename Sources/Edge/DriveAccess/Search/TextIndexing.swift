@@ -8,17 +8,26 @@ import Primitives
 enum TextIndexing {
     /// The text, one byte that shows truncation, and the sizes of the records.
     private static let outputBytes = PlainText.maxBytes + 64
+    private static let smallTextBytes: UInt64 = 128 << 10
 
     /// Indexes the current content of a file, if its format has text.
     ///
+    /// - Returns: `false` if `onlySmallText` is set, and the file is large or needs a decoder.
     /// - Throws: `DecodeError`, and the errors of `DriveAccess`.
     static func index(
-        _ item: DriveItem, for owner: UserName, _ drives: DriveAccess, on loop: any EventLoop
-    ) async throws {
+        _ item: DriveItem, for owner: UserName, _ drives: DriveAccess, onlySmallText: Bool = false,
+        on loop: any EventLoop
+    ) async throws -> Bool {
         let drive = drives.drive(item.drive, for: owner.subject)
         let found = try await drive.find(ItemPath(from: item.number), withBytes: true)
         let format = found.item.format
-        guard let file = found.object, var kind = format.text else { return }
+        guard let file = found.object, var kind = format.text else { return true }
+        if onlySmallText, kind != .plain || file.head.size > Self.smallTextBytes { return false }
+        let stored = try await drives.query(
+            DerivedQuery(.text, of: file.head.manifest, in: item.drive),
+            deadline: drives.stepDeadline)
+        if stored == .noSpace { throw DecodeError.lacksResources }
+        guard stored == .missing else { return true }
         let key = WordKey(try await drives.open(item.drive, deadline: drives.stepDeadline))
         let version = file.head.manifest.version
         let filter: @Sendable ([UInt8]) -> [UInt8] = { text in
@@ -45,8 +54,9 @@ enum TextIndexing {
                 return DerivedContent(filter: filter(text), isTruncated: !isComplete)
             }
             try await drives.storeDerived(content, as: .text, of: file, in: item.drive, on: loop)
-            return
+            return true
         }
+        if onlySmallText { return false }
         var source = file
         if kind == .converted {
             source = try await OfficeConversion.pdf(
@@ -65,5 +75,6 @@ enum TextIndexing {
                     bytes: text, filter: filter(text), isTruncated: output.count > text.count)
             }
         }
+        return true
     }
 }

@@ -6,7 +6,7 @@ import Synchronization
 import Telemetry
 
 /// What a decoding process is asked to do.
-struct DecoderJob: Sendable {
+struct DecoderJob: Sendable, Hashable {
     /// The two arguments of `holdfast thumbnail`.
     let name: String
     let number: UInt64
@@ -32,6 +32,11 @@ final class ThumbnailDecoder: Sendable {
         var error: DecodeError?
     }
 
+    private struct Attempt: Hashable {
+        let job: DecoderJob
+        let content: Content
+    }
+
     /// Further processes run only if each gets this much. With less, no file is given up.
     private static let ampleProcessBytes = 512 << 20
     /// Larger images and documents aren't decoded on any machine.
@@ -47,6 +52,8 @@ final class ThumbnailDecoder: Sendable {
     private static let missingToolLifetime: Duration = .seconds(60)
     /// Only some files of a job need these, so the job is never skipped for them.
     private static let codecs: [DecoderPackage] = [.heif, .avif, .jxl]
+    /// Attempts beyond these are repeated.
+    private static let maxFutileAttempts = 10_000
 
     /// The processes that may run at a time. A caller of `decode` holds one. A full reserve leaves
     /// one even beside a user and the visitors of that user's links.
@@ -60,6 +67,8 @@ final class ThumbnailDecoder: Sendable {
     private let logger: Logger
     /// What each kind of job has lacked recently. Each of `codecs` has an entry of its own.
     private let skipped = Mutex<[String: (lacking: DecoderPackage, until: Instant)]>([:])
+    /// The attempts that may have lacked memory, which only a restart changes, and what they read.
+    private let futile = Mutex<[Attempt: MediaDetails]>([:])
 
     init(_ settings: ObjectAccessSettings, _ environment: any Environment, logger: Logger) {
         (self.environment, self.logger) = (environment, logger)
@@ -129,7 +138,17 @@ final class ThumbnailDecoder: Sendable {
         let last = self.skipped.withLock { $0[key] }
         let recent = last.flatMap { now < $0.until ? $0.lacking : nil }
         if maySkip, let recent { return Result(error: .missing(recent)) }
+        let content = Content(drive: drive, manifest: reader.head.manifest)
+        let attempt = Attempt(job: job, content: content)
+        if let details = self.futile.withLock({ $0[attempt] }) {
+            return Result(details: details, error: .lacksResources)
+        }
         let result = try await self.attempt(job, on: reader, in: drive)
+        if result.error == .lacksResources {
+            self.futile.withLock {
+                if $0.count < Self.maxFutileAttempts { $0[attempt] = result.details }
+            }
+        }
         if let lacking = result.error?.awaits {
             let isCodec = Self.codecs.contains(lacking)
             if isCodec ? self.lacks(lacking) : lacking == recent { return result }

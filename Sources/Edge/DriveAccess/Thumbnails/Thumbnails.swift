@@ -13,7 +13,7 @@ extension DriveAccess {
     /// - Throws: `DecodeError` if there is no result to store.
     func generateThumbnailsAhead(_ query: ThumbnailQuery, on loop: any EventLoop) async throws {
         let limit = loop.now + Self.maxYield
-        while self.thumbnails.slots.held > 0, loop.now < limit {
+        while self.thumbnails.slots.isContended, loop.now < limit {
             try await loop.sleep(for: Self.attemptPollInterval)
         }
         var query = query

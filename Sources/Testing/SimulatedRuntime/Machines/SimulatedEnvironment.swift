@@ -144,6 +144,7 @@ package final class SimulatedEnvironment: Environment, @unchecked Sendable {
         // A PDF has one page, whose image is the file.
         if work.arguments.contains("page") { return .done(records: [Array("1".utf8), input]) }
         guard self.node.hasTools else { return .unsupported }
+        if input.starts(with: "damaged".utf8) { return .invalidInput }
         let isKilled = self.randomBytes(1)[0] < 16
         // An empty record, and ever longer ends of the input.
         let images = [0, 100, 1_000, 10_000].map { Array(input.suffix($0)) }
