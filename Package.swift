@@ -309,8 +309,8 @@ let table = """
         SimulatedRuntime Simulation TestSupport WebDAV WebUI Wire
     Tests/Edge/FilesAPITests: APIDocuments Backup CacheNode Catalog ClusterClient Compression
         Cryptography Delta DriveAccess EdgeNode FileClient FilesAPI Formats Gateway HTTPSyntax
-        HTTPTransport Health IORuntime Mail MetaNode Node ObjectAccess Primitives Signing
-        SimulatedAPI SimulatedRuntime Simulation Telemetry TestSupport Wire
+        HTTPTransport Health IORuntime Mail MetaNode Node ObjectAccess OrderedStorage Primitives
+        Signing SimulatedAPI SimulatedRuntime Simulation Telemetry TestSupport Wire
     Tests/Edge/GatewayTests: Catalog Cryptography Gateway HTTPSyntax IORuntime Primitives Signing
     Tests/Edge/NextcloudAPITests: Catalog ClusterClient Cryptography Formats HTTPSyntax IORuntime
         MetaNode NextcloudAPI Node Primitives Signing SimulatedAPI SimulatedRuntime Simulation

@@ -1,4 +1,8 @@
+import Catalog
 import Formats
+import MetaNode
+import Node
+import OrderedStorage
 import Primitives
 import SimulatedAPI
 import SimulatedRuntime
@@ -113,6 +117,16 @@ extension APIClient {
             var pages: [[UInt8]] = []
             for file in disks.flatMap({ $0.durableFiles(suffix: "") }) {
                 pages += stride(from: 0, to: file.sizeBytes, by: 4_096).compactMap(file.page)
+            }
+            // A simulated store keeps its rows outside files.
+            let slot = try #require(UserName("ben")).slot
+            let group = try #require(await ben.testbed.cluster.groupTable()?.group(owning: slot))
+            let store = try ben.testbed.node(0).meta?.states[group]?.store as? SimulatedStore
+            try store?.inspect { rows in
+                for family in CatalogFamilies.all {
+                    let cursor = rows.scan(family, .all)
+                    while let pair = try cursor.next() { pages += [pair.key, pair.value] }
+                }
             }
             // Names aren't encrypted, which shows that the scan covers the metadata.
             let found = ["zebra", "narwhal"].filter { word in
