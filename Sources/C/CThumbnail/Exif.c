@@ -76,6 +76,18 @@ static void describe_block(struct block block, FILE *out) {
     write_text(out, "content-identifier", find(note, 14, 0x11, ASCII));
 }
 
+/// Writes the wall-clock time of an XMP property, which is `name>value` or `name="value"`.
+static void write_xmp_date(FILE *out, struct bytes file, const char *name) {
+    enum { length = sizeof "2000-01-01T00:00:00" - 1 };
+    const char *value = memmem(file.start, file.count, name, strlen(name));
+    if (!value) return;
+    value += strlen(name);
+    if ((const char *)file.start + file.count - value < 2 + length) return;
+    char date[length + 1] = {0};
+    memcpy(date, value + (*value == '=' ? 2 : 1), length);
+    if (strspn(date, "0123456789-T:") == length) fprintf(out, "date: %s\n", date);
+}
+
 void describe_exif(struct bytes file, FILE *out) {
     // Every container embeds the same block, so searching for its header serves them all.
     long position = ftell(out);
@@ -88,7 +100,9 @@ void describe_exif(struct bytes file, FILE *out) {
         if (ftell(out) != position) break;
         headers++;
     }
-    // Editors may keep the position only in XMP.
+    // Editors may keep the date and the position only in XMP.
+    write_xmp_date(out, file, "exif:DateTimeOriginal");
+    write_xmp_date(out, file, "photoshop:DateCreated");
     static const char latitude[] = "exif:GPSLatitude";
     if (memmem(file.start, file.count, latitude, strlen(latitude))) fputs(HAS_LOCATION, out);
 }

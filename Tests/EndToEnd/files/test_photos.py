@@ -52,6 +52,15 @@ def test_photos_have_wall_clock_dates_from_tags_sidecars_and_names(user, tmp_pat
     assert list(timeline(user, f"{december}&cursor={cursor}")) == ["IMG_20141224_180000.jpg"]
 
 
+def test_an_exported_photo_is_dated_by_its_xmp(user):
+    image = jpeg(b"0000:00:00 00:00:00")
+    for name, tag in (("a.jpg", b"<photoshop:DateCreated>2022-01-10T15:15:44.31</photoshop:DateCreated>"),
+                      ("b.jpg", b'<rdf:Description exif:DateTimeOriginal="2022-01-10T15:15:44-04:00"/>')):
+        xmp = b"http://ns.adobe.com/xap/1.0/\0" + tag
+        upload(user, name, image[:2] + b"\xff\xe1" + struct.pack(">H", len(xmp) + 2) + xmp + image[2:])
+    wait_for("the dates", lambda: [file["taken_at"][:16] for file in timeline(user).values()] == ["2022-01-10T15:15"] * 2)
+
+
 def test_equal_content_appears_once_among_the_chosen_folders_that_the_user_can_open(cluster, user):
     friend, image, root = cluster.add_user(), png(4, 4), f"{user.name}:1"
     a, b, c = (upload(user, path, image) for path in ("a.png", "old/b.png", "old/best/c.png"))
@@ -76,7 +85,8 @@ def test_equal_content_appears_once_among_the_chosen_folders_that_the_user_can_o
     assert [month["count"] for month in friend.send("GET", "photos/months")["months"]] == [1]
 
 
-def test_a_pair_is_one_photo_and_its_location_is_counted(user, tmp_path):
+def upload_pair(user, tmp_path):
+    """Uploads a Live Photo whose video has a location, and waits until it is one photo."""
     subprocess.run(["ffmpeg", "-v", "error", "-f", "lavfi", "-i", "testsrc2=s=32x18:d=1.2", "-c:v", "mpeg4",
                     "-metadata", "com.apple.quicktime.creationdate=2015-01-01T07:30:00+0900",
                     "-metadata", "com.apple.quicktime.location.ISO6709=+35.6586+139.7454/",
@@ -84,6 +94,11 @@ def test_a_pair_is_one_photo_and_its_location_is_counted(user, tmp_path):
     video = upload(user, "a.mov", (tmp_path / "a.mov").read_bytes())
     still = upload(user, "a.jpg", jpeg(b"2015:01:01 07:30:00"))
     wait_for("the pair", lambda: list(timeline(user)) == ["a.jpg"])
+    return still, video
+
+
+def test_a_pair_is_one_photo_and_its_location_is_counted(user, tmp_path):
+    still, video = upload_pair(user, tmp_path)
     assert [file["id"] for file in timeline(user)["a.jpg"]["companions"]] == [video["id"]]
     for item, count in (still["parent_id"], 1), (video["id"], 1), (still["id"], 0):
         assert user.send("GET", f"files/{item}/locations") == {"with_location": count, "complete": True}
