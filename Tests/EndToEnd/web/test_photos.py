@@ -7,6 +7,7 @@ from urllib.parse import parse_qsl, urlsplit
 import pytest
 from playwright.sync_api import expect
 
+from files.test_photos import upload_pair
 from web.visitor import DESKTOP, PHONE, png
 
 
@@ -94,40 +95,44 @@ def test_an_uploaded_photo_appears_although_the_own_drive_is_hidden(user, sign_i
     expect(tile(ada, "new.png")).to_be_visible()
 
 
-def test_both_files_of_a_pair_are_downloaded_deleted_and_shared_with_a_notice_of_the_location(user, sign_in):
-    add_photos(user, "a")
-    raw = user.send("PUT", f"content/{user.name}/a.dng", png(9, 9), status=201)
-
-    def pair(route):
-        page = user.send("GET", "photos")
-        route.fulfill(json={**page, "files": [{**file, "companions": [raw], "has_location": True}
-                                              for file in page["files"] if file["name"] == "a.png"]})
+def test_both_files_of_a_pair_are_downloaded_deleted_and_shared_with_a_notice_of_the_location(user, sign_in, tmp_path):
+    upload_pair(user, tmp_path)
 
     def names(path):
         return [file["name"] for file in user.send("GET", f"files?path={path}&children=9")["children"]["files"]]
 
     ada = sign_in(user, device=PHONE)
-    ada.page.route(re.compile(r"/v1/photos\?"), pair)
-    ada.page.route("**/locations", lambda route: route.fulfill(json={"with_location": 2, "complete": False}))
     ada.open("Photos")
-    expect(ada.page.locator(".photo.decoded")).to_have_text("RAW")
-    tile(ada, "a.png").press("Space")
+    expect(ada.page.locator(".photo.decoded")).to_have_text("Live")
+    tile(ada, "a.jpg").press("Space")
     assert len(zipfile.ZipFile(ada.download().path()).namelist()) == 2
     ada.press("Delete")
-    expect(ada.text("“a.png” and “a.dng”")).to_be_visible()
+    expect(ada.text("“a.jpg” and “a.mov”")).to_be_visible()
     ada.press("Move to trash")
     expect(ada.text("Moved 2 items to trash")).to_be_visible()
     assert names(user.name) == []
-    expect(tile(ada, "a.png")).to_be_hidden()
+    expect(tile(ada, "a.jpg")).to_be_hidden()
     ada.press("Undo")
     expect(ada.text("Restored 2 items")).to_be_visible()
-    tile(ada, "a.png").press("Space")
+    tile(ada, "a.jpg").press("Space")
     ada.press("Share")
     expect(ada.text("1 photo contains the location where it was taken")).to_be_visible()
     ada.field("Folder name").fill("Best")
     ada.press("Create link")
-    expect(ada.text("At least 2 photos contain the location where they were taken")).to_be_visible()
-    assert names(f"{user.name}/Shared%20photos/Best") == ["a.dng", "a.png"]
+    expect(ada.button("Copy link")).to_be_visible()
+    expect(ada.text("1 photo contains the location where it was taken")).to_be_visible()
+    assert names(f"{user.name}/Shared%20photos/Best") == ["a.jpg", "a.mov"]
+
+
+@pytest.mark.long
+def test_a_photo_that_the_first_release_decoded_may_contain_a_location(user, sign_in):
+    add_photos(user, "a")
+    ada = sign_in(user, routes={"**/locations": lambda route: route.fulfill(json={"with_location": 0, "complete": False})})
+    ada.open("Photos")
+    expect(ada.page.locator(".photo.decoded")).to_be_visible()
+    tile(ada, "a.png").press("Space")
+    ada.press("Share")
+    expect(ada.text("may contain the location")).to_be_visible()
 
 
 def serve_timeline(visitor, counts):

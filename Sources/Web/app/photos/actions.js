@@ -15,7 +15,7 @@ import {FileActions} from "../files/actions.js";
 import {iconOf} from "../files/file-types.js";
 import {pickFolder} from "../files/folder-picker.js";
 import {describeRules, passwordField} from "../sharing/links.js";
-import {describeLocations, locationNotice} from "../sharing/photo-locations.js";
+import {locationNotice, locationsOfPhotos} from "../sharing/photo-locations.js";
 import {filesOfInput} from "../uploads/sources.js";
 import {dayOf} from "./dates.js";
 import {DeletedPhotos} from "./library.js";
@@ -163,15 +163,11 @@ export async function copyForSharing(files, actions) {
     const rules = await readRules();
     if (!rules.allow_links) throw new Error(describeRules(rules));
     let password;
-    const locations = describeLocations({
-        with_location: files.filter(file => file.has_location).length,
-        complete: files.every(file => file.has_location || file.color),
-    });
     const hint = `Copies go into a new folder in “${sharedFolderName}”. Anyone with its link can view them.`;
     const folder = await showFormDialog({
         title: `Share ${format.count(files.length, "photo")}`, action: "Create link",
         content: [field("Folder name", "name", {value: dayOf(files[0]), required: true, maxlength: 255, hint}),
-            rules.require_password && passwordField(rules), locationNotice(locations)],
+            rules.require_password && passwordField(rules), locationNotice(locationsOfPhotos(files))],
         save: async values => {
             password = values.password;
             return drive.createFolder(await sharedFolder(), values.name.trim());

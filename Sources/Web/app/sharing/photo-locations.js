@@ -5,8 +5,14 @@ import {element} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {isPhoto} from "../files/file-types.js";
 
+const unknown = {with_location: 0, complete: false};
+/** Each takes a request. Further photos count as unknown. */
+const maxCheckedPhotos = 20;
+
+const countLocations = file => send("GET", `files/${file.id}/locations`).catch(() => unknown);
+
 /** Returns "" if there is nothing to say. */
-export function describeLocations({with_location: count, complete}) {
+function describeLocations({with_location: count, complete}) {
     if (count === 0) return complete ? "" : "Photos may contain the location where they were taken";
     return `${complete ? "" : "At least "}${format.count(count, "photo contains", "photos contain")} `
         + `the location where ${count === 1 ? "it was" : "they were"} taken`;
@@ -15,9 +21,20 @@ export function describeLocations({with_location: count, complete}) {
 /** Like `describeLocations`, for a file or folder. It never fails. */
 export async function locationsIn(file) {
     if (file.kind !== "folder" && !isPhoto(file)) return "";
-    const found = await send("GET", `files/${file.id}/locations`).catch(() => ({with_location: 0, complete: false}));
+    const found = await countLocations(file);
     return isPhoto(file) && found.with_location > 0
         ? "This file contains the location where it was taken" : describeLocations(found);
+}
+
+/** Like `locationsIn`, for photos of the timeline. One without `has_location` may not have been examined yet. */
+export async function locationsOfPhotos(photos) {
+    const others = photos.filter(photo => !photo.has_location);
+    const answers = await Promise.all(others.map((photo, index) =>
+        index < maxCheckedPhotos ? Promise.all([photo, ...photo.companions ?? []].map(countLocations)) : [unknown]));
+    const without = answers.filter(files => files.every(file => file.with_location === 0));
+    return describeLocations({
+        with_location: photos.length - without.length, complete: without.flat().every(file => file.complete),
+    });
 }
 
 /** @param pending a text or its promise, for which no dialog has to wait */
