@@ -242,9 +242,15 @@ extension WebUI {
         guard opened.link.hasPreviews else { throw missing }
         let (drive, exchange) = (opened.link.item.drive, opened.exchange)
         let size = opened.request["size"].flatMap { ThumbnailSize(name: $0) } ?? .small
-        let thumbnail = try await self.hidingRefusals {
-            try await opened.drive.thumbnail(
-                of: ItemPath(from: file.number), size: size, on: exchange.loop)
+        let thumbnail: FoundObject?
+        do {
+            thumbnail = try await self.hidingRefusals {
+                try await opened.drive.thumbnail(
+                    of: ItemPath(from: file.number), size: size, explains: true, on: exchange.loop)
+            }
+        } catch {
+            guard let reason = error as? DecodeError else { throw error }
+            throw Refusal(.noSuchKey, reason.message)
         }
         guard let thumbnail else { throw missing }
         var response = ObjectResponse()

@@ -17,12 +17,22 @@ function showTimes(node) {
     }
 }
 
-/** Retries at the edge what fails at the cache node. Removes thumbnails that fail there, which reveals the icons underneath. */
+/** Retries at the edge what fails at the cache node. */
 function handleLoadErrors() {
-    const hide = image => image.matches?.("img:is(.thumbnail, .cover)") && image.remove();
-    document.addEventListener("error", ({target}) => retryAtEdge(target) || hide(target), {capture: true});
+    document.addEventListener("error", ({target}) => retryAtEdge(target) || replaceBrokenImage(target), {capture: true});
     // Some may have failed before this script ran.
-    for (const image of [...document.images]) if (image.complete && image.naturalWidth === 0) hide(image);
+    for (const image of [...document.images]) {
+        // An SVG image may have loaded without a width.
+        if (image.complete && image.naturalWidth === 0) image.decode().catch(() => replaceBrokenImage(image));
+    }
+}
+
+/** A thumbnail gives way to the icon underneath, and a preview to the server's reason. */
+async function replaceBrokenImage(image) {
+    if (image.matches?.("img:is(.thumbnail, .cover)")) image.remove();
+    if (!image.matches?.(".preview > img")) return;
+    image.replaceWith(await source.checkThumbnail({url: location.pathname})
+        .then(() => noPreview(), error => noPreview(reasonOf(error))));
 }
 
 async function showPDF(node) {

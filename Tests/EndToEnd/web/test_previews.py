@@ -89,13 +89,14 @@ def test_an_office_file_opens(user, sign_in, visit, device):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("name, pattern", [("a.docx", "**/pages/*"), ("a.heic", "**/thumbnail?*")])
-def test_a_refused_preview_shows_its_reason_and_the_download(user, sign_in, name, pattern):
-    store(user, name, b"\0")
-    ada = sign_in(user, allow=["404"], routes={
-        pattern: lambda route: route.fulfill(status=404, json={"detail": "This file is too complex"})})
+@pytest.mark.parametrize("name, content", [("a.docx", b"PK\3\4\0"), ("a.tif", b"II*\0" + bytes(20))], ids=["office", "image"])
+def test_a_refused_preview_shows_its_reason_and_the_download(user, sign_in, visit, name, content):
+    url = store(user, name, content)
+    folder = user.send("POST", f"files/{user.name}:1/links", {}, status=201)["url"]
+    ada = sign_in(user, allow=["404"])
     ada.open(name)
-    expect(ada.heading("too complex")).to_be_visible()
+    for visitor in ada, visit(url, allow=["404"]), visit(f"{folder}#{name}", allow=["404"]):
+        expect(visitor.heading("This file is damaged")).to_be_visible()
     assert ada.download(ada.link("Download file")).suggested_filename == name
 
 

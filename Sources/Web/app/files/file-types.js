@@ -52,5 +52,13 @@ export function browserShowsImage(file) {
 
 /** At a row's size, every page is a white square. */
 export function prefersIcon(file, size) {
-    return size === "small" && ["pdf", "office"].includes(formatOf(file).viewer);
+    return size === "small" && hasPages(file);
+}
+
+export function thumbnailClass(file) {
+    return hasPages(file) ? "thumbnail first-page" : "thumbnail";
+}
+
+function hasPages(file) {
+    return ["pdf", "office"].includes(formatOf(file).viewer);
 }

@@ -7,7 +7,7 @@ import {driveOf} from "../api/drive.js";
 import {currentEdge, edgeURL} from "../api/edges.js";
 import {queryString} from "../api/queries.js";
 import {element, icon} from "../core/dom.js";
-import {hasThumbnail, iconOf, prefersIcon} from "./file-types.js";
+import {hasThumbnail, iconOf, prefersIcon, thumbnailClass} from "./file-types.js";
 
 /** With HTTP/1.1, browsers open six connections per host, and other requests to an edge need some of them. */
 const maxLoadsFromEdge = performance.getEntriesByType("navigation")[0]?.nextHopProtocol === "h2" ? 32 : 4;
@@ -42,7 +42,7 @@ export function thumbnailOf(file, size = "small") {
         failed.set(entry.placeholder, entry);
         return entry.placeholder;
     }
-    const image = createImage(known.get(url), url);
+    const image = createImage(file, known.get(url), url);
     // The signed URL has expired, or the cache node has failed.
     image.onerror = () => {
         known.delete(url);
@@ -60,9 +60,9 @@ export function retryThumbnails() {
 }
 
 /** The cache node gets no cookie, even if it has the edge's host name. */
-function createImage(src, urlAtEdge) {
+function createImage(file, src, urlAtEdge) {
     const crossorigin = src === urlAtEdge ? null : "anonymous";
-    return element("img", {crossorigin, src, alt: "", class: "thumbnail", draggable: "false", decoding: "async"});
+    return element("img", {crossorigin, src, alt: "", class: thumbnailClass(file), draggable: "false", decoding: "async"});
 }
 
 function wait(entry) {
@@ -103,9 +103,9 @@ async function load(entry) {
     const url = origin + thumbnailPath(entry.file, entry.size);
     const signed = await entry.signed;
     const isCached = Boolean(signed) && hasCacheNode();
-    let image = isCached ? await decode(createImage(signed, url), stallMilliseconds) : null;
+    let image = isCached ? await decode(createImage(entry.file, signed, url), stallMilliseconds) : null;
     if (!image) {
-        image = await decode(createImage(url, url));
+        image = await decode(createImage(entry.file, url, url));
         // Otherwise the file may just have no thumbnail.
         if (image && isCached) avoidCacheNode();
     }

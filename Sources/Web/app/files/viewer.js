@@ -22,7 +22,7 @@ const originalDelayMilliseconds = 1_000;
  * - `source`: `contentURL(file)`, `thumbnailURL(file)`, `downloadAttributes(file)`, and `markdownURLs` for
  *   `renderMarkdown`. `read(file, {signal, headers})` returns a blob. Optionally `readCached(file,
  *   {signal})`, which may return a blob from elsewhere; and `failOver(url)`, which returns whether to try again.
- *   `readPage(file, number, {signal})` reads a page for `createPDF`. The optional `checkThumbnail(file, {signal})`
+ *   `readPage(file, number, {signal})` reads a page for `createPDF`. `checkThumbnail(file, {signal})`
  *   throws the server's reason if there is none.
  * - `actions(file, {isEditable})`, optional: buttons for the header.
  * - `caption(file)`, optional: a node to show instead of the size.
@@ -145,7 +145,7 @@ export class Viewer {
             const failure = kind === "video" || kind === "audio" ? await this.#play(kind, file, put, signal) : undefined;
             // An extension proves nothing: `.mts` is MPEG video or TypeScript.
             const text = signal.aborted ? null : await this.#createText(file, signal);
-            if (!text && kind === "image" && hasThumbnail(file)) await this.#source.checkThumbnail?.(file, {signal});
+            if (!text && kind === "image" && hasThumbnail(file)) await this.#source.checkThumbnail(file, {signal});
             put(text ?? noPreview(failure, download));
         } catch (error) {
             put(noPreview(reasonOf(error), download));

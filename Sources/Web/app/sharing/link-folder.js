@@ -4,7 +4,7 @@
 import {Grid} from "../components/grid.js";
 import {element, icon, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {iconOf, prefersIcon, viewerOf} from "../files/file-types.js";
+import {iconOf, prefersIcon, thumbnailClass, viewerOf} from "../files/file-types.js";
 import {pageOf} from "../files/pdf.js";
 import {sorted} from "../files/sorting.js";
 import {Viewer} from "../files/viewer.js";
@@ -29,6 +29,7 @@ export const source = {
     downloadAttributes: file => ({href: `${file.url}?download`, download: file.name}),
     markdownURLs,
     read: async (file, options) => (await get(source.contentURL(file), options)).blob(),
+    checkThumbnail: (file, options) => get(source.thumbnailURL(file), options),
     readPage: async (file, number, options) => pageOf(await get(`${file.url}?thumbnail&page=${number}`, options)),
 };
 
@@ -181,7 +182,7 @@ function thumbnailURL(file, size) {
 function preview(file, size) {
     const node = element("span", {class: "thumbnail"}, icon(iconOf(file)));
     if (!file.thumbnail || prefersIcon(file, size)) return node;
-    const image = element("img", {class: "thumbnail", alt: "", loading: "lazy", draggable: "false",
+    const image = element("img", {class: thumbnailClass(file), alt: "", loading: "lazy", draggable: "false",
         onload: () => node.replaceWith(image)});
     node.append(loadThroughCache(image, thumbnailURL(file, size)));
     return node;
