@@ -5,6 +5,7 @@ from urllib.parse import parse_qs
 import pytest
 from playwright.sync_api import expect
 
+from support.cluster import wait_for
 from web.visitor import PHONE
 
 pytestmark = pytest.mark.long
@@ -92,9 +93,8 @@ def test_the_time_follows_a_right_to_left_folder_in_one_piece(user, sign_in):
 
 
 def test_a_search_in_contents_pauses_after_empty_pages_and_marks_the_word(user, sign_in):
-    file = user.send("PUT", f"content/{user.name}/notes.txt", b"x", status=201)
-    file["snippet"] = [{"text": "… and so on" * 8 + " two ", "match": False}, {"text": "invoices", "match": True},
-                       {"text": " <b>are</b> due at the end of the month", "match": False}]
+    user.put_files(user.name, {"notes.txt": b"and so on " * 20 + b"two invoices <b>are</b> due at the end of the month"})
+    [file] = wait_for("the file is indexed", lambda: user.send("GET", "search?q=invoice&content=true")["files"])
 
     def respond(route):
         page = int(parse_qs(route.request.url).get("cursor", [1])[0])

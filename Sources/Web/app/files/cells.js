@@ -31,9 +31,10 @@ export function nameCell(file, summary) {
 /** The text before the first match is a box of its own, which loses its start if the line is too narrow. */
 function snippetLine(pieces) {
     const nodes = pieces.map(({text, match}) => match ? element("mark", {}, text) : text);
-    const before = nodes.splice(0, pieces.findIndex(({match}) => match)).join("");
+    // An ordinary space at the end would move to the other side, since the box has the opposite direction.
+    const before = nodes.splice(0, pieces.findIndex(({match}) => match)).join("").replace(/ $/, "\u00a0");
     return element("div", {class: "snippet", dir: "auto"},
-        before.trim() !== "" && element("span", {class: "before"}, before), element("span", {}, nodes));
+        before.trim() !== "" && element("span", {class: "before"}, element("span", {}, before)), element("span", {}, nodes));
 }
 
 /** Resolves after the first rows have been painted, and is null from then on. */
