@@ -104,6 +104,12 @@ def test_both_files_of_a_pair_are_downloaded_deleted_and_shared_with_a_notice_of
     ada = sign_in(user, device=PHONE)
     ada.open("Photos")
     expect(ada.page.locator(".photo.decoded")).to_have_text("Live")
+    tile(ada, "a.jpg").click()
+    expect(ada.button("Zoom in")).to_be_visible()
+    zoom = ada.button("Zoom in").bounding_box()
+    assert zoom["y"] + zoom["height"] <= ada.page.locator(".photo-caption").bounding_box()["y"]
+    ada.press("Close")
+    expect(ada.button("Zoom in")).to_be_hidden()
     tile(ada, "a.jpg").press("Space")
     assert len(zipfile.ZipFile(ada.download().path()).namelist()) == 2
     ada.press("Delete")
