@@ -54,13 +54,21 @@ extension APIClient {
         }
     }
 
-    @Test func `a document that was saved under a temporary name is found`() throws {
+    @Test(arguments: [
+        ("a.xlsx", Array("PK\u{3}\u{4}".utf8)), ("a.rtf", Array("{\\rtf".utf8)),
+        ("a.doc", [0xd0, 0xcf, 0x11, 0xe0]),
+    ])
+    func `a document that was saved under a temporary name is found`(name: String, start: [UInt8])
+        throws
+    {
         try APIClient.run(nodeCount: 1) { _, ben in
             ben.testbed[0].durations.isolated = .milliseconds(1)
-            let file = try await ben.create("ben/4F2A1000", "PK\u{3}\u{4}\0\0 walrus")
+            let body = start + Array("\0\0 walrus".utf8)
+            let file = try await ben.send("PUT", "/v1/content/ben/4F2A1000", body: body).string(
+                "id")
             expectEqual(try await ben.hits("seal"), [])
-            try await ben.expect(200, "PATCH files/\(file)", ["name": "a.xlsx"])
-            expectEqual(try await ben.hits("walrus"), ["a.xlsx"])
+            try await ben.expect(200, "PATCH files/\(file)", ["name": .text(name)])
+            expectEqual(try await ben.hits("walrus"), [name])
         }
     }
 

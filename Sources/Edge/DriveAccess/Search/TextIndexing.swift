@@ -20,8 +20,8 @@ enum TextIndexing {
     ) async throws -> Bool {
         let drive = drives.drive(item.drive, for: owner.subject)
         let found = try await drive.find(ItemPath(from: item.number), withBytes: true)
-        let format = found.item.format
-        guard let file = found.object, var kind = format.text else { return true }
+        var format = found.item.format
+        guard let file = found.object, let kind = format.text else { return true }
         if onlySmallText, kind != .plain || file.head.size > Self.smallTextBytes { return false }
         let stored = try await drives.query(
             DerivedQuery(.text, of: file.head.manifest, in: item.drive),
@@ -36,15 +36,16 @@ enum TextIndexing {
             return WordFilter(tokens: tokens, salt: version.history ^ version.position).bytes
         }
         var start: [UInt8] = []
-        if kind == .plain {
+        if format.text == .plain {
             let reader = try await drive.read(file, on: loop)
             reader.mayStore = false
             start = try await reader.collect(0..<UInt64(PlainText.maxBytes))
             // The result outlives the name, and programs save documents under temporary names.
-            if start.starts(with: "%PDF-".utf8) { kind = .pdf }
-            if start.starts(with: "PK\u{3}\u{4}".utf8) { kind = .zipped }
+            if let suffix = Self.documentExtension(for: start) {
+                format = FileFormat(name: "document.\(suffix)", mediaType: nil)
+            }
         }
-        if kind == .plain {
+        if format.text == .plain {
             let bytes = start
             let isComplete = file.head.size <= UInt64(PlainText.maxBytes)
             let content = await drives.environment.blocking(.compute) { () -> DerivedContent in
@@ -58,13 +59,13 @@ enum TextIndexing {
         }
         if onlySmallText { return false }
         var source = file
-        if kind == .converted {
+        if format.text == .converted {
             source = try await OfficeConversion.pdf(
                 of: file, format, in: item.drive, drives, on: loop, startingBy: drives.stepDeadline)
         }
         let job = DecoderJob(
-            name: kind == .zipped ? "zip-text" : "pdf-text", number: 0,
-            needs: kind == .zipped ? .archive : .poppler, outputBytes: Self.outputBytes)
+            name: format.text == .zipped ? "zip-text" : "pdf-text", number: 0,
+            needs: format.text == .zipped ? .archive : .poppler, outputBytes: Self.outputBytes)
         _ = try await drives.derive(
             .text, of: file, from: source, by: job, in: item.drive, on: loop,
             startingBy: drives.stepDeadline
@@ -76,5 +77,20 @@ enum TextIndexing {
             }
         }
         return true
+    }
+
+    /// Returns an extension under which a document's text is read, or `nil` for any other content.
+    private static func documentExtension(for start: [UInt8]) -> String? {
+        if start.starts(with: "%PDF-".utf8) { return "pdf" }
+        if start.starts(with: "PK\u{3}\u{4}".utf8) { return "docx" }
+        if start.starts(with: "{\\rtf".utf8) { return "rtf" }
+        guard start.starts(with: [0xd0, 0xcf, 0x11, 0xe0]) else { return nil }
+        // A compound file names its streams in UTF-16. The guess only selects the package to wait
+        // for, since LibreOffice detects the format itself.
+        let known = [("WordDocument", "doc"), ("PowerPoint Document", "ppt")].first { stream, _ in
+            let name: [UInt8] = stream.utf8.flatMap { [$0, 0] }
+            return start[...].containsBytes(name[...])
+        }
+        return known?.1 ?? "xls"
     }
 }
