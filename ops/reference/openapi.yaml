@@ -2438,7 +2438,7 @@ paths:
                   unavailable:
                     type: array
                     items: {type: string}
-                    description: The drives that are missing from the results, or the teams whose drives couldn't be listed
+                    description: The drives whose results are missing or incomplete, or the teams whose drives couldn't be listed
                   indexing:
                     type: array
                     items: {type: string}
@@ -4243,7 +4243,7 @@ components:
         searched: {type: boolean, description: False if search in contents is turned off or awaits an upgrade}
         unindexed: {type: integer, description: The number of files that are not indexed yet}
         truncated: {type: integer, description: The number of files that were searched only in their first MiB of text}
-        limited: {type: boolean, description: Whether the index did not fit in memory or a text could not be read}
+        limited: {type: boolean, description: Whether the index did not fit in memory or a document could not be decoded}
     Entry:
       type: object
       description: A file or folder, with the requested members

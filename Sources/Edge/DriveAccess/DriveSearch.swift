@@ -21,8 +21,8 @@ package struct DriveSearch: Sendable {
         package fileprivate(set) var content: ContentStatus?
         /// Where the next page begins, or `nil` after the last one. Pages may be empty.
         package fileprivate(set) var next: SearchPosition?
-        /// The drives that are missing from the results. A team's name stands for its drives and
-        /// shares if those couldn't be listed.
+        /// The drives whose results are missing or incomplete. A team's name stands for its drives
+        /// and shares if those couldn't be listed.
         package fileprivate(set) var unavailable: Set<BucketName> = []
         /// Those among `unavailable` whose index is still being built.
         package fileprivate(set) var indexing: Set<BucketName> = []
@@ -149,7 +149,7 @@ package struct DriveSearch: Sendable {
         page.results.removeAll { $0.text != nil }
         if checked.count < candidates.count { page.next = candidates[checked.count - 1].position }
         for (candidate, outcome) in zip(candidates, checked) {
-            if case .failure = outcome { page.content?.isLimited = true }
+            if case .failure = outcome { page.unavailable.insert(candidate.position.drive) }
             guard case .success(let snippet?) = outcome else { continue }
             let (item, drive) = (candidate.located.item, candidate.position.drive)
             page.results.append(candidate)

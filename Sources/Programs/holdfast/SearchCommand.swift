@@ -15,7 +15,7 @@ enum SearchCommand {
             any order and ignoring case and accents, best match first. Files whose text has
             the words follow. There, an argument with spaces is a phrase. The search covers
             your drive, your teams' drives and what is shared with you. If a drive doesn't
-            answer, or a text can't be searched, the exit status is 3.
+            answer, the exit status is 3.
 
               --names            don't search the text of files
               --in PATH          search only this folder
@@ -63,8 +63,7 @@ enum SearchCommand {
             for drive in unavailable { ErrorLine.write("\(drive): not searched; try again later") }
             if let content { Terminal.write(Self.notes(on: content), to: .errors) }
             guard isWritten else { return ExitStatus.failure }
-            let isComplete = unavailable.isEmpty && content?.limited != true
-            return isComplete ? ExitStatus.success : ExitStatus.partialFailure
+            return unavailable.isEmpty ? ExitStatus.success : ExitStatus.partialFailure
         })
 
     /// Restores the quotes that the shell has removed from a phrase.

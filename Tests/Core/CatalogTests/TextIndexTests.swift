@@ -97,10 +97,11 @@ extension Searcher {
         #expect(query.after == nil)
     }
 
-    @Test func `the answer says that a document exceeded a decoder's limits`() throws {
+    @Test(arguments: DecodeFailure.allCases)
+    func `the answer says that a document couldn't be decoded`(failure: DecodeFailure) throws {
         let searcher = try Searcher(["a.pdf"])
         let manifest = unwrap(try searcher.world.item(path("a.pdf"))?.file).head.manifest
-        let failed = Derivation(revision: 1, failure: .tooLarge)
+        let failed = Derivation(revision: 1, failure: failure)
         try searcher.world.send(
             StoreDerived(.text, of: manifest, in: searcher.world.drive, derivation: failed))
         try expectEqual(searcher.page(searcher.wordQuery).content, ContentStatus(isLimited: true))

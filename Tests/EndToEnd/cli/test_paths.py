@@ -119,6 +119,11 @@ def test_search_finds_a_phrase_in_a_file_and_shows_it(ada):
     assert {"text": "due", "match": True} in ada.json("search", "due")[0]["snippet"]
 
 
+def test_search_succeeds_with_a_note_if_a_document_is_damaged(ada):
+    ada.put("a.docx", "damaged")
+    wait_for("the note", lambda: "couldn't be searched" in ada.stderr(0, "search", "invoice"))
+
+
 def test_search_names_a_shared_item_whose_path_is_an_id(ada, bob):
     bob.put("budget.txt", "sums")
     bob.run("share", "budget.txt", "--with", ada)

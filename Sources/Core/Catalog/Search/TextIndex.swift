@@ -8,7 +8,7 @@ struct TextIndex: Sendable {
     private enum Text: Sendable {
         /// The text hasn't been extracted yet.
         case absent
-        /// The file exceeded a decoder's limits, or its filter didn't fit until the next rebuild.
+        /// The file couldn't be decoded, or its filter didn't fit until the next rebuild.
         case dropped
         case filter(WordFilter, isTruncated: Bool)
 
@@ -103,9 +103,8 @@ struct TextIndex: Sendable {
     ) throws(StoreError) {
         guard let found = try drive.textRow(of: manifest)?.derivation else { return }
         self.sizeBytes -= self.texts[position].filterBytes
-        let isOverLimit = found.failure == .tooLarge || found.failure == .tooComplex
         self.texts[position] =
-            !isOverLimit && self.sizeBytes + found.filter.count <= maxBytes
+            found.failure == nil && self.sizeBytes + found.filter.count <= maxBytes
             ? .filter(WordFilter(bytes: found.filter), isTruncated: found.isTruncated) : .dropped
         self.sizeBytes += self.texts[position].filterBytes
     }
