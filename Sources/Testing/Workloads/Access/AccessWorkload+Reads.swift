@@ -33,7 +33,7 @@ extension AccessWorkload {
     }
 
     /// Searches in contents. Results, snippets and counts may cover only what the user may read.
-    private func searchContents(
+    func searchContents(
         below folder: Item?, as session: Session, through machine: SimulatedNode
     ) async {
         let scope = folder.map { "&folder=\($0.id)" } ?? ""
@@ -49,6 +49,7 @@ extension AccessWorkload {
             guard let json = response.document, let page = SearchDocument(json: json),
                 page.files.count + (page.content?.unindexed ?? 0) <= readable.count
             else { return false }
+            self.cluster.clientMachine.environment.log("access: \(page.files.count) snippets")
             return page.files.allSatisfy { result in
                 guard let content = readable.first(where: { $0.id == result.id })?.content,
                     let snippet = result.snippet

@@ -137,6 +137,9 @@ package final class AccessWorkload: SimulatedWorkload, @unchecked Sendable {
                 await self.describe(item, as: session, through: self.pick(machines))
             }
         }
+        for session in self.sessions.dropFirst().suffix(3) {
+            await self.searchContents(below: nil, as: session, through: self.pick(machines))
+        }
         let nodes = machines + self.cluster.caches.map(\.machine)
         for link in self.links { await self.follow(link, through: self.pick(nodes)) }
     }
