@@ -21,7 +21,7 @@ public enum FoldedName {
     }
 
     /// Returns the UTF-8 of a name as search compares it: after NFKD and full case folding, and
-    /// without diacritics. It is never stored, so it may change.
+    /// without diacritics. Stored word filters depend on it, so a change needs a new index.
     public static func withoutAccents(_ text: String) -> [UInt8] {
         guard text.utf8.contains(where: { $0 >= 0x80 }) else { return Self.of(text) }
         let options = UTF8PROC_DECOMPOSE.rawValue | UTF8PROC_COMPAT.rawValue
