@@ -14,7 +14,7 @@ import zipfile
 
 import pytest
 
-from support.cluster import PROGRAM, wait_for
+from support.cluster import PROGRAM, Cluster, wait_for
 
 MIB = 1 << 20
 
@@ -129,6 +129,20 @@ def test_a_word_is_found_in_every_format(user):
     assert [piece["text"] for piece in found["a.docx"]["snippet"] if piece["match"]] == ["Invoices"]
     assert search(user, "東京").keys() == {"a.docx", "a.xlsx"}
     assert search(user, '"etat invoice"').keys() == {"cp1252.txt", "utf-16.txt"}
+
+
+def test_no_disk_has_a_word_of_an_indexed_file(tmp_path):
+    def is_stored(word):
+        return bool(subprocess.run(["grep", "-rlF", word, tmp_path], capture_output=True).stdout)
+
+    with Cluster(tmp_path, nodes=1) as cluster:
+        user = cluster.add_user()
+        files = {"zebra.txt": b"narwhal", "b.pdf": pdf(b"BT /F 10 Tf 9 300 Td (narwhal) Tj ET")}
+        user.put_files(user.name, files)
+        wait_until_indexed(user, 60)
+        assert search(user, "narwhal").keys() == files.keys()
+        # Names aren't encrypted, which shows that the scan covers the metadata.
+        assert is_stored("zebra.txt") and not is_stored("narwhal")
 
 
 class PlainScan:

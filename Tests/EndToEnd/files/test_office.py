@@ -20,7 +20,7 @@ BODIES = {
     "presentation": '<draw:page><draw:frame svg:width="9cm" svg:height="3cm">'
                     f"<draw:text-box>{WORDS}</draw:text-box></draw:frame></draw:page>"}
 SUFFIXES = {"text": "docx doc odt", "spreadsheet": "xlsx xls ods", "presentation": "pptx ppt odp"}
-needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="mounts a tmpfs")
+needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="needs root, to mount a tmpfs")
 
 
 def document(kind="text", body=None, head=""):
