@@ -12,6 +12,7 @@ import time
 import pytest
 import yaml
 
+from files.test_office import document
 from files.test_thumbnails import PDF
 from support.cluster import PIXEL, PROGRAM, ROOT, WEAK_HASHES, wait_for
 from support.containers import Compose, Machine, run
@@ -37,6 +38,14 @@ def test_each_compose_file_builds_the_image_once_and_never_pulls_it():
         assert {service.get("pull_policy") for service in ours} == {"never"}, file
         [build] = [service["build"] for service in ours if "build" in service]
         assert (file.parent / build["context"]).samefile(ROOT) and (ROOT / build["dockerfile"]).is_file()
+
+
+def test_each_node_of_a_compose_file_has_a_scratch_folder():
+    for file in (ROOT / "ops/compose").glob("*.yaml"):
+        services = yaml.safe_load(file.read_text())["services"].values()
+        mounts = {mount for service in services if "HOLDFAST_MEMORY" in service.get("environment", {})
+                  for mount in service["tmpfs"]}
+        assert mounts == {"/run/holdfast-scratch:exec,mode=1777,size=512m"}, file
 
 
 def test_an_installed_program_refuses_weak_password_hashes(tmp_path):
@@ -157,6 +166,14 @@ def test_the_package_serves_within_a_minute_and_survives_upgrade_and_removal(mac
     assert machine.shell("dpkg --purge holdfast >&2; systemctl is-active holdfast || true") == "inactive\n"
     machine.shell("dpkg --install /holdfast.deb")
     assert Administrator(machine, "https://localhost:9401", identity).has_image()
+
+
+@pytest.mark.long
+def test_libreoffice_works_under_the_units_hardening(dist, tmp_path):
+    packages = "--no-install-recommends /holdfast.deb libvips42 libreoffice-writer-nogui fonts-liberation"
+    with debian(SUITE, tmp_path / "root", next(dist.glob("*.deb")), packages) as machine:
+        machine.shell(f"apt-get install --yes {packages}")
+        Administrator(machine, "https://localhost:9401", machine.root / "etc/holdfast").upload_image("a.odt", document())
 
 
 @pytest.mark.long

@@ -38,6 +38,7 @@ class Machine:
         self.process = subprocess.Popen(
             [*WITH_CGROUP2, "sh", "-ec", f'mkdir {self.cgroup}; echo $$ >{self.cgroup}/cgroup.procs; exec "$@"', "-",
              "systemd-nspawn", "--quiet", "--boot", "--directory", self.root, "--register=no", "--keep-unit",
+             "--system-call-filter=landlock_create_ruleset landlock_add_rule landlock_restrict_self",
              "--machine", self.name, "--private-network", "--console=read-only", "--link-journal=no"],
             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
         try:
