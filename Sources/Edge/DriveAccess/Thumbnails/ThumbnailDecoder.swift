@@ -152,9 +152,11 @@ final class ThumbnailDecoder: Sendable {
         if let lacking = result.error?.awaits {
             let isCodec = Self.codecs.contains(lacking)
             if isCodec ? self.lacks(lacking) : lacking == recent { return result }
-            self.logger.info(
-                "files wait for a missing package", ["job": job.name, "package": lacking.title])
             let entry = isCodec ? "\(lacking)" : key
+            if self.skipped.withLock({ $0[entry]?.lacking }) != lacking {
+                self.logger.info(
+                    "files wait for a missing package", ["job": job.name, "package": lacking.title])
+            }
             self.skipped.withLock { $0[entry] = (lacking, now + Self.missingToolLifetime) }
         } else if let error = result.error {
             self.log(error, job: job.name, reader, in: drive)
