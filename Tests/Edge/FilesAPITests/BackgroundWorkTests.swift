@@ -151,6 +151,20 @@ import Testing
         }
     }
 
+    @Test(arguments: [false, true])
+    func `files that have waited for long follow an installation soon`(restarts: Bool) throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            ben.testbed[0].hasTools = false
+            let ids = try await Self.upload(20, to: "ben", ben)
+            // A pause of 256 s has just begun.
+            try await ben.wait(.seconds(280))
+            ben.testbed[0].hasTools = true
+            if restarts { try await ben.testbed.restartEveryNode() }
+            try await ben.wait(.seconds(restarts ? 45 : 160))
+            try await Self.expectThumbnails(ids, ben)
+        }
+    }
+
     @Test func `files wait for a missing tool, and are done once it is installed`() throws {
         try APIClient.run(nodeCount: 1) { ada, ben in
             ben.testbed[0].hasTools = false

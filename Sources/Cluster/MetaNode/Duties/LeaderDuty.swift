@@ -69,7 +69,7 @@ struct LeaderContext: Sendable {
         DeliveryLoop<ShareDelivery>.self, DeliveryLoop<NotificationDelivery>.self,
         DeliveryLoop<WebhookDispatch>.self, DeliveryLoop<MailDelivery>.self,
         DeliveryLoop<EventDelivery>.self, HealthMail.self, GroupSizing.self,
-        EventQuota.self, ClaimReview.self,
+        EventQuota.self, ClaimReview.self, PackageProbe.self,
     ]
 
     init(_ meta: MetaNode, _ group: GroupID, _ term: Term) {
