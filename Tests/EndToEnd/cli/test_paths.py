@@ -120,7 +120,7 @@ def test_search_finds_a_phrase_in_a_file_and_shows_it(ada):
 
 
 def test_search_succeeds_with_a_note_if_a_document_is_damaged(ada):
-    ada.put("a.docx", "damaged")
+    ada.put("a.pdf", "damaged")
     wait_for("the note", lambda: "couldn't be searched" in ada.stderr(0, "search", "invoice"))
 
 
