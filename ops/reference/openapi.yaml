@@ -1157,7 +1157,7 @@ paths:
       summary: List the software that edges lack for previews and search. Administrators only
       responses:
         "200":
-          description: The packages for which files wait. Waiting files are tried again about once an hour
+          description: The packages for which files wait. The cluster looks for them every two minutes
           content:
             application/json:
               schema:
