@@ -258,10 +258,20 @@ static bool is_jxl(struct bytes file) {
 
 /// Returns the word for `refuse` after decoding has failed.
 static const char *failure_reason(const char *format, struct bytes file) {
+    // The messages of libheif, libjpeg and libvips.
+    const char *error = vips.error_buffer();
+    if (strstr(error, "Memory allocation error: Unspecified")
+        || strstr(error, "Insufficient memory") || strcasestr(error, "out of memory"))
+        return "memory";
     const char *missing = is(format, "heif") ? missing_heif_package(file) : NULL;
     if (missing != NULL) return missing;
     if (is(format, "image") && is_jxl(file) && !has_recent_jxl) return "jxl";
-    Image *image;
+    // These codecs hold several copies of the whole image, and may not say what they lacked.
+    const double max_pixel_bytes = 48;
+    Image *image = is(format, "heif") || is_jxl(file)
+        ? vips.image_new_from_buffer(file.start, file.count, "", NULL) : NULL;
+    double pixels = image ? (double)vips.image_get_width(image) * vips.image_get_height(image) : 0;
+    if (pixels * max_pixel_bytes > allowed_memory_bytes()) return "memory";
     bool has_password = is(format, "pdf")
         && vips.pdfload_buffer(file.start, file.count, &image, NULL)
         && strstr(vips.error_buffer(), "encrypted");

@@ -176,6 +176,12 @@ def test_an_avif_file_does_not_wait_for_the_codec_of_heic(decode):
     assert decode("heif", b"\0\0\0\x10ftypavif\0\0\0\0av1C")[1][0] in (b"!damaged", b"!avif")
 
 
+def test_a_lack_of_memory_is_not_damage(decode):
+    image = run("vips", "black", ".jpg[interlace,strip]", "16", "16")
+    size = image.index(b"\xff\xc2") + 5
+    assert decode("image", image[:size] + struct.pack(">HH", 30_000, 30_000) + image[size + 4:])[1][0] == b"!memory"
+
+
 def test_only_a_recent_libjxl_calls_a_file_damaged(decode):
     is_recent = ctypes.CDLL(ctypes.util.find_library("jxl")).JxlDecoderVersion() >= 11000
     _, (reason, *_) = decode("image", convert(png(128, 96), ".jxl")[:12])

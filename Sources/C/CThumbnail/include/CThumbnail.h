@@ -17,7 +17,7 @@
 /// - "pdf-text" and "zip-text" write an empty record and the text in UTF-8.
 ///
 /// All but "page" may refuse instead. The first record is then `!` and the name of a case of
-/// `DecoderPackage` or `DecodeFailure`. The metadata follows, if any could be read.
+/// `DecoderPackage` or `DecodeFailure`, or `memory`. The metadata follows, if any could be read.
 ///
 /// Exits with 0 after a result or a refusal, with 1 if the input cannot be decoded within the
 /// resource limits, and with 3 if this machine lacks the sandbox, or a library for "page".

@@ -17,6 +17,8 @@ package enum DecodeError: Error, Equatable {
         if let lacking = DecoderPackage.allCases.first(where: { word.elementsEqual("\($0)".utf8) })
         {
             self = .missing(lacking)
+        } else if word.elementsEqual("memory".utf8) {
+            self = .lacksResources
         } else {
             let failure = DecodeFailure.allCases.first { word.elementsEqual("\($0)".utf8) }
             self = .failed(failure ?? .damaged)
