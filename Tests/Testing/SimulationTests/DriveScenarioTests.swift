@@ -27,6 +27,8 @@ struct DriveScenarioTests {
                     let leader = try await drive.leader()
                     leader.crash()
                     dead = leader
+                    // Crashes follow so closely that all other nodes may still be starting.
+                    try await testbed.wait("a node has started") { !$0.cluster.running.isEmpty }
                 }
                 if step % 20 == 19, let machine = dead {
                     testbed.cluster.restart(machine)
