@@ -144,6 +144,10 @@ final class RemoteFile: ChunkSource {
         _ request: FrameRequest, on loop: any EventLoop, deadline: Instant
     ) async throws -> VerifiedFrames {
         let frames = try self.frames(request)
+        // A real loop starts a reader's fetches in order, but the simulator shuffles them. The line
+        // would then idle whenever the block that the reader waits for comes last.
+        let place = Int(request.chunk.name.low) * 128 + request.frames.lowerBound
+        try await Self.sleep(for: .nanoseconds(place), on: loop)
         let arrival = self.line.withLock { line in
             line.fetches.append(request.frames)
             line.busyUntil =
@@ -151,9 +155,11 @@ final class RemoteFile: ChunkSource {
                 + .nanoseconds(frames.sizeBytes * Self.nanosecondsPerByte)
             return line.busyUntil
         }
-        do { try await loop.sleep(for: arrival - loop.now) } catch {
-            throw AccessError.unavailable("cancelled")
-        }
+        try await Self.sleep(for: arrival - loop.now, on: loop)
         return try request.verify(frames)
+    }
+
+    private static func sleep(for span: Duration, on loop: any EventLoop) async throws {
+        do { try await loop.sleep(for: span) } catch { throw AccessError.unavailable("cancelled") }
     }
 }
