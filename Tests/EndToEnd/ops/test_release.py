@@ -124,9 +124,10 @@ def test_the_release_is_complete_and_follows_debian_policy(dist, tmp_path):
     run("dpkg-deb", "--extract", *dist.glob("*.deb"), tmp_path)
     assert "--data DIR" in run("man", "--manpath", tmp_path / "usr/share/man", "holdfast-server")
     assert "server" in (tmp_path / "usr/share/bash-completion/completions/holdfast").read_text()
-    variables = re.findall(r"<br>`(HOLDFAST_\w+)`", (ROOT / "ops/reference/settings.md").read_text())
+    variables = re.findall(r"`(HOLDFAST_\w+)`(?=<br>| \|)", (ROOT / "ops/reference/settings.md").read_text())
     sample = (tmp_path / "usr/share/holdfast/default").read_text()
     assert re.findall(r"(?m)^#(HOLDFAST_\w+)=", sample) == ["HOLDFAST_JOIN", *variables]
+    assert "_FILE=none" not in sample
 
 
 @pytest.mark.long
