@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -142,12 +143,15 @@ static bool is_encrypted_ppt(struct bytes file) {
     return memmem(file.start, file.count, "\x14\0\0\0\xdf\xc4\xd1\xf3", 8) != NULL;
 }
 
+/// The rest of the job's memory is for the scratch folder.
+static size_t child_memory_bytes(void) { return allowed_memory_bytes() / 4 * 3; }
+
 /// The body of the child. Returns its exit status.
 static int convert(const struct scratch *scratch, const char *input, int stages) {
     int nothing = open("/dev/null", O_RDWR);
     if (dup2(nothing, STDIN_FILENO) < 0 || dup2(nothing, STDOUT_FILENO) < 0
         || fchdir(scratch->folder) != 0 || close(scratch->folder) != 0
-        || !enter_office_sandbox(scratch->path, allowed_memory_bytes() / 4 * 3)
+        || !enter_office_sandbox(scratch->path, child_memory_bytes())
         || write(stages, "", 1) != 1)
         return FAILED;
     struct bytes file = map_file(open(input, O_RDONLY));
@@ -208,6 +212,13 @@ static struct outcome supervise(pid_t child, int stages, const struct scratch *s
     return (struct outcome){cause == SIGKILL || cause == SIGTERM ? FAILED : UNREADABLE};
 }
 
+/// Whether the child came close to its limit. LibreOffice doesn't say that an allocation failed.
+static bool child_lacked_memory(void) {
+    struct rusage usage;
+    return getrusage(RUSAGE_CHILDREN, &usage) == 0
+        && (size_t)usage.ru_maxrss << 10 > child_memory_bytes() / 4 * 3;
+}
+
 static struct outcome run(const struct component *component, const struct scratch *scratch) {
     struct bytes input = map_file(STDIN_FILENO);
     if (input.count == 0) return (struct outcome){UNREADABLE};
@@ -229,6 +240,7 @@ static struct outcome run(const struct component *component, const struct scratc
     if (stage == FORKED) outcome.status = UNSUPPORTED;
     if (stage == CONFINED && allowed_memory_bytes() >= start_bytes)
         outcome.refusal = component->package;
+    if (stage == STARTED && child_lacked_memory()) outcome.refusal = "memory";
     return outcome;
 }
 

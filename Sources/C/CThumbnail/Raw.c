@@ -2,6 +2,7 @@
 #include "Raw.h"
 #include "Exif.h"
 #include <dlfcn.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <time.h>
 
@@ -50,6 +51,12 @@ typedef struct {
 #define DECLARE(result, name, ...) result (*name)(__VA_ARGS__);
 #define RESOLVE(result, name, ...) &&(raw.name = dlsym(library, "libraw_" #name))
 static struct { RAW_FUNCTIONS(DECLARE) } raw;
+
+/// `LIBRAW_UNSUFFICIENT_MEMORY`.
+enum { insufficient_memory = -100007 };
+static bool lacked_memory;
+
+bool raw_lacked_memory(void) { return lacked_memory; }
 
 bool load_raw_library(void) {
     // LibRaw passes the camera's wall-clock time through `mktime`.
@@ -100,6 +107,9 @@ struct preview extract_preview(struct bytes file, FILE *out) {
     if (preview.content.count > 0) return preview;
     // Linear interpolation is the fastest. The result is upright.
     raw.set_demosaic(decoder, 0);
-    if (raw.unpack(decoder) || raw.dcraw_process(decoder)) return preview;
-    return as_preview(raw.dcraw_make_mem_image(decoder, &error), 0);
+    error = raw.unpack(decoder);
+    if (!error) error = raw.dcraw_process(decoder);
+    if (!error) preview = as_preview(raw.dcraw_make_mem_image(decoder, &error), 0);
+    lacked_memory = error == insufficient_memory || error == ENOMEM;
+    return preview;
 }

@@ -17,3 +17,6 @@ bool load_raw_library(void);
 /// Returns the largest preview in a file, or else its developed image. Writes the metadata to `out`
 /// as `name: value` lines, even on failure. Call it only in a sandbox.
 struct preview extract_preview(struct bytes file, FILE *out);
+
+/// Returns whether `extract_preview` had too little memory to develop the image.
+bool raw_lacked_memory(void);

@@ -258,6 +258,7 @@ static bool is_jxl(struct bytes file) {
 
 /// Returns the word for `refuse` after decoding has failed.
 static const char *failure_reason(const char *format, struct bytes file) {
+    if (raw_lacked_memory()) return "memory";
     // The messages of libheif, libjpeg and libvips.
     const char *error = vips.error_buffer();
     if (strstr(error, "Memory allocation error: Unspecified")

@@ -125,6 +125,11 @@ def test_a_password_is_told_apart_from_damage(convert, export):
 
 
 @pytest.mark.long
+def test_a_lack_of_memory_is_not_damage(convert):
+    assert convert(document(body='<text:p>a<text:s text:c="60000"/></text:p>' * 5_000)) == b"!memory"
+
+
+@pytest.mark.long
 @needs_root
 def test_a_document_that_never_finishes_is_stopped(convert):
     cell = '<table:table-cell table:formula="of:=SUMPRODUCT(SIN(ROW([.$B$1:.$B$99999])*RAND()))"/>'

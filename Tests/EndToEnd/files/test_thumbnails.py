@@ -90,11 +90,11 @@ def clip(path, *options):
 @pytest.fixture
 def decode(tmp_path):
     """Runs the process, and returns its exit status and its records."""
-    def decode(kind, content):
+    def decode(kind, content, **environment):
         (tmp_path / "input").write_bytes(content)
         with open(tmp_path / "input") as file:
             result = subprocess.run([PROGRAM, "thumbnail", kind, str(len(content))], stdin=file, capture_output=True,
-                                    env={}, timeout=60)
+                                    env=environment, timeout=60)
         records, rest = [], result.stdout
         while rest:
             end = 4 + int.from_bytes(rest[:4], "little")
@@ -180,6 +180,13 @@ def test_a_lack_of_memory_is_not_damage(decode):
     image = run("vips", "black", ".jpg[interlace,strip]", "16", "16")
     size = image.index(b"\xff\xc2") + 5
     assert decode("image", image[:size] + struct.pack(">HH", 30_000, 30_000) + image[size + 4:])[1][0] == b"!memory"
+
+
+def test_a_raw_photo_that_lacks_memory_is_not_damaged(decode):
+    content = dng(b"")
+    for tag, side in (0x100, 120), (0x101, 80):
+        content = content.replace(struct.pack(">HHIH", tag, 3, 1, side), struct.pack(">HHIH", tag, 3, 1, 15_000))
+    assert decode("raw", content, MEMORY_BYTES=str(256 << 20))[1][0] == b"!memory"
 
 
 def test_only_a_recent_libjxl_calls_a_file_damaged(decode):
