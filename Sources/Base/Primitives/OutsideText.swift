@@ -4,8 +4,8 @@
 /// `String` sorts the former whenever it compares or hashes, and counts the latter at each step
 /// backwards. Both take time quadratic in the length of the run. See `ops/design/text.md`.
 public enum OutsideText {
-    /// The maximum size of one value. The largest in use is a list of users, of 1 MiB.
-    public static let maxBytes = 2 << 20
+    /// The maximum size of one value. The largest in use is an upload's block hashes, of 2.7 MiB.
+    public static let maxBytes = 3 << 20
     /// The maximum size of a run: that of an S3 key, which may consist of marks alone.
     public static let maxRunBytes = 1_024
     /// The size up to which runs are cheap, and a text may have any number: that of a file name.

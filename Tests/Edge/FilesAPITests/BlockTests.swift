@@ -117,6 +117,17 @@ import Testing
         }
     }
 
+    @Test func `an upload can announce the blocks of 256 GiB`() throws {
+        try APIClient.run { _, ben in
+            let count = 1 << 16
+            let plan: JSONValue = [
+                "path": "ben/a", "size": .integer(count * Self.block), "signed_urls": false,
+                "blocks": .text(Base64.encode([UInt8](repeating: 0, count: 32 * count))),
+            ]
+            try await ben.expect(201, "POST uploads", plan)
+        }
+    }
+
     @Test func `a patch needs a session, a readable base and a valid format`() throws {
         try APIClient.run { ada, ben in
             let secret = Array("secret".utf8)
