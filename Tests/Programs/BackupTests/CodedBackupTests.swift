@@ -130,6 +130,20 @@ import Wire
         }
     }
 
+    @Test func `a restore waits for the space of a store that is still starting`() throws {
+        try Self.newCluster(diskBytes: Self.smallDisk) { world in
+            let testbed = world.testbed
+            try await testbed.cluster.setCoding(Self.policy)
+            testbed[4].crash()
+            try await world.sleep(5)
+            testbed.simulator.loop.spawn {
+                do { try await world.sleep(6) } catch { return }
+                testbed.cluster.restart(testbed[4])
+            }
+            #expect(try await Self.restore(world) == Self.sizes.count)
+        }
+    }
+
     @Test(.long, arguments: [false, true])
     func `a restore writes copies while a home is down`(failsMidway: Bool) throws {
         try Self.newCluster(diskBytes: 1 << 30) { world in

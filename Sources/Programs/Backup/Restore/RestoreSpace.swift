@@ -1,12 +1,17 @@
 import Catalog
 import ClusterClient
 import Health
+import IORuntime
 import Placement
 import Primitives
 
 /// Decides which chunks a restore writes as fragments, and whether the running stores have space.
 /// The sizes are lower bounds, so nothing that would fit is refused.
 struct RestoreSpace: Sendable {
+    /// How long a store may take to start. One that takes longer counts as having no space.
+    private static let startTimeout = Duration.seconds(10)
+    private static let pollPeriod = Duration.milliseconds(500)
+
     private let layout: Layout?
     /// The cluster's coding, or `nil` to write only copies.
     var policy: CodingPolicy?
@@ -18,7 +23,7 @@ struct RestoreSpace: Sendable {
 
     /// - Parameter resumes: Whether what the stores already have is part of the restore.
     init(of cluster: ClusterClient, resumes: Bool = false) async {
-        let stores = await HealthMonitor(cluster).stores()
+        let stores = await Self.stores(of: cluster)
         self.layout = cluster.layout
         if let layout = self.layout, layout.coding?.policy.code.obstacle(on: layout.nodes) == nil {
             self.policy = layout.coding?.policy
@@ -26,6 +31,19 @@ struct RestoreSpace: Sendable {
         for node in stores {
             guard let store = node.report?.store else { continue }
             self.freeBytes[NodeID(node.id)] = store.usableBytes &+ (resumes ? store.usedBytes : 0)
+        }
+    }
+
+    /// Waits briefly until every store has measured its disks. A new cluster is ready before that.
+    private static func stores(of cluster: ClusterClient) async -> [ClusterStatus.Member] {
+        let end = cluster.loop.now + Self.startTimeout
+        while true {
+            let stores = await HealthMonitor(cluster).stores()
+            let areMeasured = stores.allSatisfy { node in
+                node.report?.store?.disks.contains { $0.state == .opening } == false
+            }
+            if areMeasured || cluster.loop.now >= end { return stores }
+            do { try await cluster.loop.sleep(for: Self.pollPeriod) } catch { return stores }
         }
     }
 
