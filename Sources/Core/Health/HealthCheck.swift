@@ -148,7 +148,10 @@ public struct HealthProblem: Codable, Equatable, Sendable {
     /// The problem under a check that the commands of release 0.1.0 know. They reject others.
     public var forFirstRelease: HealthProblem {
         var problem = self
-        if self.check == .dataUnavailable { problem.check = .copiesMissing }
+        // The other new checks need reports that nodes send only after the upgrade.
+        if [.dataUnavailable, .operationStalled].contains(self.check) {
+            problem.check = .copiesMissing
+        }
         return problem
     }
 }

@@ -145,6 +145,11 @@ struct OperationTests {
         #expect(stalls == ["master key rotation: node 5 lacks the new master.keys"])
     }
 
+    @Test func `the first release can read a stall during an upgrade`() {
+        let problem = HealthProblem(.operationStalled, ["drain of node 3: node 4 is down"])
+        #expect(problem.forFirstRelease == HealthProblem(.copiesMissing, problem.details))
+    }
+
     @Test func `a node that rarely asks believes the monitors, until it sees progress`() {
         var cluster = self.cluster
         self.show(.scrub, in: &cluster)
