@@ -7,14 +7,13 @@ struct DocumentTests {
         "README.md", "SECURITY.md", "CONTRIBUTING.md", "Sources", "Tests", "chaos", "ops",
     ]
 
-    @Test func `the README has at most 150 lines`() throws {
-        #expect(try Checkout.text("README.md").count(where: \.isNewline) <= 150)
+    @Test func `the README has at most 120 lines`() throws {
+        #expect(try Checkout.text("README.md").count(where: \.isNewline) <= 120)
     }
 
     /// A name is that of a suite, a file of end-to-end tests, or a chaos scenario.
     @Test(arguments: [
         ("ops/design/tenants.md", #"^\| (?!\*|resource )"#, 30),
-        ("README.md", #"^\| P[0-9]"#, 16),
         ("ops/reference/promises.md", #"^\*Tests:\*"#, 16),
     ])
     func `shared resources and promises name tests that exist`(
