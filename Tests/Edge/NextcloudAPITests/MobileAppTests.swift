@@ -5,8 +5,8 @@ import SimulatedAPI
 import TestSupport
 import Testing
 
-/// Replays the requests behind each screen in `ops/reference/phone-apps.md`, and checks what the
-/// apps read of the responses. The apps themselves don't run here.
+/// Replays the requests behind each screen of the phone apps, and checks what they read of the
+/// responses. The apps themselves don't run here. See `ops/reference/phone-apps.md`.
 @Suite struct MobileAppTests {
     private static let overwrite = ["Overwrite": "T"]
 
