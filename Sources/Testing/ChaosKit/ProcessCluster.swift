@@ -1,7 +1,7 @@
 // ChaosKit runs clusters of real `holdfast` processes and injects faults with signals and proxies,
 // for holdfast-chaos and for tests. Start with `ProcessCluster`, which manages the processes, and
 // the scenarios `KillNodes`, `Failover`, `Partitions`, `NoisyNeighbor` and `MachineScenario`.
-// chaos/README.md lists the promises (P1, P2, …) that the scenarios check.
+// ops/reference/promises.md lists the promises (P1, P2, …) that the scenarios check.
 
 import APITesting
 import FileClient
