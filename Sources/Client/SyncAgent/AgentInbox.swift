@@ -148,15 +148,19 @@ final class AgentInbox: Sendable {
     var isPassComplete: Bool { self.state.withLock { $0.pass == .complete } }
 
     /// Publishes the status of a round. `verified` is kept unless `status` has a new one.
-    func publish(_ status: SyncStatus) {
+    ///
+    /// - Parameter digestMatched: Whether the round is known to have all of the server's changes.
+    func publish(_ status: SyncStatus, digestMatched: Bool = false) {
         self.state.withLock { state in
-            let verified = status.verified ?? state.status.verified
+            let isBehind = state.defersRemoteChange && !digestMatched
+            let verified = (isBehind ? nil : status.verified) ?? state.status.verified
             state.status = status
             state.roundBegan = nil
             state.status.verified = verified
             if state.arrivals.requests != Requests() { state.status.state = .scanning }
             guard state.status.state != .scanning, state.status.state != .syncing else { return }
             state.pass = .complete
+            if isBehind, status.state == .upToDate { state.status.state = .syncing }
             if exchange(&state.defersRemoteChange, with: false) {
                 state.arrivals.hasRemoteChanged = true
             }

@@ -96,7 +96,7 @@ final class AgentRun {
                 status.state = .syncing
             }
             if status.state == .upToDate, !wasUpToDate { status.verified = environment.wallClock }
-            inbox.publish(status)
+            inbox.publish(status, digestMatched: digestMatched)
             guard case .wait(let due) = next else { return }
             await inbox.wait(atMost: due - environment.now)
         }

@@ -34,6 +34,21 @@ struct LongPassTests {
         }
     }
 
+    @Test func `a change that a requested pass has deferred arrives before up to date`() throws {
+        try SyncStory.run { story in
+            let agent = story.startAgent()
+            try await story.wait { agent.status.state == .upToDate }
+            try await story.pause(.seconds(5))
+            story.simulator.network.setDelay(.seconds(1), at: story.laptop)
+            try await story.put("first", "one")
+            agent.restoreDeletions()
+            try await story.wait { agent.status.state == .syncing }
+            try await story.put("second", "two")
+            try await story.wait { agent.status.state == .upToDate }
+            #expect(try ["first", "second"].map(story.read) == ["one", "two"])
+        }
+    }
+
     @Test func `a new agent syncs both ways while an editor keeps moving folders in`() throws {
         try SyncStory.run { story in
             try await story.put("shared/plan", "old")
