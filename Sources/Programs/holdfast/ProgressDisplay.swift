@@ -18,6 +18,8 @@ final class ProgressDisplay: Sendable {
         var isEnded = false
         /// The first error that was reported.
         var error: FileClientError?
+        /// The local entries that are in the way. Each fails all files of a folder of its name.
+        var obstacles: Set<[UInt8]> = []
         /// The source folder, if repeating the command wouldn't resume it.
         var folder: String?
     }
@@ -50,8 +52,12 @@ final class ProgressDisplay: Sendable {
     func report(_ event: TransferEvent) {
         switch event {
         case .failed(let error):
-            self.state.withLock { $0.error = $0.error ?? error }
-            self.say("error: \(error)")
+            let isNew = self.state.withLock { state in
+                state.error = state.error ?? error
+                guard case .blockedByEntry(let path, _) = error else { return true }
+                return state.obstacles.insert(Array(path.utf8)).inserted
+            }
+            if isNew { self.say("error: \(error)") }
         case .skipped(let path, .directory):
             if !self.isQuiet { self.say("skipped \(path): uploaders cannot add empty folders") }
         case .skipped(let path, let kind):

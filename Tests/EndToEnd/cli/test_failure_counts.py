@@ -13,6 +13,15 @@ def test_get_counts_each_source_that_fails(ada, plan):
     assert summary.startswith("downloaded 1 file,") and summary.endswith("; 2 failed")
 
 
+def test_get_names_a_file_that_blocks_a_folder_once(ada):
+    for name in "abc":
+        ada.put(f"top/folder/{name}", "text")
+    (ada.home / "out/top").mkdir(parents=True)
+    ada.write("out/top/folder", "mine")
+    result = ada.attempt("get", "top", "out")
+    assert result.returncode != 0 and result.stderr.count("in the way") == 1
+
+
 def test_a_transfer_that_stops_counts_the_files_that_it_never_began(new_shell):
     user = new_shell("full", "--quota", "1000")
     (user.home / "many").mkdir()
