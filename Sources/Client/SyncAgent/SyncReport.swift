@@ -48,6 +48,7 @@ package struct SyncReport: Codable, Equatable, Sendable {
     package var file: FileState?
     package var isWatching: Bool
     /// In a busy state, whether the agent has completed the last request and has new work.
+    /// It is only for the command that waits for that request, and is never printed.
     package var isPassComplete: Bool?
 
     package init(_ folder: SyncedFolder, _ status: SyncStatus = SyncStatus()) {

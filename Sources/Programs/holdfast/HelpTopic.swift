@@ -194,9 +194,9 @@ struct HelpTopic: Sendable {
             in-progress, failed, already-exists and already-absent.
 
             --if-needed turns the last two into success, so that a script can repeat init,
-            user add|remove, team create|drive|delete, bucket create, bucket key delete,
-            webhook add|delete, disk remove, key revoke|drop-master, key create with --id,
-            and key rotate-links|rotate-master with --replaces.
+            user add|remove, team create|drive|delete, bucket create|delete,
+            bucket key delete, webhook add|delete, disk remove, key revoke|drop-master,
+            key create with --id, and key rotate-links|rotate-master with --replaces.
 
             """)
 

@@ -276,7 +276,9 @@ struct SyncCommand {
             .withoutAgent(isPaused: folder.isPaused)
         do {
             let control = SyncControl(folder, self.registry)
-            return try await control.send(request, timeout: Self.statusTimeout) ?? last
+            var report = try await control.send(request, timeout: Self.statusTimeout) ?? last
+            report.isPassComplete = nil
+            return report
         } catch {
             last.state = .error
             last.error = "\(error)"
