@@ -57,7 +57,7 @@ def digest_sources():
         folders[:] = sorted(name for name in folders if name[0] not in "._" and folder != "./cluster")
         for path in (pathlib.Path(folder, name) for name in sorted(files)):
             # The output of the check itself may be saved at the top.
-            if path.is_file() and (folder != "." or path.suffix in (".md", ".swift") or path.name == ".swift-format"):
+            if path.is_file() and (folder != "." or path.suffix in (".md", ".swift", ".yaml") or path.name == ".swift-format"):
                 digest.update(b"%b %d\0" % (path, path.stat().st_ctime_ns))
     return digest.hexdigest()
 
