@@ -134,6 +134,23 @@ extension FakeServer {
         }
     }
 
+    @Test func `a refused event is repeated while writes outrun the receiver`() throws {
+        try S3Client.run { s3, _ in
+            let app = try await s3.receiver { request in
+                if JSONValue(request.body)?["Key"]?.text == "photos/bad" { return .init(400) }
+                try await s3.anonymous.wait(.seconds(3))
+                return .init()
+            }
+            try await s3.watch(Self.rule())
+            for key in ["a", "a", "a", "a", "bad"] { try await s3.expect(200, "PUT \(key)") }
+            for _ in 0..<15 {
+                try await s3.expect(200, "PUT a")
+                try await s3.anonymous.wait(.seconds(2))
+            }
+            expectTrue(app.events.count { $0 == "Created:Put bad" } > 1)
+        }
+    }
+
     @Test(.long) func `a large rejected backlog is repeated less often`() throws {
         try S3Client.run(within: .seconds(600)) { s3, _ in
             let requests = Mutex(0)

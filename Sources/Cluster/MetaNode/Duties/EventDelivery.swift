@@ -21,8 +21,10 @@ struct EventDelivery: DeliveryQueue {
     private typealias Outcome = (sent: [VersionID], error: DeliveryError?)
 
     /// A position in a queue. It moves past events that fail, so that they delay only their own
-    /// keys. It returns to them after it has reached the end, and a pause.
+    /// keys. It returns to them after it has passed all that waited when it began, and a pause.
     private struct Cursor {
+        /// How many of those are ahead. While writes outrun the target, the end is never reached.
+        var remainingCount: UInt64
         var last: VersionID?
         /// The hashes of the keys that have a failed event.
         var failedKeys: Set<UInt64> = []
@@ -36,7 +38,7 @@ struct EventDelivery: DeliveryQueue {
         }
 
         func mustRewind(at now: Instant) -> Bool {
-            self.end != nil && (self.retry?.time ?? now) <= now
+            self.remainingCount == 0 && (self.retry?.time ?? now) <= now
         }
     }
 
@@ -91,7 +93,7 @@ struct EventDelivery: DeliveryQueue {
         guard let queues = found, let time = lead.time else { return DeliveryPage() }
         var due: [EventQueue] = []
         for queue in queues {
-            let cursor = self.cursors.byQueue.withLock { $0[queue.id] } ?? Cursor()
+            let cursor = self.cursor(of: queue)
             self.pass.add(queue, error: (errors[queue.id] ?? cursor.error)?.description, at: time)
             if queue.count > 0, cursor.end != queue || cursor.mustRewind(at: lead.now) {
                 due.append(queue)
@@ -126,8 +128,10 @@ struct EventDelivery: DeliveryQueue {
             lead.reports.events.discarded.add(UInt64(events.count))
             return
         }
-        var cursor = self.cursors.byQueue.withLock { $0[queue.id] } ?? Cursor()
-        if cursor.mustRewind(at: lead.now) { cursor = Cursor(retry: cursor.retry) }
+        var cursor = self.cursor(of: queue)
+        if cursor.mustRewind(at: lead.now) {
+            cursor = Cursor(remainingCount: queue.count, retry: cursor.retry)
+        }
         var hasSent = false
         while lead.now < end, await lead.isLeading {
             let events = try await self.batch(of: queue.id, after: cursor.last)
@@ -141,7 +145,9 @@ struct EventDelivery: DeliveryQueue {
             let tried = events.prefix { sent.contains($0.id) || cursor.skips($0) }
             cursor.last = tried.last?.id ?? cursor.last
             let isAtEnd = tried.count == events.count && events.count < RemoveEvents.maxEvents
-            if isAtEnd, cursor.end == nil {
+            let ahead = cursor.remainingCount
+            cursor.remainingCount = isAtEnd ? 0 : ahead - min(ahead, UInt64(tried.count))
+            if ahead > 0, cursor.remainingCount == 0 {
                 // Each pass repeats every rejected key, so many of them need a longer pause.
                 let rejectedCount = cursor.error?.isRejection == true ? cursor.failedKeys.count : 0
                 let usual = Self.policy.retryPauses
@@ -156,6 +162,10 @@ struct EventDelivery: DeliveryQueue {
             if let failure, !hasSent { throw failure }
             if isAtEnd || failure != nil { return }
         }
+    }
+
+    private func cursor(of queue: EventQueue) -> Cursor {
+        self.cursors.byQueue.withLock { $0[queue.id] } ?? Cursor(remainingCount: queue.count)
     }
 
     private func batch(of id: EventQueue.ID, after last: VersionID?) async throws -> [BucketEvent] {
