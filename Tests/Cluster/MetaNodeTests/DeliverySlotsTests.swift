@@ -15,4 +15,12 @@ import Testing
         slots.release(0)
         expectEqual(slots.take([1, 100, 101, 200]) { ($0, $0 / 100) }, [200])
     }
+
+    @Test func `of thousands of holders, only the idle ones are forgotten`() {
+        let slots = DeliverySlots<Int, Int>(capacity: 5_000, reserve: 0, maxPerHolder: 1)
+        let items = slots.take((0..<5_000).map { $0 * 100 }) { ($0, $0 / 100) }
+        for item in items.dropFirst() { slots.release(item) }
+        expectEqual(slots.take([200, 100]) { ($0, $0 / 100) }, [100, 200])
+        expectEqual(slots.take([1, 400, 300]) { ($0, $0 / 100) }, [400, 300])
+    }
 }

@@ -14,6 +14,9 @@ package final class DeliverySlots<ID: Hashable & Sendable, Holder: Hashable & Se
         subscript(holder: Holder) -> (held: Int, turn: Int) { self.holders[holder] ?? (0, 0) }
     }
 
+    /// Beyond this number, the holders that neither have a slot nor wait for one are forgotten.
+    private static var maxHolders: Int { 4_096 }
+
     private let capacity: Int
     /// Further slots, for holders who have none.
     private let reserve: Int
@@ -33,6 +36,12 @@ package final class DeliverySlots<ID: Hashable & Sendable, Holder: Hashable & Se
     package func take<Item>(_ due: [Item], key: (Item) -> (ID, Holder)) -> [Item] {
         let keys = due.map(key)
         let granted = self.state.withLock { state in
+            if state.holders.count > Self.maxHolders {
+                let waiting = Set(keys.map { $0.1 })
+                state.holders = state.holders.filter {
+                    $0.value.held > 0 || waiting.contains($0.key)
+                }
+            }
             let idle = keys.indices.filter { state.running[keys[$0].0] == nil }
             let turns = Dictionary(grouping: idle) { keys[$0].1 }.flatMap { holder, indices in
                 let (held, turn) = state[holder]
