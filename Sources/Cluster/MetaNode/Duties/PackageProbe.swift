@@ -29,8 +29,8 @@ struct PackageProbe: LeaderDuty {
         let edges = self.lead.liveEdges
         guard !edges.isEmpty else { return nil }
         // At random, so that no edge and no drive can end every round.
-        let random = self.lead.environment.randomBytes(2)
-        let (edge, start) = (edges[Int(random[0]) % edges.count], Int(random[1]) % passes.count)
+        let edge = edges[Int(self.lead.environment.randomNumber() % UInt64(edges.count))]
+        let start = Int(self.lead.environment.randomNumber() % UInt64(passes.count))
         var missing: [DecoderPackage] = []
         for pass in passes[start...] + passes[..<start] where !missing.contains(pass.awaited) {
             if try await !self.finish(pass, on: edge) { missing.append(pass.awaited) }
