@@ -31,7 +31,13 @@ package struct SecretSetting: Equatable, Sendable {
         var bytes: [UInt8]
         do throws(FileError) {
             bytes = try files.contents(of: self.text.secret, limit: Self.maxFileBytes)
-        } catch { throw .invalid(self.origin, expected: "a readable file (\(error))") }
+        } catch {
+            // The description begins with the path, which by mistake may be the secret itself.
+            let reason = error.description.utf8.dropFirst("\(self.text.secret): ".utf8.count)
+            throw .invalid(
+                self.origin,
+                expected: "the path of a readable file (\(String(checking: Array(reason)) ?? ""))")
+        }
         while let last = bytes.last, "\r\n".utf8.contains(last) { bytes.removeLast() }
         guard !bytes.isEmpty, let value = String(checking: bytes) else {
             throw .invalid(self.origin, expected: "a file with UTF-8 text that isn't empty")

@@ -11,6 +11,16 @@ import Testing
         try SettingsFile(Array(text.utf8), path: "conf", known: ["edges", "jobs", "span"])
     }
 
+    @Test func `a secret that is given as its file's path stays out of the error`() {
+        let simulator = Simulator(seed: 1)
+        defer { simulator.discard() }
+        let files = simulator.makeNode("m", host: "10.0.0.1").environment.files
+        let expected = "the path of a readable file (no such file or directory)"
+        #expect(throws: SettingsError.invalid("KEY_FILE", expected: expected)) {
+            try SecretSetting("/hunter2", origin: "KEY_FILE", isFile: true).read(files)
+        }
+    }
+
     @Test func `a settings file is read line by line`() throws {
         let file = try self.file("# comment\n\n edges = a:1, b:2 \r\njobs=3 # not a comment\n")
         #expect(file["edges"] == "a:1, b:2")
