@@ -183,4 +183,15 @@ import Testing
             try await Self.expectThumbnails(ids, ben)
         }
     }
+
+    @Test func `a file that claims a missing package pauses only its own drive`() throws {
+        try APIClient.run(nodeCount: 1) { ada, ben in
+            for (user, hasTools, status) in [(ben, false, 404), (ben, true, 404), (ada, true, 200)]
+            {
+                user.testbed[0].hasTools = hasTools
+                let id = try await user.create("\(user.name)/\(hasTools).pdf", "%PDF- \(hasTools)")
+                try await user.expect(status, "GET files/\(id)/thumbnail")
+            }
+        }
+    }
 }

@@ -37,6 +37,14 @@ final class ThumbnailDecoder: Sendable {
         let content: Content
     }
 
+    private struct Absence {
+        let lacking: DecoderPackage
+        let until: Instant
+        /// The drives whose files have reported it. No others are skipped, because a file that has
+        /// taken its process over can report anything.
+        var drives: Set<BucketName>
+    }
+
     /// Further processes run only if each gets this much. With less, no file is given up.
     private static let ampleProcessBytes = 512 << 20
     /// Larger images and documents aren't decoded on any machine.
@@ -66,7 +74,7 @@ final class ThumbnailDecoder: Sendable {
     private let environment: any Environment
     private let logger: Logger
     /// What each kind of job has lacked recently. Each of `codecs` has an entry of its own.
-    private let skipped = Mutex<[String: (lacking: DecoderPackage, until: Instant)]>([:])
+    private let skipped = Mutex<[String: Absence]>([:])
     /// The attempts that may have lacked memory, which only a restart changes, and what they read.
     private let futile = Mutex<[Attempt: MediaDetails]>([:])
 
@@ -137,7 +145,9 @@ final class ThumbnailDecoder: Sendable {
         let (key, now) = ("\(job.name) \(job.needs.rawValue)", self.environment.now)
         let last = self.skipped.withLock { $0[key] }
         let recent = last.flatMap { now < $0.until ? $0.lacking : nil }
-        if maySkip, let recent { return Result(error: .missing(recent)) }
+        if maySkip, let recent, last?.drives.contains(drive) == true {
+            return Result(error: .missing(recent))
+        }
         let content = Content(drive: drive, manifest: reader.head.manifest)
         let attempt = Attempt(job: job, content: content)
         if let details = self.futile.withLock({ $0[attempt] }) {
@@ -151,13 +161,17 @@ final class ThumbnailDecoder: Sendable {
         }
         if let lacking = result.error?.awaits {
             let isCodec = Self.codecs.contains(lacking)
+            if lacking == recent { self.skipped.withLock { _ = $0[key]?.drives.insert(drive) } }
             if isCodec ? self.lacks(lacking) : lacking == recent { return result }
             let entry = isCodec ? "\(lacking)" : key
             if self.skipped.withLock({ $0[entry]?.lacking }) != lacking {
                 self.logger.info(
                     "files wait for a missing package", ["job": job.name, "package": lacking.title])
             }
-            self.skipped.withLock { $0[entry] = (lacking, now + Self.missingToolLifetime) }
+            let until = now + Self.missingToolLifetime
+            self.skipped.withLock {
+                $0[entry] = Absence(lacking: lacking, until: until, drives: [drive])
+            }
         } else if let error = result.error {
             self.log(error, job: job.name, reader, in: drive)
         }
