@@ -226,11 +226,12 @@ extension RaftReplica {
     mutating func follow(_ heartbeat: Heartbeat, from leader: NodeID) {
         guard self.follow(leader) else { return }
         let own = self.log.anchor(at: heartbeat.commit)
-        let isInDoubt = heartbeat.commit > self.commit && self.mayHaveLostEntries
+        // A restored log can have entries again that this leader has replaced. The survey doesn't
+        // reveal that if their replacements were committed only afterwards.
+        let isInDoubt = heartbeat.commit > self.commit && own?.term != self.term
         if heartbeat.commit > self.log.last.index {
             self.rejectForLostEntries(after: heartbeat.commit, from: leader)
         } else if isInDoubt, own?.chain != heartbeat.chain {
-            // A restored log can have entries again that this leader has replaced.
             if heartbeat.chain != nil {
                 self.rejectForLostEntries(after: heartbeat.commit, from: leader)
             }

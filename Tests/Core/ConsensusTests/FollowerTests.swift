@@ -150,6 +150,18 @@ struct FollowerTests {
         #expect(bench.replica.drain().allMessages == [.voteResponse(VoteResponse(granted: true))])
     }
 
+    /// The follower acknowledged the replacement, and was restored before that was committed.
+    @Test(arguments: [true, false])
+    func `a replaced entry that returns is neither committed nor corrupt`(hasChain: Bool) {
+        var bench = Bench(term: 2, commit: 1, entryTerms: [1, 1])
+        let chain = hasChain ? Bench.entries([1, 2])[1].chain : nil
+        let heartbeat = Heartbeat(commit: LogIndex(2), chain: chain, readPosition: 0)
+        bench.receive(.heartbeat(heartbeat), from: 2, term: 2)
+        #expect(bench.settle().errors.isEmpty)
+        #expect(bench.replica.commit == LogIndex(1))
+        #expect(bench.replica.isRecovering == hasChain)
+    }
+
     @Test func `forgetting a node other than the leader changes nothing`() {
         var bench = Bench(term: 3)
         bench.receive(.heartbeat(Heartbeat(commit: .zero, readPosition: 0)), from: 2, term: 3)
