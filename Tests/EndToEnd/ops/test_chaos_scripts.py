@@ -8,12 +8,12 @@ import pytest
 
 from support.cluster import ROOT
 
-# A scenario outlasts its share of the soak, so that only the first one runs.
+# A scenario outlasts its share of the soak, so that none is repeated.
 CHAOS = """
 case $1 in
     list) printf '%s\\tuser\\tnodes are killed\\n' kill-nodes failover ;;
     check) echo "$@" ;;
-    *) echo "cluster in /var/tmp/holdfast-chaos-0123456789ab"; echo "seed 7"; sleep 2; exit 1 ;;
+    *) echo "cluster in /var/tmp/holdfast-chaos-0123456789ab"; echo "seed 7"; sleep 0.5; exit 1 ;;
 esac
 """
 FAILING_SEED = 'echo "seed 5: FAILED"; echo "  repeat: $(realpath "$0") --seed 5"; exit 1'
@@ -47,27 +47,32 @@ def run(tmp_path):
 @pytest.mark.parametrize("variables, programs", [
     ("", ".build/release"), ("HOLDFAST_PROGRAMS=.build/release", ".build/soak/programs")])
 def test_a_report_has_commands_that_work_from_the_root(run, tmp_path, variables, programs):
-    assert run(f"{variables} chaos/soak --hours 0.001").returncode == 1
+    assert run(f"{variables} chaos/soak --hours 0.0001").returncode == 1
     report = (tmp_path / "chaos/REPORT.md").read_text()
     assert [word for word in report.split() if word.startswith("/")] == []
     commands = {line.split("repeat: ")[1] for line in report.splitlines() if "repeat: " in line}
     assert commands == {
-        "chaos/run kill-nodes --seed 7", f"{programs}/holdfast-fuzz --input 00",
-        f"{programs}/holdfast-simulate --seed 5"}
+        "chaos/run kill-nodes --seed 7", "chaos/run failover --seed 7",
+        f"{programs}/holdfast-fuzz --input 00", f"{programs}/holdfast-simulate --seed 5"}
     assert {run(command).returncode for command in commands} == {1}
+
+
+def test_a_soak_runs_each_scenario_even_after_its_time_is_up(run, tmp_path):
+    run("chaos/soak --hours 0.0001")
+    assert sorted(log.stem for log in tmp_path.glob(".build/soak/[0-9]*.log")) == ["1-kill-nodes", "2-failover"]
 
 
 def test_a_soak_does_not_start_without_a_place_for_its_report(run):
     assert run("chaos/soak --hours 1 --report missing/report.md").returncode == 2
 
 
-@pytest.mark.parametrize("command", ["chaos/run kill-nodes", "chaos/soak --hours 0.001"])
+@pytest.mark.parametrize("command", ["chaos/run kill-nodes", "chaos/soak --hours 0.0001"])
 def test_the_scenarios_get_their_packages(run, tmp_path, command):
     run(command)
     assert (tmp_path / "installed").read_text() == "chaos\n"
 
 
-@pytest.mark.parametrize("command", ["chaos/run", "chaos/soak --hours 0.001"])
+@pytest.mark.parametrize("command", ["chaos/run", "chaos/soak --hours 0.0001"])
 @pytest.mark.parametrize("old, first", [("", "failover"), ("/old/holdfast", "upgrade")])
 def test_a_run_of_all_scenarios_upgrades_only_if_it_has_an_old_program(run, tmp_path, command, old, first):
     (tmp_path / ".build/release/holdfast-chaos").write_text("""#!/bin/sh
