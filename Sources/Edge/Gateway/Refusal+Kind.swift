@@ -133,7 +133,7 @@ extension Refusal {
             case .notImplemented:
                 "A header or parameter you provided implies functionality that is not implemented"
             case .unavailable:
-                "Too few nodes are reachable, or this node is still starting; try again"
+                "Too few nodes are reachable, or this node is starting or too busy; try again"
             case .overloaded:
                 "The server is busy. Wait a moment, then send fewer or smaller requests at a time"
             case .quotaExceeded:
