@@ -40,7 +40,8 @@ func settings(_ path: String, name: String) -> [SwiftSetting] {
         ]
         return swiftSettings + [.define("QUICK_BUILD"), .unsafeFlags(flags)]
     }
-    // Tests and command lines spend their time in the modules that they call.
+    if name == "Exploration" { return swiftSettings }
+    // Other tests and command lines spend their time in the modules that they call.
     let isThin = path.hasPrefix("Tests/") || name.hasPrefix("holdfast") && name != "holdfast-bench"
     return swiftSettings + (isThin ? [.unsafeFlags(["-Onone"])] : [])
 }
@@ -262,6 +263,8 @@ let table = """
     Tests/Support/SimulatedAPI: APITesting Catalog ClusterClient Cryptography DriveAccess Formats
         HTTPSyntax HTTPTransport IORuntime MetaNode Node ObjectAccess Primitives Signing
         SimulatedRuntime Simulation TestSupport Wire
+    Tests/Support/Exploration: Catalog ClusterClient Consensus IORuntime Node Primitives
+        RaftSimulation
     Tests/Support/MemoryIO: IORuntime Primitives
     Tests/Support/StoreContract: OrderedStorage Primitives
     Tests/Support/TestSupport:
@@ -340,6 +343,7 @@ let table = """
         SimulatedRuntime Simulation StoreNode Telemetry TestSupport
     Tests/Programs/SettingsTests: FileClient IORuntime Primitives Settings SimulatedRuntime
         Telemetry
+    Tests/Testing/ExplorationTests: Exploration Primitives SimulatedRuntime TestSupport
     Tests/Testing/SimulatedRuntimeTests: Cryptography IORuntime OrderedStorage Primitives
         SimulatedRuntime StoreContract
     Tests/Testing/SimulationTests: CacheNode Catalog CatalogSupport ChunkProtocol ChunkStore

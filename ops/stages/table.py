@@ -14,6 +14,7 @@ PRODUCTS = {"quick": ".build/quick/release", "full": ".build/release"}
 SWIFT_STAGES = {
     **dict.fromkeys(["HTTPSyntaxTests", "HTTPTransportTests", "IORuntimeTests", "PeerTransportTests"], "sockets"),
     "ClusterTests": "processes", "SimulationTests": "simulations", "WorkloadsTests": "simulations",
+    "ExplorationTests": "simulations",
 }
 # Killed simulated nodes leak their memory, so each suite of these targets gets a process of its own.
 LARGE_TARGETS = "FilesAPITests", "SimulationTests", "WorkloadsTests"

@@ -37,6 +37,8 @@ import Primitives
 ///
 /// - Ticks arrive at a steady rate.
 /// - Messages come from the replica that they name, and belong to this group.
+/// - A `LogSummary` doesn't reach a new process if its predecessor got later appends or vote
+///   requests from the same sender. Sending them over one connection ensures this.
 /// - After a crash, the replica is recreated from the last durable write, with a log that was
 ///   verified to be consecutive and to have the right chain hashes. The applied index is persisted
 ///   atomically with its effects.
