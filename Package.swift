@@ -53,7 +53,7 @@ func targets(_ names: String) -> [Target.Dependency] {
 
 let testData = [
     "CatalogTests": ["Recordings"], "ConsensusTests": ["Scripts"],
-    "TidyTests": ["banned-terms.txt"],
+    "EtcdComparisonTests": ["driver.go"], "TidyTests": ["banned-terms.txt"],
 ]
 
 /// Returns the tests, program or library at `path`, as its name implies.
@@ -344,6 +344,8 @@ let table = """
     Tests/Programs/SettingsTests: FileClient IORuntime Primitives Settings SimulatedRuntime
         Telemetry
     Tests/Testing/ExplorationTests: Exploration Primitives SimulatedRuntime TestSupport
+    Tests/Testing/EtcdComparisonTests: Consensus Primitives RaftSimulation SimulatedRuntime
+        TestSupport
     Tests/Testing/SimulatedRuntimeTests: Cryptography IORuntime OrderedStorage Primitives
         SimulatedRuntime StoreContract
     Tests/Testing/SimulationTests: CacheNode Catalog CatalogSupport ChunkProtocol ChunkStore

@@ -14,7 +14,7 @@ PRODUCTS = {"quick": ".build/quick/release", "full": ".build/release"}
 SWIFT_STAGES = {
     **dict.fromkeys(["HTTPSyntaxTests", "HTTPTransportTests", "IORuntimeTests", "PeerTransportTests"], "sockets"),
     "ClusterTests": "processes", "SimulationTests": "simulations", "WorkloadsTests": "simulations",
-    "ExplorationTests": "simulations",
+    "ExplorationTests": "simulations", "EtcdComparisonTests": "etcd-raft",
 }
 # Killed simulated nodes leak their memory, so each suite of these targets gets a process of its own.
 LARGE_TARGETS = "FilesAPITests", "SimulationTests", "WorkloadsTests"
@@ -95,6 +95,10 @@ def stages_of(tier, logs):
     llhttp = add("build-llhttp", "builds llhttp", compiler, [packages], run("ops/setup/build-llhttp"), is_setup=True)
     add("fuzz-framing", "our HTTP parser against llhttp", compute, [tests, llhttp],
         run("holdfast-fuzz --target llhttp --seconds 30"))
+    etcd = add("build-etcd", "builds a driver for etcd's Raft", compiler, [packages], run("ops/setup/build-etcd-driver"),
+               is_setup=True)
+    add("etcd-raft", "our Raft against etcd's", compute, [tests, etcd],
+        lambda: swift_jobs(kind, "etcd-raft", HOLDFAST_LONG="1"))
     add("old-seeds", "every seed that has ever failed", compute, [tests], run("holdfast-simulate --list chaos/seeds"))
     foundings = ["--scenario founding-of-three --every-step", "--scenario founding --sample 4",
                  "--scenario lost-volumes --sample 2", "--scenario lost-data --sample 2",
@@ -143,12 +147,12 @@ def swift_tests(kind):
     return command, collections.Counter(suite if target in LARGE_TARGETS else target for suite, target in tests)
 
 
-def swift_jobs(kind, stage):
+def swift_jobs(kind, stage, **variables):
     command, counts = swift_tests(kind)
     # Tests that only compute gain nothing from threads, because the lane has a job for each processor.
     serial = ["--no-parallel"] if stage in ("unit", "simulations") else []
     return [
-        Job([*command, *serial, "--filter", f"^{re.escape(name)}[./]"], name,
+        Job([*command, *serial, "--filter", f"^{re.escape(name)}[./]"], name, variables,
             count_tests=counter(r"Test run with (\d+) test", count))
         for name, count in counts.most_common() if SWIFT_STAGES.get(name.partition(".")[0], "unit") == stage]
 
