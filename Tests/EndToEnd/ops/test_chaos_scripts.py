@@ -28,7 +28,7 @@ def run(tmp_path):
     """Runs a shell command in the repository's root. Its build script builds nothing."""
     shutil.copytree(ROOT / "chaos", tmp_path / "chaos", ignore=shutil.ignore_patterns("*.md"))
     scripts = {f".build/release/{name}": text for name, text in PROGRAMS.items()}
-    for name, text in {**scripts, "ops/setup/build": "", "ops/setup/install-packages": 'echo "$@" >installed'}.items():
+    for name, text in {**scripts, "ops/setup/build": "", "ops/setup/install-packages": 'echo "$@" >>installed'}.items():
         path = tmp_path / name
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(f"#!/bin/sh\n{text}\n")
@@ -66,10 +66,12 @@ def test_a_soak_does_not_start_without_a_place_for_its_report(run):
     assert run("chaos/soak --hours 1 --report missing/report.md").returncode == 2
 
 
-@pytest.mark.parametrize("command", ["chaos/run kill-nodes", "chaos/soak --hours 0.0001"])
-def test_the_scenarios_get_their_packages(run, tmp_path, command):
+@pytest.mark.parametrize("command, packages", [
+    ("chaos/run kill-nodes", ["chaos"]), ("chaos/run upgrade old", ["chaos", "previews"]),
+    ("chaos/soak --hours 0.0001", ["chaos", "previews"])])
+def test_the_scenarios_get_their_packages(run, tmp_path, command, packages):
     run(command)
-    assert (tmp_path / "installed").read_text() == "chaos\n"
+    assert (tmp_path / "installed").read_text().split() == packages
 
 
 @pytest.mark.parametrize("command", ["chaos/run", "chaos/soak --hours 0.0001"])
