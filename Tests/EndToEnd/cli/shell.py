@@ -21,10 +21,10 @@ class Shell:
     def __str__(self):
         return self.name
 
-    def attempt(self, *arguments, stdin="", **variables):
+    def attempt(self, *arguments, stdin="", timeout=120, **variables):
         """Runs a command in the home directory, and returns the process, whatever its status."""
         return subprocess.run([PROGRAM, *map(str, arguments)], input=stdin, env=self.env | variables, cwd=self.home,
-                              capture_output=True, text=True, timeout=120)
+                              capture_output=True, text=True, timeout=timeout)
 
     def run(self, *arguments, **options):
         """Runs a command that must succeed, and returns its standard output."""

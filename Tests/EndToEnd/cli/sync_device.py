@@ -30,9 +30,9 @@ class Device(Shell):
     def __truediv__(self, path):
         return self.folder / path
 
-    def sync(self, *options, status=0):
+    def sync(self, *options, status=0, timeout=120):
         """Makes one pass, or waits for that of a running agent. Returns the output."""
-        return self.stderr(status, "sync", "folder", self.remote, "--once", *options)
+        return self.stderr(status, "sync", "folder", self.remote, "--once", *options, timeout=timeout)
 
     def start(self, *options, prefix=(), state="up-to-date", stderr=None):
         """Starts an agent, through the command `prefix` if there is one, and waits until it is in `state`."""

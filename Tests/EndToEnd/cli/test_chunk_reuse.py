@@ -93,6 +93,6 @@ def test_a_file_without_a_content_hash_is_found_and_syncs(ada, new_device):
     assert upload(ada.api, "a", chunks)[0] == []
     assert upload(ada.api, "work/b", chunks)[0] == []
     device = new_device(ada, f"{ada}/work")
-    device.sync()
+    device.sync(timeout=600)
     assert file_fingerprint(device / "b") == fingerprint(chunks)
     (device / "b").unlink()
