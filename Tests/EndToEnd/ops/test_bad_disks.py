@@ -133,7 +133,7 @@ def test_adopted_fragments_are_verified_in_place(tmp_path):
         disk(cluster, 6, "add", "--adopt", replace_node_3(cluster, 6, tmp_path / "disk"))
 
         wait_for("the fragment is verified", lambda: copies(cluster, 6, "verified") > 0, seconds=120)
-        assert copies(cluster, 6, "created") == 0
+        assert copies(cluster, 6, "created") == 0, (disks(cluster, 6, "chunks"), cluster.log_tails())
         assert user.at(1).send("GET", f"content/{user.name}/file") == content
 
 
