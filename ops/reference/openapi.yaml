@@ -4244,6 +4244,12 @@ components:
         unindexed: {type: integer, description: The number of files that are not indexed yet}
         truncated: {type: integer, description: The number of files that were searched only in their first MiB of text}
         limited: {type: boolean, description: Whether the index did not fit in memory or a document could not be decoded}
+    SnippetPart:
+      type: object
+      required: [text, match]
+      properties:
+        text: {type: string}
+        match: {type: boolean}
     Entry:
       type: object
       description: A file or folder, with the requested members
@@ -4254,12 +4260,7 @@ components:
         snippet:
           type: array
           description: The text around the words, if a search found the file by its contents. Escape it for display
-          items:
-            type: object
-            required: [text, match]
-            properties:
-              text: {type: string}
-              match: {type: boolean}
+          items: {$ref: "#/components/schemas/SnippetPart"}
         path:
           type: string
           description: >-

@@ -118,12 +118,13 @@ def test_every_presigned_call_succeeds_as_described(cluster, user):
     assert uncalled == set()
 
 
-@pytest.mark.long
 def test_a_generated_client_uploads_and_downloads(user, tmp_path, monkeypatch):
     # The default hooks only format the code.
     (tmp_path / "config.yaml").write_text("post_hooks: []")
-    subprocess.run([GENERATOR, "generate", "--url", f"{user.url}/v1/openapi.yaml", "--meta", "none",
-                    "--config", "config.yaml", "--output-path", "generated"], cwd=tmp_path, check=True, timeout=120)
+    warnings = subprocess.check_output(
+        [GENERATOR, "generate", "--url", f"{user.url}/v1/openapi.yaml", "--meta", "none", "--config", "config.yaml",
+         "--output-path", "generated"], cwd=tmp_path, stderr=subprocess.STDOUT, text=True, timeout=120)
+    assert "Unable to process schema" not in warnings
     monkeypatch.syspath_prepend(tmp_path)
     from generated import AuthenticatedClient, Client as AnonymousClient, models, types
 
