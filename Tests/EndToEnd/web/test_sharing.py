@@ -283,7 +283,7 @@ def test_a_link_enforces_its_password_its_download_limit_and_its_deletion(ada, v
 
     ada.field("Require a password").uncheck()
     expect(ada.text("Password required")).to_be_hidden()
-    ada.pick(ada.button(VIEW_LINK), "Remove link")
+    ada.pick(ada.button("Inactive link"), "Remove link")
     ada.press("Remove link")
     expect(ada.button("Create link")).to_be_focused()
     eve.page.reload()

@@ -180,8 +180,8 @@ def test_uploads_survive_an_expired_session_and_a_new_tab_offers_the_rest(user, 
     expect(ada.text("35 files in “late” not uploaded to “My files”")).to_be_visible()
     ada.expect_accessible()
     ada.choose(ada.button("Choose folder"), folder)
-    expect(ada.text("35 files uploaded")).to_be_visible()
     expect(ada.text("Skipped 5 unchanged files")).to_be_visible()
+    expect(ada.text("35 files uploaded")).to_be_visible()
 
 
 @pytest.mark.long
