@@ -65,6 +65,26 @@ struct FragmentRepairTests {
         }
     }
 
+    /// The delays cover the period at which the leader refreshes its node records.
+    @Test(arguments: [6.0, 8.5])
+    func `a store that appears just after a removal takes the removed one's place`(delay: Double)
+        throws
+    {
+        try CodedObject.run { object in
+            let (cluster, admin) = (object.cluster, object.cluster.makeOperator())
+            let node = cluster.nodeID(of: cluster.machines[2])
+            cluster.lose(cluster.machines[2])
+            let new = try await cluster.addNode(.store, zone: "a", by: admin)
+            new.crash()
+            try await object.sleep(delay)
+            try await cluster.remove(node, isLost: true, by: admin)
+            cluster.restart(new)
+            let leader = try #require(await cluster.leader(of: .system).flatMap(cluster.node))
+            try await object.wait("it is in the layout") { leader.cluster.layout?.nodes.count == 6 }
+            expectEqual(leader.cluster.layout?.allHomes.contains(node), false)
+        }
+    }
+
     @Test(arguments: [5, 6]) func `a node that returns keeps its fragment`(nodeCount: Int) throws {
         var settings = CodedObject.settings(nodeCount: nodeCount)
         settings.placement.storeTimeout = .seconds(12)

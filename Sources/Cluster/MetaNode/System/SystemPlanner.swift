@@ -162,10 +162,17 @@ final class SystemPlanner {
         let diskBytes = await self.capacities(of: records, in: layout, meta)
         // One layout exchanges both stores, or the chunks would first move to the other ones.
         let replaced = self.successors(among: records).filter { diskBytes[$0.value] != nil }
-        let wanted = LayoutPlan.nodes(
-            after: layout, for: records, diskBytes: diskBytes, silent: overdue,
-            replaced: Set(replaced.keys), isNearlyFull: HealthMonitor(self.cluster).isNearlyFull)
-        guard let nodes = wanted else { return }
+        let isNearlyFull = HealthMonitor(self.cluster).isNearlyFull
+        func wanted(for records: [NodeRecord]) -> [NodeDescriptor]? {
+            LayoutPlan.nodes(
+                after: layout, for: records, diskBytes: diskBytes, silent: overdue,
+                replaced: Set(replaced.keys), isNearlyFull: isNearlyFull)
+        }
+        guard wanted(for: records) != nil else { return }
+        // The cached records are seconds old. If they missed a removal, a new store would fetch
+        // chunks from all others, instead of taking the removed store's place.
+        await self.refreshTables()
+        guard let nodes = wanted(for: self.cluster.nodes) else { return }
         let stored =
             layout.nodes.contains(where: \.state.mayReturn)
             ? await meta.query(FormerLayoutQuery(), of: .system, .local) : nil
