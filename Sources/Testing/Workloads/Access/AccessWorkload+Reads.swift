@@ -28,8 +28,27 @@ extension AccessWorkload {
                     method == "PROPFIND" ? model.isShared(folder, with: guest.user) : .never
                 return model.reveals(folder, to: guest.user) | (isShared & .maybe)
             }
-            await self.checker.read(request, through: machine)
+            await self.checker.read(request, through: machine) { response, model in
+                guard target.hasBytePrefix("/v1/search") else { return true }
+                guard let json = response.document, let page = SearchDocument(json: json) else {
+                    return false
+                }
+                return Self.accounts(page, for: self.checker.items, below: folder, model)
+            }
         }
+    }
+
+    /// Returns whether a page has all `items` below a folder, or says that it is incomplete.
+    /// Without a folder nothing is certain, because shares are delivered in the background.
+    private static func accounts(
+        _ page: SearchDocument, for items: [Item], below folder: Item?, _ model: PermissionModel
+    ) -> Bool {
+        guard let folder, page.unavailable.isEmpty, page.nextCursor == nil,
+            page.content?.searched != false, page.content?.limited != true
+        else { return true }
+        let due = items.filter { model.isPresent($0) & model.isBelow($0, folder) == .always }
+        let missing = Set(due.map(\.id)).subtracting(page.files.map(\.id))
+        return missing.count <= page.content?.unindexed ?? 0
     }
 
     /// Searches in contents. Results, snippets and counts may cover only what the user may read.
@@ -47,7 +66,8 @@ extension AccessWorkload {
                 model.allows(session.user, .viewer, on: $0) != .never
             }
             guard let json = response.document, let page = SearchDocument(json: json),
-                page.files.count + (page.content?.unindexed ?? 0) <= readable.count
+                page.files.count + (page.content?.unindexed ?? 0) <= readable.count,
+                Self.accounts(page, for: self.files, below: folder, model)
             else { return false }
             self.cluster.clientMachine.environment.log("access: \(page.files.count) snippets")
             return page.files.allSatisfy { result in

@@ -140,6 +140,7 @@ package final class AccessWorkload: SimulatedWorkload, @unchecked Sendable {
         for session in self.sessions.dropFirst().suffix(3) {
             await self.searchContents(below: nil, as: session, through: self.pick(machines))
         }
+        await self.searchContents(below: self.folders[0], as: self.admin, through: machines[0])
         let nodes = machines + self.cluster.caches.map(\.machine)
         for link in self.links { await self.follow(link, through: self.pick(nodes)) }
     }

@@ -66,6 +66,12 @@ struct PermissionModel {
             & (item.parent?.holds(since: self.since, self.isPresent) ?? .always)
     }
 
+    /// Whether an item is in a folder or one of its subfolders.
+    func isBelow(_ item: Item, _ folder: Item) -> Certainty {
+        item.parent?.holds(since: self.since) { $0 === folder ? .always : self.isBelow($0, folder) }
+            ?? .never
+    }
+
     /// Whether a user has at least `role` on an item that is present.
     func allows(_ user: User, _ role: DriveRole, on item: Item) -> Certainty {
         self.isPresent(item) & self.has(user, role, on: item)
