@@ -34,6 +34,11 @@ final class FuzzedAPI: @unchecked Sendable {
             Int(String(decoding: self.start.dropFirst(9).prefix(3), as: UTF8.self)) ?? 0
         }
         var isSuccess: Bool { (200..<300).contains(self.status) }
+        /// What is wrong with it, whatever the request was.
+        var defect: String? {
+            if self.requestBytes > 0, self.responseBytes == 0 { return "no response" }
+            return self.status == 500 ? "status 500: \(self.bodyText)" : nil
+        }
         var bodyText: String {
             let body = self.start.dropFirst(4 + (self.start.offset(of: "\r\n\r\n") ?? 0))
             return String(decoding: body.prefix(250), as: UTF8.self)
@@ -58,6 +63,8 @@ final class FuzzedAPI: @unchecked Sendable {
     private static let requestsPerNode = 250
     private static let keptBytes = 64 << 10
     private static let timeout: Duration = .seconds(2)
+    /// The further time for a response to begin. A long poll or an incomplete body takes a minute.
+    private static let responseTimeout: Duration = .seconds(90)
     /// The time for the work that goes on after a response.
     private static let settleTime: Duration = .milliseconds(2)
     private static let adminPort: UInt16 = 9100
@@ -79,7 +86,7 @@ final class FuzzedAPI: @unchecked Sendable {
             }
             api.requestCount += 1
             let reply = api.send(input)
-            if reply.status == 500 { holdfast_fuzz_fail("answered 500: \(reply.bodyText)") }
+            if let defect = reply.defect { holdfast_fuzz_fail(defect) }
             // An input is kept if its first words are new among those that succeeded.
             let start = reply.isSuccess ? Array(input.prefix(12)) : []
             return .init(isAccepted: reply.isSuccess, detail: start)
@@ -177,7 +184,8 @@ final class FuzzedAPI: @unchecked Sendable {
         do {
             while case let count = try stream.readNow(into: .init(buffer)), count != 0 {
                 guard let count else {
-                    try await stream.readable(by: deadline)
+                    try await stream.readable(
+                        by: reply.responseBytes == 0 ? deadline + Self.responseTimeout : deadline)
                     continue
                 }
                 if reply.responseBytes < Self.keptBytes {

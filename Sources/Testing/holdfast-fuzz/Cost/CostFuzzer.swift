@@ -132,8 +132,8 @@ struct CostFuzzer {
             holdfast_fuzz_kill_after(Self.hangSeconds)
             let reply = self.api.run(line, as: attack.request(size: size))
             judge(reply)
-            // Further requests would be throttled too, or be measured with an unfinished one.
-            if reply.status == 429 || reply.status == 0 { break }
+            // Further requests would be throttled too.
+            if reply.status == 429 { break }
             guard !isRead, (200..<400).contains(reply.status) else { continue }
             let followers = self.lines[(index + 1)...].prefix(while: \.isFollower)
             let listing = self.listings[Int(attack.number) % self.listings.count]

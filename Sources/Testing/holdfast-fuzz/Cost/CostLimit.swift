@@ -23,7 +23,7 @@ enum CostLimit {
     static func violation(by reply: FuzzedAPI.Reply, timeForItems: Duration, storedBytes: Int)
         -> String?
     {
-        if reply.status == 500 { return "status 500" }
+        if let defect = reply.defect { return defect }
         let bytes = reply.requestBytes + storedBytes
         let memory = Self.fixedBytes + Self.bytesPerRequestByte * bytes
         if reply.peakBytes > memory { return "more than \(memory >> 20) MiB" }
