@@ -3054,6 +3054,7 @@ paths:
         - {$ref: "#/components/parameters/fields"}
         - {$ref: "#/components/parameters/restore_generation"}
         - {$ref: "#/components/parameters/snapshot"}
+        - {$ref: "#/components/parameters/placeholders"}
         - name: digest
           in: query
           schema: {type: boolean, default: false}
@@ -3151,6 +3152,7 @@ paths:
         - {$ref: "#/components/parameters/fields"}
         - {$ref: "#/components/parameters/restore_generation"}
         - {$ref: "#/components/parameters/snapshot"}
+        - {$ref: "#/components/parameters/placeholders"}
       responses:
         "200":
           description: The changes, and the next cursor
@@ -3609,6 +3611,12 @@ components:
         them. Pass 0 at first, and then always the `snapshot` of the latest response. It changes when the server has moved
         on to a newer state: after a minute or more without a request, after an hour plus a second per item, or under load.
         To release a snapshot and get a new one, pass its 64-bit complement
+    placeholders:
+      name: placeholders
+      in: query
+      schema: {type: boolean}
+      description: >
+        After 10 minutes, items that have left the share don't end the snapshot, but have `change` 0 and only their real IDs and sizes
     restore_generation:
       name: restore_generation
       in: query

@@ -15,7 +15,8 @@ struct RemoteChanges: Sendable {
 /// Follows the changes of the remote folder.
 struct RemoteFeed {
     private(set) var folder: RemoteFolder
-    /// The folder's change number at the end of the last pass.
+    /// The folder's change number at the end of the last pass, or zero if that had placeholders, so
+    /// that another pass follows and no digest is compared.
     private(set) var change: ChangeNumber = .zero
     private var cursor: String
     private let user: String
@@ -51,6 +52,7 @@ struct RemoteFeed {
                 folder = try await RemoteFolder.open(path, createsMissing: true, client: client)
             } catch { throw .remote(error) }
         }
+        folder.pageItems = setup.options.pageItems ?? folder.pageItems
         return RemoteFeed(folder, user: user, remotePath: path, engine)
     }
 
@@ -87,6 +89,9 @@ struct RemoteFeed {
         var pass =
             self.cursor.isEmpty
             ? .expired : try await self.changes(self.cursor, written, update, afterPage)
+        if case .changes(let events, _) = pass, try await !self.replacesPlaceholders(events) {
+            pass = .expired
+        }
         if pass == .expired {
             update = RemoteUpdate(isComplete: true)
             var newest: [ChangeNumber] = []
@@ -105,14 +110,9 @@ struct RemoteFeed {
         }
         switch pass {
         case .changes(let events, let state):
-            for event in events {
-                switch event {
-                case .changed(let item): update.change(RemoteNode(item))
-                case .left(let number): update.remove(number)
-                }
-            }
+            update.add(events)
             self.cursor = state.cursor
-            self.change = state.change
+            self.change = update.hasPlaceholders ? .zero : state.change
             return RemoteChanges(folder: folder, update: update, state: state, user: self.user)
         case .expired: throw .remote(.changedWhileRead(RemotePath(bucket: self.remotePath)))
         case .restored:
@@ -129,6 +129,16 @@ struct RemoteFeed {
             try await self.folder.digest()
         }
         return result?.change == self.change ? result?.digest : nil
+    }
+
+    /// The feed doesn't report the contents of a folder that has left and returned.
+    private func replacesPlaceholders(_ events: [RemoteEvent]) async throws(SyncError) -> Bool {
+        guard self.change == .zero else { return true }
+        return try await self.engine.run { (engine) throws(SyncError) in
+            var update = RemoteUpdate()
+            update.add(events)
+            return engine.trees.arePlaceholdersReplaced(by: update)
+        }
     }
 
     private func hasHistory(of written: [ChangeNumber]) async throws(SyncError) -> Bool {
@@ -175,6 +185,17 @@ extension FileClientError {
     }
 }
 
+extension RemoteUpdate {
+    fileprivate mutating func add(_ events: [RemoteEvent]) {
+        for event in events {
+            switch event {
+            case .changed(let item): self.change(RemoteNode(item))
+            case .left(let number): self.remove(number)
+            }
+        }
+    }
+}
+
 extension RemoteNode {
     init(_ item: RemoteItem) {
         let attributes = item.file?.attributes
@@ -189,5 +210,6 @@ extension RemoteNode {
                 number: item.number, version: item.file?.version ?? "", change: item.change,
                 modified: attributes?.modifiedNanoseconds ?? 0, updated: item.updated,
                 updatedBy: item.updatedBy))
+        if item.isPlaceholder { self.stamp.version = RemoteStamp.placeholderVersion }
     }
 }

@@ -20,4 +20,6 @@ import Primitives
     package var includesShares = false
     /// The limit of the local trash, however large the disk is.
     package var maxTrashBytes: UInt64 = 100_000_000_000
+    /// Overrides `RemoteFolder.pageItems`, so that a test can have a long pass with few items.
+    package var pageItems: Int?
 }

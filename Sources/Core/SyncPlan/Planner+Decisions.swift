@@ -11,7 +11,7 @@ import Primitives
 extension Planner {
     func decide(_ entry: SyncEntry) -> Decision {
         if entry.agrees, !entry.isSettled { return .record(.unsent(entry.id)) }
-        if self.trees.isUnreadable(entry.id) { return .nothing }
+        if self.trees.isUnreadable(entry.id) || self.trees.isWithheld(entry.id) { return .nothing }
         if entry.incoming != nil, let content = entry.local?.content {
             return content.hash == nil ? .run(.hash(.local)) : .record(.downloadEnded(entry.id))
         }
@@ -65,7 +65,7 @@ extension Planner {
             other.isFolder == entry.isFolder, other.synced == nil, other.local == nil,
             !other.isExcluded
         else { return nil }
-        return self.context.busy.contains(other.id)
+        return self.context.busy.contains(other.id) || self.trees.isWithheld(other.id)
             ? .wait(for: other.id, .completion) : .record(.paired(entry.id, remote: other.id))
     }
 
@@ -112,6 +112,7 @@ extension Planner {
 
     /// Returns why an entry can't take `place` on `side` yet, or `nil` if it can.
     private func obstacle(for entry: SyncEntry, at place: Place, on side: Side) -> Decision? {
+        if self.trees.isWithheld(place.parent) { return .nothing }
         if let obstacle = self.nameObstacle(for: entry, at: place, on: side) { return obstacle }
         if let parent = self.trees[place.parent], parent[side] == nil {
             let isRevived = parent.synced != nil || parent.isLeftover

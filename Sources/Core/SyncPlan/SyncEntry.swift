@@ -79,6 +79,11 @@ public enum Side: Hashable, Sendable {
     /// The server's time of the last change.
     public var updated: Timestamp
     @Limit(SyncStateFormat.maxFieldBytes) public var updatedBy: String
+
+    /// The `version` of a file or folder that left the share during the last pass. The server has
+    /// withheld all but its parent and size.
+    public static let placeholderVersion = "withheld"
+    var isPlaceholder: Bool { self.version == Self.placeholderVersion }
 }
 
 /// A change that was sent to the server, and may have been applied even if no response came. What
@@ -129,9 +134,11 @@ public enum Side: Hashable, Sendable {
     /// Whether the entry needs no work. A settled entry always exists on the server.
     public var isSettled: Bool { self.sent.isEmpty && self.incoming == nil && self.agrees }
 
+    var isPlaceholder: Bool { self.remote != nil && self.remoteStamp?.isPlaceholder == true }
+
     /// Whether the three trees agree. A change that is on its way can still end that.
     var agrees: Bool {
-        guard let remote else { return false }
+        guard let remote, !self.isPlaceholder else { return false }
         if self.isExcluded { return self.local == nil && self.synced == nil }
         return self.local == remote && self.synced == remote
             && (self.isFolder || remote.content?.hash != nil)

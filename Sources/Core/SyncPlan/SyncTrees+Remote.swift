@@ -32,6 +32,10 @@ public struct RemoteUpdate: Sendable {
 
     public func contains(_ number: UInt64) -> Bool { self.items[number] != nil }
 
+    public var hasPlaceholders: Bool {
+        self.items.values.contains { $0?.stamp.isPlaceholder == true }
+    }
+
     /// Returns an item's state, or `nil` if it or one of its ancestors has left.
     func item(_ number: UInt64) -> RemoteNode? {
         guard let item = self.items[number] ?? nil else { return nil }
@@ -72,13 +76,18 @@ extension SyncTrees {
                 let entry = known ?? self.introduce(item, unconfirmed),
                 entry.isFolder == (item.content == nil)
             else { return false }
-            if entry.remote == nil || entry.remoteStamp != item.stamp {
+            if entry.remote == nil || entry.remoteStamp != item.stamp || entry.isPlaceholder {
                 changed.append((entry, item))
             }
         }
         // Free all places first, since items may have swapped them.
         for id in removed + changed.map(\.old.id) { self.update(id) { $0.remote = nil } }
-        for (old, item) in changed where !self.attach(old, as: item) { return false }
+        // Placeholders come last, and take names that are left.
+        for isLast in [false, true] {
+            for (old, item) in changed where item.stamp.isPlaceholder == isLast {
+                guard self.attach(old, as: item) else { return false }
+            }
+        }
         for id in removed {
             self.update(id) { $0.isExcluded = false }
             self.walk(id, on: .remote) { child in
@@ -97,6 +106,34 @@ extension SyncTrees {
         }
         self.setExcludedPaths(paths)
         return self.reviewMoves(changed.map(\.old))
+    }
+
+    /// Returns whether `update` describes or removes every placeholder, as `apply` requires.
+    public func arePlaceholdersReplaced(by update: RemoteUpdate) -> Bool {
+        self.placeholders.sorted().allSatisfy { id in
+            let numbers = self.remoteAncestry(of: id).compactMap { self[$0]?.remoteStamp?.number }
+            guard let nearest = numbers.first(where: update.contains) else { return false }
+            return nearest == numbers.first || update.item(nearest) == nil
+        }
+    }
+
+    /// Returns whether an entry is a placeholder or is in one, and so must wait for the next pass.
+    func isWithheld(_ id: EntryID) -> Bool {
+        !self.placeholders.isEmpty
+            && self.remoteAncestry(of: id).contains(where: self.placeholders.contains)
+    }
+
+    private func remoteAncestry(of id: EntryID) -> [EntryID] {
+        Array(sequence(first: id) { self[$0]?.remote?.place.parent }.prefix(Self.maxDepth))
+    }
+
+    /// Returns a placeholder's last known name, so that the same rules apply to it, or else one
+    /// that other users can't predict.
+    private func placeholderName(for old: SyncEntry, in parent: EntryID) -> String {
+        guard let name = (old.remote ?? old.synced)?.place.name,
+            self.entry(at: Place(parent, name), on: .remote) == nil
+        else { return "withheld \(self.position.writer ^ old.id.rawValue)" }
+        return name
     }
 
     private var remoteIgnoreFile: RemoteStamp? {
@@ -155,7 +192,9 @@ extension SyncTrees {
     /// Returns the entry for an unknown item: the one that this device sent, or else a new one.
     private func introduce(_ item: RemoteNode, _ unconfirmed: [String: [EntryID]]) -> SyncEntry? {
         var sender: EntryID?
-        if let candidates = unconfirmed[item.name], let parent = self.id(ofNumber: item.parent) {
+        if !item.stamp.isPlaceholder, let candidates = unconfirmed[item.name],
+            let parent = self.id(ofNumber: item.parent)
+        {
             let place = Place(parent, item.name)
             let creates = { (sent: SentChange) in
                 sent.place == place && sent.content == item.content
@@ -180,16 +219,18 @@ extension SyncTrees {
             attributes: NodeAttributes(
                 isExecutable: item.isExecutable, isOwnerOnly: item.isOwnerOnly,
                 modified: item.content == nil ? 0 : item.stamp.modified))
+        if item.stamp.isPlaceholder { node.place.name = self.placeholderName(for: old, in: parent) }
         guard self.entry(at: node.place, on: .remote) == nil else { return false }
         // The server omits a hash that it would have to compute. Keep the one computed earlier.
         if item.content?.hash == nil, old.remoteStamp?.version == item.stamp.version,
-            let known = old.remote
+            !old.isPlaceholder, let known = old.remote
         {
             node.content = known.content
         }
         self.update(old.id) { entry in
             entry.remote = node
             entry.remoteStamp = item.stamp
+            guard !entry.isPlaceholder else { return }
             if let own = entry.sent.last(where: { $0.isApplied(to: node) }) { entry.confirm(own) }
         }
         return true

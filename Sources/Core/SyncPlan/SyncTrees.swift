@@ -50,6 +50,8 @@ public final class SyncTrees {
     var refusedModes: Set<EntryID> = []
     /// The local folders that the user may not read. Nothing is planned for them or their contents.
     public internal(set) var unreadable: Set<EntryID> = []
+    /// The entries that are placeholders in the remote tree. They are never settled.
+    private(set) var placeholders: Set<EntryID> = []
     private var failure: StoreError?
     /// Whether a local item has become excluded since the last commit. Commit before removing it,
     /// or a crash could make that look like the user's deletion.
@@ -337,6 +339,8 @@ public final class SyncTrees {
         }
         move(in: &self.inodes, old?.localStamp?.inode, new?.localStamp?.inode)
         move(in: &self.numbers, old?.remoteStamp?.number, new?.remoteStamp?.number)
+        if old?.isPlaceholder == true { self.placeholders.remove(id) }
+        if new?.isPlaceholder == true { self.placeholders.insert(id) }
         for side in [Side.local, .remote] {
             let (from, to) = (old?[side]?.place, new?[side]?.place)
             guard from != to else { continue }

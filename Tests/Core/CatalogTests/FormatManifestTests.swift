@@ -17,7 +17,7 @@ import Wire
             "command 243 ", "command 244 ", "query 243 ", "query 244 ", "row 180", "row 181",
             "row 182", "command 157 ", "user-lock 200 ", "folder-mode 92 ",
             "audited ", "settings-changed ", "awaited-job ", "owner-only-item ",
-            "named-claims ",
+            "named-claims ", "placeholders ",
             "command 247 ", "command 248 ", "query 247 ", "query 248 ", "row 190", "row 191",
             "derived ",
         ],
@@ -39,7 +39,13 @@ import Wire
         expectTrue(folder.isOwnerOnly)
         let revoke = RevokeClaims(of: ada, in: ada.drive, keeping: nil, only: [7])
         let audited = QueuedAuditTests.carriers.map { Self.format("audited", $0.encoded) }
+        let tree = TreeQuery(below: path(""), in: ada.drive, for: ada, acceptsPlaceholders: true)
+        let changes = ItemChangesQuery(
+            below: path(""), since: folder.change, in: ada.drive, for: ada,
+            acceptsPlaceholders: true)
         return audited + [
+            Self.format("placeholders", AnyQuery(tree).encoded),
+            Self.format("placeholders", AnyQuery(changes).encoded),
             Self.format("audited", QueuedAuditTests.deletion.encoded),
             Self.format("audited", CommandRefusal.auditQueueFull.encoded),
             Self.format("named-claims", AnyCommand(revoke).encoded),

@@ -13,6 +13,8 @@ final class ModelDevice {
     let name: String
     var disk = ModelTree()
     var isWritable = true
+    /// The items for which the server sends placeholders.
+    var withheld: Set<UInt64> = []
     private(set) var hasScanned = false
     private(set) var trees: SyncTrees
     /// The uploads that the server has applied, and whose responses are still on their way.
@@ -96,18 +98,26 @@ final class ModelDevice {
         let old = self.snapshots[Int(self.trees.position.cursor) ?? 0]
         var update = RemoteUpdate(isComplete: isComplete)
         for (number, item) in server.items where isComplete || old.items[number] != item {
-            update.change(
-                RemoteNode(
-                    parent: item.parent, name: item.name,
-                    content: item.value.map { Content($0, isHashed: item.isHashed) },
-                    isExecutable: item.isExecutable, isOwnerOnly: item.isOwnerOnly,
-                    stamp: RemoteStamp(number, item)))
+            var node = RemoteNode(
+                parent: item.parent, name: item.name,
+                content: item.value.map { Content($0, isHashed: item.isHashed) },
+                isExecutable: item.isExecutable, isOwnerOnly: item.isOwnerOnly,
+                stamp: RemoteStamp(number, item))
+            if self.withheld.contains(number) {
+                (node.name, node.isExecutable, node.isOwnerOnly) = ("withheld", false, false)
+                (node.stamp.version, node.stamp.modified) = (RemoteStamp.placeholderVersion, 0)
+                node.content?.hash = nil
+            }
+            update.change(node)
         }
         for (number, item) in old.items where !isComplete && server.items[number] == nil {
             // The feed doesn't report the contents of a deleted folder.
             if item.parent == ModelTree.root || server.items[item.parent] != nil {
                 update.remove(number)
             }
+        }
+        guard isComplete || self.trees.arePlaceholdersReplaced(by: update) else {
+            return try self.follow(server, isComplete: true)
         }
         guard self.trees.apply(update) else { throw Violation("a valid update was rejected") }
         self.trees.updatePosition { $0.cursor = "\(self.snapshots.count)" }

@@ -122,7 +122,8 @@ final class ModelWorld {
             try ModelStep($0, on: device, now: self.now)
         }
         self.trace.append("\(device.name) plans\(isFresh ? "" : " without a scan")")
-        if isFresh { try self.checkOrder(of: steps, on: device) }
+        // A step may fail because a withheld item has its name.
+        if isFresh, device.withheld.isEmpty { try self.checkOrder(of: steps, on: device) }
         let changes = steps.map { $0.changedSide == .local ? nil : trees.willSend($0.step) }
         for step in plan.steps {
             if case .download = step.operation { trees.willDownload(step.id) }

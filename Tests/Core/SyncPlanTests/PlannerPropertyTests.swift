@@ -62,6 +62,18 @@ struct PlannerPropertyTests {
         try self.forRandomTrees(60, devices: 3) { try self.race($0, editors: $0.devices + [nil]) }
     }
 
+    @Test func `edits converge although the server withholds items for a while`() throws {
+        try self.forRandomTrees(60) { world in
+            try self.race(world, editors: world.devices + [nil]) {
+                world.devices[0].withheld = Set(
+                    world.server.below().filter { _ in world.chance(30) })
+            }
+            world.devices[0].withheld = []
+        } finally: { world in
+            #expect(!world.server.items.values.contains { $0.name.hasPrefix("withheld") })
+        }
+    }
+
     @Test func `folders that are moved into each other converge`() throws {
         var folders = 0
         try self.forRandomTrees(30, devices: 3) { world in

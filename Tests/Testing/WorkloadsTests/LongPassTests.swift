@@ -161,6 +161,103 @@ struct LongPassTests {
         }
     }
 
+    @Test(.long) func `placeholders and their cursors reveal no names`() throws {
+        try SyncStory.run { story in
+            try await story.put("shared/stays", "")
+            let ben = try await story.addEditor(of: "shared")
+            func get(_ path: String) async throws -> JSONValue {
+                try #require(await story.send("GET", path, as: ben).document)
+            }
+            let id = try await story.id("shared")
+            let since = try #require(await get("changes?folder=\(id)")["cursor"]?.text)
+            try await story.put("shared/secret/secret/secret", "text")
+            let inner = try await story.id("shared/secret/secret")
+            let first = try await get("tree/\(id)?snapshot=0&limit=1")
+            let snapshot = try #require(first["snapshot"]?.text)
+            let query = "placeholders=true&snapshot=\(snapshot)"
+            try await story.move("shared/secret", to: "private")
+            for seconds in [50, 50, 90, 180, 250] {
+                _ = try await get("tree/\(id)?\(query)")
+                try await story.pause(.seconds(seconds))
+            }
+            var paths = ["changes?folder=\(id)&since=\(since)", "tree/\(inner)?limit=9"]
+            paths.append("tree/\(id)?limit=1")
+            var all = ""
+            while let path = paths.popLast() {
+                let page = try await story.send("GET", "\(path)&\(query)", as: ben)
+                try #require(page.document?["snapshot"]?.text == snapshot)
+                all += page.text
+                guard let next = page.document?["next_cursor"]?.text else { continue }
+                all += String(repairing: try #require(Base64.decodeForURL(next)))
+                paths.append("tree/\(id)?limit=1&cursor=\(next)")
+            }
+            let file = try await story.send("GET", story.file("private/secret/secret"))
+            let hash = try #require(file.document?["content_hash"]?.text)
+            #expect(all.contains("stays") && !all.contains("secret") && !all.contains(hash))
+
+            let named = try #require(first["next_cursor"]?.text)
+            let probe = try await get("tree/\(id)?cursor=\(named)&\(query)")
+            #expect(probe["snapshot"]?.text != snapshot)
+        }
+    }
+
+    @Test func `a cursor without names skips nothing after its item is renamed`() throws {
+        try SyncStory.run { story in
+            for name in ["first", "second"] { try await story.put(name, "") }
+            let tree = "tree/ada:1?placeholders=true&limit=1"
+            let next = try #require(await story.send("GET", tree).document?["next_cursor"]?.text)
+            try await story.move("first", to: "third")
+            #expect(try await story.send("GET", "\(tree)&cursor=\(next)").text.contains("second"))
+        }
+    }
+
+    @Test(.long) func `a slow pass ends although items keep leaving the share`() throws {
+        try SyncStory.run { story in
+            for path in ["plan", "gone/edited", "gone/rescued", "back/file"] {
+                try await story.put("shared/\(path)", path)
+            }
+            story.user = try await story.addEditor(of: "shared")
+            story.options.remotePath = try await story.id("shared")
+            story.options.pageItems = 1
+            let agent = story.startAgent()
+            try await story.wait { agent.status.state == .upToDate }
+            story.simulator.network.setDelay(.seconds(2), at: story.laptop)
+            func fill(_ folder: String, minutes: Int) async throws {
+                for index in 0..<minutes * 15 {
+                    try await story.put("shared/\(folder)/\(index)", "")
+                }
+            }
+            try await fill("0", minutes: 11)
+            for path in ["plan", "gone/new", "back/file", "back/new"] {
+                try await story.put("shared/\(path)", "new")
+            }
+            try await fill("last", minutes: 4)
+            try await story.pause(.seconds(60))
+            try await story.move("shared/gone/rescued", to: "shared/rescued")
+            for name in ["gone", "back"] { try await story.move("shared/\(name)", to: name) }
+            try story.write("gone/edited", "a local edit")
+
+            var minute = 1
+            while try story.read("plan") != "new" {
+                try #require(minute < 30, "the pass has stalled")
+                if minute % 8 == 0 {
+                    try await story.move("shared/\(minute - 8)", to: "out/\(minute)")
+                    try await fill("\(minute)", minutes: 11)
+                }
+                if minute == 14 { try await story.move("back", to: "shared/back") }
+                try await story.pause(.seconds(60))
+                minute += 1
+            }
+            story.simulator.network.setDelay(.zero, at: story.laptop)
+            try await story.pause(.seconds(120))
+            try await story.wait { agent.status.state == .upToDate }
+            let texts = try ["rescued", "back/file", "back/new"].map(story.read)
+            #expect(texts == ["gone/rescued", "new", "new"])
+            #expect(await story.remoteText("shared/gone/edited") == "a local edit")
+            #expect(try story.trashed == ["plan: plan", "back/file: back/file"])
+        }
+    }
+
     @Test func `a snapshot waits for the reader of a large page`() throws {
         try SyncStory.run { story in
             _ = try await story.createFolders(100, in: story.openDrive())
@@ -209,6 +306,10 @@ struct LongPassTests {
 }
 
 extension SyncStory {
+    fileprivate func id(_ path: String) async throws -> String {
+        try await self.file(path).replacing("files/", with: "")
+    }
+
     /// Returns the snapshot from which the server has answered.
     fileprivate func listDrive(from snapshot: UInt64) async throws -> UInt64 {
         let page = try await self.send("GET", "tree/ada:1?snapshot=\(snapshot)")

@@ -21,6 +21,8 @@ final class SyncStory: @unchecked Sendable {
     let laptop: SimulatedNode
     var options = SyncOptions(folder: "/synced", remotePath: "ada")
     let ada: APIClient
+    /// Who is signed in on the laptop, if it isn't Ada.
+    var user: APIClient?
 
     static func run(
         allowsSlowUploads: Bool = false,
@@ -98,7 +100,8 @@ final class SyncStory: @unchecked Sendable {
 
     private func makeAgent() -> (SyncAgent, FileClient) {
         let edge = EdgeAddress(SimulatedClient.edge(of: self.ada.cluster.machines[0]))
-        let login = FileClientOptions(edges: [edge], .session(Redacted(self.ada.token)))
+        let token = (self.user ?? self.ada).token
+        let login = FileClientOptions(edges: [edge], .session(Redacted(token)))
         let process = self.laptop.environment
         let client = FileClient(process, loop: process.loops[0], options: login)
         let agent = SyncAgent(

@@ -3,7 +3,8 @@ import Synchronization
 /// Has consecutive requests for listings and changes answered from one state of the drive.
 ///
 /// Each names the snapshot of the previous response. A server that has lost it takes a new one, so
-/// the requests never see the drive go back in time, provided that they don't overlap.
+/// the requests never see the drive go back in time, provided that they don't overlap. The caller
+/// must handle `RemoteItem.isPlaceholder`.
 package final class PassSnapshot: Sendable {
     private struct State {
         /// Most passes end within a few requests, and need no snapshot.
@@ -30,7 +31,7 @@ package final class PassSnapshot: Sendable {
         let state = self.state.withLock { $0 }
         // The complement of an ID releases that snapshot, and asks for a new one.
         let id = state.current ?? state.finished.map { ~$0 } ?? 0
-        return state.plainRequestsLeft > 0 ? [] : [("snapshot", "\(id)")]
+        return state.plainRequestsLeft > 0 ? [] : [("snapshot", "\(id)"), ("placeholders", "true")]
     }
 
     func received(_ id: String?) {

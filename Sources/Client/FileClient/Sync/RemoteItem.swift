@@ -47,6 +47,10 @@ import Primitives
     package var updated: Timestamp
     package var updatedBy: String
     package var isOwnerOnlyFolder: Bool = false
+
+    /// Whether the item has left the share since the snapshot that was read. Only its number,
+    /// parent and size are real, and whether it is a folder.
+    package var isPlaceholder: Bool { self.change == .zero }
 }
 
 extension FolderTotals {

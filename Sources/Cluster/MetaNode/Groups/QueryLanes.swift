@@ -103,8 +103,8 @@ final class QueryLanes: Sendable {
 
         // A check that runs out of time ends the snapshot too, since a retry might do the same.
         let current = MeteredReader(over: state.store.snapshot(), advise: advise)
-        if (try? asked.isStillShared(answer, current: CatalogView(metering: current))) == true {
-            return (result, meter.rowsRead + current.rowsRead)
+        if let filtered = try? asked.filtered(answer, current: CatalogView(metering: current)) {
+            return (.success(filtered), meter.rowsRead + current.rowsRead)
         }
         self.snapshots.drop(id)
         asked.snapshot = 0

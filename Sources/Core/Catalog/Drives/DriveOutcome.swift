@@ -13,7 +13,7 @@ import Wire
 
 /// An item and its path, limited to what one user may see.
 @Wire public struct LocatedItem: WireMessage, Equatable {
-    public let item: Item
+    public internal(set) var item: Item
     /// The drive's owner.
     public let owner: OwnerID
     /// The user's effective role on the item.
@@ -21,7 +21,7 @@ import Wire
     /// The start of the path: the drive's root, or the topmost item that the user may see.
     public let top: ItemNumber
     /// The folders strictly between `top` and the item, from the top down.
-    @Limit(CatalogLimits.itemDepth) public let folders: [Folder]
+    @Limit(CatalogLimits.itemDepth) public internal(set) var folders: [Folder]
     /// Whether neither the item nor any of its ancestors is deleted.
     public let isPresent: Bool
     /// Whether the path already had a file. Only a `PutFile` with conditions sets it.

@@ -27,6 +27,8 @@ import Wire
     /// Whether to also report folders that have only a changed descendant.
     public private(set) var includesAncestors = false
     public var snapshot: UInt64?
+    /// See `SnapshotQuery.filtered(page:current:)`. It needs `ClusterVersion.secondRelease`.
+    public private(set) var acceptsPlaceholders = false
     public static let maxSeen = 66
 
     public var slot: Slot? { self.drive.slot }
@@ -66,12 +68,26 @@ import Wire
         changes.page.next = WalkCursor(walk.positions)
         return .found(changes)
     }
+
+    public func filtered(
+        page: ItemChanges, current: CatalogView
+    ) throws(StoreError) -> ItemChanges? {
+        var filter = ShareFilter(share: page.folder.top, in: current.drive(self.drive))
+        var result = page
+        result.folder = try filter.apply(to: page.folder)
+        // A placeholder has no change number for the next cursor.
+        guard result.folder.item == page.folder.item else { return nil }
+        for case (let index, .item(let item)) in page.entries.enumerated() {
+            result.page.items[index] = .item(try filter.apply(to: item))
+        }
+        return self.acceptsPlaceholders || !filter.hasWithheld ? result : nil
+    }
 }
 
 /// One page of the changes below a folder.
 @Wire public struct ItemChanges: WireMessage, Equatable {
     /// The folder's current state. After the last page, its change number is the next `since`.
-    public let folder: LocatedItem
+    public fileprivate(set) var folder: LocatedItem
     /// The drive's restore generation: when it was created, or last marked as restored.
     public let driveCreated: Timestamp
     /// Whether all changes after `since` are available. If not, the client must list the whole tree

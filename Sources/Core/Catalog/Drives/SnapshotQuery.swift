@@ -9,6 +9,10 @@ public protocol SnapshotQuery: Query {
     /// The ID from the previous answer, 0 to ask for a snapshot, or `nil` to do without. The leader
     /// replaces it with the ID of the snapshot that it reads, which the answer repeats.
     var snapshot: UInt64? { get set }
+
+    /// Returns an old snapshot's page with placeholders for the items that have left the share, or
+    /// `nil` if it would need one that this query can't be given.
+    func filtered(page: Answer, current: CatalogView) throws(StoreError) -> Answer?
 }
 
 extension SnapshotQuery {
@@ -26,30 +30,12 @@ extension SnapshotQuery {
         }
     }
 
-    /// Returns whether all items that an answer names are still in the folder's share or its trash.
-    /// A purged item isn't, since it may have been moved out first.
-    public func isStillShared(
+    /// Applies `filtered(page:current:)` to an answer, if it has a page.
+    public func filtered(
         _ answer: CatalogAnswer, current: CatalogView
-    ) throws(StoreError) -> Bool {
-        guard let (folder, items) = self.page(in: answer), folder.top != .root else { return true }
-        let drive = current.drive(self.drive)
-        var inside: Set = [folder.top]
-        for var next in folder.folders.map(\.number) + [folder.item.number] + items {
-            while inside.insert(next).inserted {
-                guard next != .root, let item = try drive.item(next) else { return false }
-                next = item.folder
-            }
-        }
-        return true
-    }
-
-    private func page(in answer: CatalogAnswer) -> (LocatedItem, [ItemNumber])? {
-        let found = answer.found(by: Self.self)
-        if let page = found as? TreePage { return (page.folder, page.items.items.map(\.number)) }
-        guard let page = found as? ItemChanges else { return nil }
-        let named = page.entries.compactMap { entry -> ItemNumber? in
-            if case .item(let item) = entry { item.number } else { nil }
-        }
-        return (page.folder, named)
+    ) throws(StoreError) -> CatalogAnswer? {
+        guard let page = answer.found(by: Self.self) else { return answer }
+        return try self.filtered(page: page, current: current)
+            .map { .found(AnyAnswer($0, to: Self.self)) }
     }
 }

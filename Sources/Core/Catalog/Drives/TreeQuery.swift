@@ -14,11 +14,14 @@ import Wire
     @Limit(CatalogLimits.itemDepth) public private(set) var start: [TreePosition] = []
     @Limit(CatalogLimits.itemPage) public private(set) var limit: Int = CatalogLimits.itemPage
     public var snapshot: UInt64?
+    /// See `SnapshotQuery.filtered(page:current:)`. It needs `ClusterVersion.secondRelease`.
+    public private(set) var acceptsPlaceholders = false
 
     public func answer(in drive: DriveView, from view: CatalogView) throws -> TreePage {
         let target = try drive.require(self.folder, for: self.subject)
         guard target.item.isFolder else { throw DriveRefusal.noSuchItem }
         var walk = try TreeWalk(below: target.item.number, in: drive, from: self.start)
+        walk.hidesNames = self.acceptsPlaceholders
         let interrupted = self.start.dropFirst(walk.positions.count).map(\.folder)
         var items: [Item] = []
         var budget = PageBudget(self.limit, in: view)
@@ -27,6 +30,19 @@ import Wire
             folder: target.located,
             items: Page(items, next: WalkCursor(walk.positions)), interrupted: interrupted,
             snapshot: self.snapshot)
+    }
+
+    public func filtered(page: TreePage, current: CatalogView) throws(StoreError) -> TreePage? {
+        var filter = ShareFilter(share: page.folder.top, in: current.drive(self.drive))
+        let folder = try filter.apply(to: page.folder)
+        var items: [Item] = []
+        for item in page.items.items { items.append(try filter.apply(to: item)) }
+        // By starting at names of their choice, a reader could bisect a withheld one.
+        let mayWithhold = self.acceptsPlaceholders && !self.start.contains(where: \.hasName)
+        guard mayWithhold || !filter.hasWithheld else { return nil }
+        return TreePage(
+            folder: folder, items: Page(items, next: page.items.next),
+            interrupted: page.interrupted, snapshot: page.snapshot)
     }
 }
 
@@ -46,8 +62,27 @@ import Wire
 /// The position of a `TreeWalk` in one folder.
 @Wire public struct TreePosition: WireMessage, Equatable {
     public let folder: ItemNumber
-    /// The `ItemName.key` of the last child visited, or `nil` if there is none yet.
+    /// The `ItemName.key` or `mark` of the last child visited, or `nil` if there is none yet.
     @Limit(CatalogLimits.itemKeyBytes.upperBound) fileprivate var after: [UInt8]?
+
+    fileprivate var hasName: Bool { self.after.map { $0.first != 0 } ?? false }
+
+    /// Identifies an item at its current place without its name. No name begins with a zero byte.
+    fileprivate static func mark(of item: Item) -> [UInt8] {
+        [0] + item.placedChange.encoded
+            + withUnsafeBytes(of: item.number.rawValue.bigEndian) { Array($0) }
+    }
+
+    /// Returns the key after which the walk continues. If a marked child has moved, that is `nil`,
+    /// and the folder is listed again.
+    fileprivate func lastKey(in drive: DriveView) throws(StoreError) -> [UInt8]? {
+        guard let after, !self.hasName else { return self.after }
+        let number = ItemNumber(rawValue: after.suffix(8).reduce(0) { $0 << 8 | UInt64($1) })
+        guard let item = try drive.item(number), item.isPresent, item.folder == self.folder,
+            Self.mark(of: item) == after
+        else { return nil }
+        return item.name.key
+    }
 }
 
 /// A depth-first walk over the items below a folder, which can be resumed from its positions.
@@ -57,6 +92,8 @@ struct TreeWalk {
     private(set) var positions: [TreePosition]
     /// The remaining children of the current folder, or `nil` if it has just changed.
     private var children: TableCursor<Tables.ItemKey, Item>?
+    /// Whether new positions have marks instead of names.
+    var hidesNames = false
 
     /// - Parameter start: The positions of an earlier walk. Those that are no longer on a path from
     ///   `folder` are dropped.
@@ -71,13 +108,14 @@ struct TreeWalk {
     /// Returns the next item, or `nil` at the end.
     mutating func next() throws(StoreError) -> Item? {
         while let position = self.positions.last {
-            let children = self.children ?? self.children(after: position)
+            let children = try self.children(after: position)
             self.children = nil
             guard let item = try children.next()?.value() else {
                 self.positions.removeLast()
                 continue
             }
-            self.positions[self.positions.count - 1].after = item.name.key
+            self.positions[self.positions.count - 1].after =
+                self.hidesNames ? TreePosition.mark(of: item) : item.name.key
             if item.isFolder, self.positions.count < CatalogLimits.itemDepth {
                 self.positions.append(TreePosition(folder: item.number))
             } else {
@@ -88,8 +126,11 @@ struct TreeWalk {
         return nil
     }
 
-    private func children(after position: TreePosition) -> TableCursor<Tables.ItemKey, Item> {
+    private func children(
+        after position: TreePosition
+    ) throws(StoreError) -> TableCursor<Tables.ItemKey, Item> {
+        if let children { return children }
         let rows = Tables.children(of: position.folder, in: self.drive.name)
-        return self.drive.view.scan(rows.after(suffix: position.after))
+        return self.drive.view.scan(rows.after(suffix: try position.lastKey(in: self.drive)))
     }
 }

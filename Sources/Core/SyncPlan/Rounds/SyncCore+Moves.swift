@@ -96,7 +96,8 @@ extension SyncCore {
         func stillOnServer(_ sources: [Content: [EntryID]]) -> Set<Content> {
             let found = sources.filter { content, ids in
                 ids.lazy.compactMap { [trees] in trees[$0] }.contains {
-                    !$0.isExcluded && ($0.remote?.content == content || !$0.sent.isEmpty)
+                    !$0.isExcluded
+                        && ($0.remote?.content == content || $0.isPlaceholder || !$0.sent.isEmpty)
                 }
             }
             return Set(found.keys)

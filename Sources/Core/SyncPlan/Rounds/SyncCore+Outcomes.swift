@@ -82,6 +82,7 @@ extension SyncCore {
         content.hash = hash
         self.trees.didHashRemote(intent.entry.id, version: stamp.version, hash: hash)
         guard let entry = self.trees[intent.entry.id], let remote = entry.remote,
+            !self.trees.isWithheld(entry.id),
             entry.remoteStamp?.number == stamp.number, entry.localStamp == intent.entry.localStamp,
             entry.local?.content == intent.entry.local?.content,
             entry.synced?.content == intent.entry.synced?.content,

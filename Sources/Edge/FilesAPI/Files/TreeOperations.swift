@@ -17,7 +17,8 @@ enum TreeOperations {
             below: folder.path, in: folder.drive, for: try request.subject,
             start: try request.parameter("cursor").map { try TreeCursor(cursor: $0).next } ?? [],
             limit: try request.number("limit", in: 1...CatalogLimits.itemPage, default: 1_000),
-            snapshot: try ChangeOperations.snapshot(request))
+            snapshot: try ChangeOperations.snapshot(request),
+            acceptsPlaceholders: try ChangeOperations.acceptsPlaceholders(request))
         let wantsDigest = try request.flag("digest")
         try await request.checkRestoreGeneration(
             request.parameter("restore_generation"), of: folder.drive)
