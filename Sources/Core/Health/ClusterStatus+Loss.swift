@@ -80,9 +80,9 @@ extension ClusterStatus {
         let doubtful = (self.hasPlacedAllChunks ? holders : stores).filter {
             nodes.contains($0.id) || !reliable.contains($0.id)
         }
+        let lacksCopies = repairs.copiesPending > repairs.copiesMoving ?? 0
         // The ledgers count a coded chunk by its margin, like one with as many spare copies.
-        let fewestCopies =
-            repairs.chunksWithOneCopy > 0 ? 1 : repairs.copiesPending > 0 ? min(2, copies) : copies
+        let fewestCopies = repairs.chunksWithOneCopy > 0 ? 1 : lacksCopies ? min(2, copies) : copies
         if doubtful.count + extra < fewestCopies { return .safe }
         // The layout doesn't say where the fragments are that wait to be decoded.
         if extra == 0, repairs.copiesPending == 0, (repairs.chunksUnplaced ?? 0) == 0,

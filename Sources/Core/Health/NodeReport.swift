@@ -125,6 +125,9 @@ import Wire
         public var layout: UInt64?
         /// The new chunks that may not be on their homes. Since release 0.2.0.
         public var chunksUnplaced: UInt64?
+        /// A lower bound of the pending copies whose chunks have three others, such as those that
+        /// were written while a home was down. Since release 0.2.0.
+        public var copiesMoving: UInt64?
 
         /// The disk space that three copies of the coded chunks would take in addition.
         public var bytesSaved: UInt64 {
@@ -151,6 +154,9 @@ import Wire
             self.codedDiskBytes &+= other.codedDiskBytes
             if let count = other.chunksUnplaced {
                 self.chunksUnplaced = (self.chunksUnplaced ?? 0) &+ count
+            }
+            if let count = other.copiesMoving {
+                self.copiesMoving = (self.copiesMoving ?? 0) &+ count
             }
             if let rate = other.bytesPerSecond {
                 self.bytesPerSecond = (self.bytesPerSecond ?? 0) &+ rate

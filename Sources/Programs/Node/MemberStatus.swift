@@ -165,6 +165,7 @@ final class MemberStatus: AdminSource {
             for index in report.groups.indices {
                 report.groups[index].repairs?.layout = nil
                 report.groups[index].repairs?.chunksUnplaced = nil
+                report.groups[index].repairs?.copiesMoving = nil
             }
         }
         report.hasLostChunks =

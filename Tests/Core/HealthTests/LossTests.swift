@@ -22,6 +22,15 @@ struct LossTests {
         #expect(cluster.check().toleratedLosses == losses)
     }
 
+    @Test(arguments: [(nil, 0), (1, 0), (2, 1)] as [(UInt64?, Int)])
+    func `pending copies cost nothing if all are moves`(moving: UInt64?, losses: Int) {
+        var cluster = Cluster()
+        cluster.silence(5)
+        cluster.reports[2]?.groups[1].repairs?.copiesPending = 2
+        cluster.reports[2]?.groups[1].repairs?.copiesMoving = moving
+        #expect(cluster.check().toleratedLosses == losses)
+    }
+
     @Test func `stores whose copies were replaced cost nothing`() {
         var cluster = self.repaired
         let status = cluster.check()

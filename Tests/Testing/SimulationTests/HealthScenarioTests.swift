@@ -83,6 +83,21 @@ struct HealthScenarioTests {
         }
     }
 
+    @Test func `writes while one of five nodes is down leave room for another failure`() throws {
+        try Testbed(Self.settings).run { testbed in
+            let ada = try await APIClient(testbed, "ada")
+            testbed[4].crash()
+            try await ada.wait(.seconds(7))
+            for name in 1...8 {
+                try await ada.put("ada/\(name)", String(repeating: "\(name)", count: 100_000))
+            }
+            while try await testbed.status().repairs.copiesPending == 0 {
+                try await ada.wait(.seconds(1))
+            }
+            expectEqual(try await testbed.status().toleratedLosses, 1)
+        }
+    }
+
     @Test func `missing copies remain a problem while a new leader counts them`() throws {
         var settings = Self.settings
         // With three stores, none can take over the copies of one that is down.

@@ -30,6 +30,8 @@ package struct PlacementPlan: Sendable {
     /// Likewise. It stays as it was while conversions must wait.
     package private(set) var conversionScan: ConversionScan?
     package let ledger: RepairLedger
+    /// Whether copies are pending, but each of their chunks is known to have three others.
+    package let onlyMoves: Bool
 
     private let layout: Layout
     private let applied: AppliedPosition
@@ -51,6 +53,7 @@ package struct PlacementPlan: Sendable {
     ) throws(StoreError) {
         self.conversionScan = conversionScan
         self.ledger = try view.repairLedger()
+        self.onlyMoves = try view.areMoves(self.ledger.count.copiesPending)
         self.layout = layout
         self.applied = try view.applied() ?? .start
         self.limit = settings.chunksPerCommand
@@ -182,5 +185,21 @@ package struct PlacementPlan: Sendable {
         guard placed != row else { return }
         self.uncounted.formUnion(uncounted)
         self.chunks.append(chunk)
+    }
+}
+
+extension CatalogView {
+    /// The ledger doesn't tell moves from repairs, so this reads the rows, unless they are many.
+    fileprivate func areMoves(_ copiesPending: UInt64) throws(StoreError) -> Bool {
+        let (limit, end) = (1_000, Timestamp(milliseconds: .max))
+        guard (1...UInt64(limit)).contains(copiesPending) else { return false }
+        var moves = 0
+        for key in try self.oldest(in: .underReplicated, through: end, limit: limit) {
+            guard let row = try self.chunk(key.name, in: key.slot), row.fragments.isEmpty,
+                row.margin >= 2
+            else { return false }
+            moves += row[nil].pendingCopies.count
+        }
+        return moves == copiesPending
     }
 }

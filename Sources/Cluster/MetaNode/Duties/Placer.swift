@@ -146,7 +146,7 @@ struct Placer: LeaderDuty {
             RepairProgress(
                 ledger: plan.ledger, isCounting: plan.isCounting,
                 bytesPerSecond: self.repairRate.bytesPerSecond,
-                holdersInOneZone: self.inOneZone?.holders ?? []),
+                holdersInOneZone: self.inOneZone?.holders ?? [], onlyMoves: plan.onlyMoves),
             of: self.lead.group)
     }
 }
@@ -160,6 +160,8 @@ struct Placer: LeaderDuty {
     package let bytesPerSecond: UInt64
     /// One holder of each sampled chunk whose copies are all in one zone.
     package var holdersInOneZone: [NodeID] = []
+    /// See `PlacementPlan.onlyMoves`.
+    package var onlyMoves = false
 }
 
 /// A moving average of the repair rate.

@@ -34,6 +34,7 @@ extension NodeReport.Repairs {
         self.layout = progress.ledger.layout.rawValue
         self.chunksUnplaced = count.chunksUnplaced
         self.copiesPending = count.copiesPending
+        if progress.onlyMoves { self.copiesMoving = count.copiesPending }
         self.bytesPending = count.bytesPending
         self.chunksInOneZone = UInt64(progress.holdersInOneZone.count)
         self.holdersInOneZone = Set(progress.holdersInOneZone).map(\.rawValue).sorted()
