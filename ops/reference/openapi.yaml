@@ -3616,7 +3616,8 @@ components:
       in: query
       schema: {type: boolean}
       description: >
-        After 10 minutes, items that have left the share don't end the snapshot, but have `change` 0 and only their real IDs and sizes
+        After 10 minutes, items that have left the share don't end the snapshot, but have `change` 0 and only their real IDs and sizes.
+        Pass it for every page of a listing
     restore_generation:
       name: restore_generation
       in: query

@@ -211,6 +211,30 @@ struct LongPassTests {
         }
     }
 
+    @Test(.long) func `a listing that began before its snapshot gets placeholders`() throws {
+        try SyncStory.run { story in
+            try await story.put("shared/stays", "")
+            for index in 10..<30 { try await story.put("new/sub/\(index)", "") }
+            story.user = try await story.addEditor(of: "shared")
+            try await story.put("shared/stays", "after the grant")
+            var folder = try await story.openDrive(at: story.id("shared"))
+            let start = try await folder.items(below: folder.number) { _ in }
+            try await story.move("new", to: "shared/new")
+            (folder.pageItems, folder.snapshot) = (1, PassSnapshot())
+            var pages = 0
+            let pass = try await folder.changes(since: start.cursor) { _ in
+                false
+            } afterPage: {
+                pages += 1
+                if pages == 9 { try? await story.move("shared/new/sub/29", to: "private") }
+                try? await story.pause(.seconds(50))
+            }
+            let state: FolderState? = if case .changes(_, let state) = pass { state } else { nil }
+            #expect(await story.remoteText("private") == "")
+            #expect(state?.totals.files == 21, "the snapshot has ended")
+        }
+    }
+
     @Test(.long) func `a slow pass ends although items keep leaving the share`() throws {
         try SyncStory.run { story in
             for path in ["plan", "gone/edited", "gone/rescued", "back/file"] {
@@ -326,12 +350,13 @@ extension SyncStory {
         return snapshot
     }
 
-    fileprivate func openDrive() async throws -> RemoteFolder {
+    fileprivate func openDrive(at path: String = "ada") async throws -> RemoteFolder {
         let edge = EdgeAddress(SimulatedClient.edge(of: self.ada.cluster.machines[0]))
-        let login = FileClientOptions(edges: [edge], .session(Redacted(self.ada.token)))
+        let token = (self.user ?? self.ada).token
+        let login = FileClientOptions(edges: [edge], .session(Redacted(token)))
         let process = self.ada.cluster.clientMachine.environment
         let client = FileClient(process, loop: process.loops[0], options: login)
-        return try await RemoteFolder.open("ada", createsMissing: false, client: client)
+        return try await RemoteFolder.open(path, createsMissing: false, client: client)
     }
 
     fileprivate func createFolders(_ count: Int, in top: RemoteFolder) async throws -> [RemoteItem]

@@ -31,7 +31,9 @@ package final class PassSnapshot: Sendable {
         let state = self.state.withLock { $0 }
         // The complement of an ID releases that snapshot, and asks for a new one.
         let id = state.current ?? state.finished.map { ~$0 } ?? 0
-        return state.plainRequestsLeft > 0 ? [] : [("snapshot", "\(id)"), ("placeholders", "true")]
+        let snapshot = state.plainRequestsLeft > 0 ? [] : [("snapshot", "\(id)")]
+        // A listing gets placeholders only if it has asked for them since its first page.
+        return snapshot + [("placeholders", "true")]
     }
 
     func received(_ id: String?) {
