@@ -151,6 +151,8 @@ extension Planner {
         guard let holder = self.trees.entry(at: place, on: side), holder.id != entry.id else {
             return nil
         }
+        // A placeholder's name is only a guess.
+        if side == .remote, holder.isPlaceholder { return .nothing }
         let isLeaving =
             self.context.isWritable && !holder.isMoved(on: .remote)
             && (holder.isMoved(on: .local) || holder.isDeleted(on: .local))

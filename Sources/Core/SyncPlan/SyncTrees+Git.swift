@@ -70,7 +70,8 @@ extension SyncEntry {
     /// but the content is no newer than the inode's last change, or than its arrival at the server.
     fileprivate var written: Int64? {
         guard let stamp = self.localStamp else { return nil }
-        let arrived = self.local == nil || self.agrees ? self.remoteStamp?.updated.nanoseconds : nil
+        let isKnown = (self.local == nil && !self.isPlaceholder) || self.agrees
+        let arrived = isKnown ? self.remoteStamp?.updated.nanoseconds : nil
         return min(stamp.modified, stamp.changed, arrived ?? .max)
     }
 }

@@ -85,6 +85,37 @@ struct HostileEditorTests {
         }
     }
 
+    @Test func `a placeholder's former name causes no conflict`() throws {
+        let world = try ModelWorld(seed: 1, devices: 1)
+        let device = world.devices[0]
+        world.edit(nil, "mkdir logs")
+        try world.settle()
+        device.withheld = Set(world.server.below())
+        world.edit(device, "mv logs old")
+        try world.settle()
+        world.edit(device, "mkdir logs")
+        try world.settle()
+        device.withheld = []
+        world.edit(nil, "rm old")
+        try world.settle()
+        #expect(world.server.items.values.map(\.name) == ["logs"])
+    }
+
+    @Test func `an older git pack doesn't explain the deletion of a placeholder`() throws {
+        let world = try ModelWorld(seed: 1, devices: 1)
+        let device = world.devices[0]
+        world.edit(device, "mkdir objects; mkdir objects/pack; write objects/pack/pack-1.pack 1")
+        world.edit(device, "write objects/loose 2")
+        try world.settle()
+        world.edit(device, "rm objects/loose")
+        device.scan()
+        for withheld in [[], world.server.items.filter { $1.name == "loose" }.map(\.key)] {
+            device.withheld = Set(withheld)
+            try device.follow(world.server, isComplete: true)
+            #expect(device.trees.packedByGit(device.trees.openIDs) == [:])
+        }
+    }
+
     @Test func `a postponed file is planned after the others`() throws {
         let world = try ModelWorld(seed: 1, devices: 1)
         let device = world.devices[0]

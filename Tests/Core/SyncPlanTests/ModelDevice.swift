@@ -106,6 +106,7 @@ final class ModelDevice {
             if self.withheld.contains(number) {
                 (node.name, node.isExecutable, node.isOwnerOnly) = ("withheld", false, false)
                 (node.stamp.version, node.stamp.modified) = (RemoteStamp.placeholderVersion, 0)
+                node.stamp.updated = Timestamp(milliseconds: 0)
                 node.content?.hash = nil
             }
             update.change(node)
