@@ -83,7 +83,7 @@ struct HealthScenarioTests {
         }
     }
 
-    @Test func `writes while one of five nodes is down leave room for another failure`() throws {
+    @Test func `after writes while one of five nodes is down, another may still fail`() throws {
         try Testbed(Self.settings).run { testbed in
             let ada = try await APIClient(testbed, "ada")
             testbed[4].crash()
