@@ -11,7 +11,7 @@ import {sendBytes} from "../../Sources/Web/app/uploads/transfer.js";
 const text = new Blob(["a line\n".repeat(10_000)], {type: "text/csv"});
 const noise = new Blob([randomBytes(1 << 20)]);
 let now = 0;
-performance.now = () => now;
+Object.defineProperty(performance, "now", {value: () => now});
 
 /** Sends a body to an edge that answers gzip with `status`. Returns the requests, their codings, and the outcome. */
 async function upload(bytes, {status = 200, milliseconds = 1_000, edgeMilliseconds = 0} = {}) {

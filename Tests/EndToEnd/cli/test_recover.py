@@ -27,7 +27,8 @@ class Operator:
         self.env = {
             "HOME": home, "PATH": f"{home}:{os.environ['PATH']}", "DATA": self.data, "IDENTITY": self.identity,
             "KEYS": shutil.copy(self.identity / "master.keys", home), "BACKUP": home / "backup", "EXPORT": self.export,
-            "CLUSTER": cluster.directory, "NEW": home / "new", "URL": f"http://127.0.0.1:{self.port + 1}"}
+            "CLUSTER": cluster.directory, "NEW": home / "new", "URL": f"http://127.0.0.1:{self.port + 1}",
+            "HOLDFAST_SPACE_WARNING_PERCENT": "100"}
 
     def follow(self, heading, status=0):
         """Runs a section's commands, and returns what they printed."""
