@@ -1,8 +1,10 @@
 import Catalog
+import ClusterClient
 import Cryptography
 import IORuntime
 import MetaNode
 import Node
+import ObjectAccess
 import Primitives
 import SimulatedAPI
 import SimulatedRuntime
@@ -52,9 +54,13 @@ struct MasterKeyScenarioTests {
             testbed.cluster.restart(next)
             try await testbed.allJoin()
             try await testbed.until("the old key is retired") { $0.system.retired == [old] }
-            let report = try await testbed.report(1)
-            expectEqual(report.secretsWaiting, 0)
-            expectEqual(report.system.former, [])
+            try await expectEqual(testbed.report(1).system.former, [])
+            // A report counts the secrets in a node's own replicas, which may lag.
+            let dataGroups = try #require(testbed.cluster.node(on: testbed[1])).cluster.dataGroups
+            for group in [.system] + dataGroups {
+                try await expectEqual(testbed.keys(of: group)?.secretsUnderOlderKeys, 0)
+            }
+            try await testbed.until("no node reports a waiting secret") { $0.secretsWaiting == 0 }
 
             // Signatures, buckets and objects all work after a restart without the old key.
             let alone = try #require(both.dropping(old))
@@ -105,6 +111,17 @@ extension Testbed {
 
     fileprivate func report(_ index: Int) async throws -> MasterKeyReport {
         try await #require(self.meta(index)).masterKeys.report()
+    }
+
+    /// Returns a group's key state from its leader.
+    fileprivate func keys(of group: GroupID) async throws -> MasterKeys? {
+        try await self.retry {
+            await $0.withAccess(on: self[0]) { access, _, deadline in
+                try await access.metadata.cluster.query(
+                    MasterKeysQuery(), in: group, freshness: .linearizable, deadline: deadline
+                ).found
+            }
+        }
     }
 
     fileprivate func write(_ ring: MasterKeyRing, to index: Int) async throws {

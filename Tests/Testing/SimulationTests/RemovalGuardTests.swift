@@ -26,28 +26,31 @@ import Testing
         }
     }
 
-    @Test(.long) func `a drain ends with a refusal if its node has parts of lost chunks`() throws {
-        try Testbed(seed: 80, SimulatedClusterSettings()).run(within: .seconds(900)) { testbed in
-            let (cluster, admin) = (testbed.cluster, testbed.cluster.makeOperator())
-            _ = try await testbed.putLarge(1)
-            try await cluster.codeEverything()
-            try await cluster.waitForConversions()
-            let coded = try await cluster.operate { () async throws(OperatorError) in
-                _ = try await admin.currentLayout()
-                return try await admin.repairCount().chunksCoded
-            }
+    /// Fragments have homes only while coding is on.
+    @Test(.long, arguments: [true, false])
+    func `a drain moves what is left of a lost chunk, or is refused`(isCoding: Bool) throws {
+        try CodedObject.run { object in
+            let (cluster, admin) = (object.cluster, object.cluster.makeOperator())
+            let drained = object.testbed[0]
+            try await object.wait("only fragments are left") { object.copies.isEmpty }
             for index in [4, 3, 2] {
-                let node = cluster.nodeID(of: testbed[index])
-                cluster.lose(testbed[index])
-                try await cluster.remove(node, isLost: true, acceptedLoss: Int(coded), by: admin)
-                try await testbed.simulator.loop.sleep(for: .seconds(10))
+                let node = cluster.nodeID(of: object.testbed[index])
+                cluster.lose(object.testbed[index])
+                try await cluster.remove(node, isLost: true, acceptedLoss: 1, by: admin)
+                try await object.sleep(10)
             }
-            for zone in ["w", "x", "y", "z"] { try await cluster.addNode(zone: zone, by: admin) }
-            let error = await #expect(throws: OperatorError.self) {
-                try await cluster.drain(testbed[0], by: admin, force: true)
+            for _ in 0..<4 { try await cluster.addNode(zone: "a", by: admin) }
+            if !isCoding { try await cluster.setCoding(nil) }
+            do throws(OperatorError) {
+                try await cluster.drain(drained, by: admin, force: true)
+            } catch {
+                #expect(!isCoding && "\(error)".contains("node 1 holds what is left of 1 chunk"))
+                try await cluster.remove(NodeID(1), isLost: false, acceptedLoss: 1, by: admin)
+                return
             }
-            #expect("\(error as Any)".contains("node 1 holds what is left of \(coded) "))
-            try await cluster.remove(NodeID(1), isLost: false, acceptedLoss: Int(coded), by: admin)
+            cluster.lose(drained)
+            #expect(isCoding)
+            expectEqual(object.fragments.count { !object.machines(with: $0).isEmpty }, 2)
         }
     }
 
