@@ -12,8 +12,8 @@ import Primitives
 /// Uploads through links: whole files in a form, and for file requests, resumable chunks. No
 /// response reveals anything about the folder's content.
 extension WebUI {
-    /// Bounds the response to an upload, which lists every file.
-    private static let maxFilesPerForm = 10_000
+    /// Bounds the work of one request, like the size of any other batch. Each file is a command.
+    private static let maxFilesPerForm = 1_000
 
     func uploadPage(of opened: ShareLinkVisit) async -> ShareLinkPage {
         let label = opened.link.options.role == .uploader ? opened.link.label : ""
@@ -42,7 +42,9 @@ extension WebUI {
         while let name = try await Self.nextName(in: files) {
             guard names.count < Self.maxFilesPerForm else {
                 throw Refusal(
-                    .invalidRequest, "Upload at most \(Self.maxFilesPerForm) files at a time")
+                    .invalidRequest,
+                    "Only the first \(Self.maxFilesPerForm) files were uploaded. "
+                        + "Upload the others separately")
             }
             var upload = DriveAccess.Upload(
                 to: try Self.path(of: name, opened), in: opened.link.item.drive, by: opened.subject)

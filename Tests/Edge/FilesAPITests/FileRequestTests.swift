@@ -47,6 +47,18 @@ import Testing
         }
     }
 
+    @Test(.long) func `a form with too many files says how many were stored`() throws {
+        try ShareLinkTests.run { ben, plans, visitor, _ in
+            let path = try await ben.link(plans, ["role": "uploader"]).string("path")
+            let form = Form.body(files: (1...1_001).map { ("f\($0)", [1]) })
+            let response = try await visitor.expect(
+                400, "POST \(path)", body: form, headers: Form.headers)
+            expectTrue(response.text.contains("Only the first 1000 files"))
+            _ = try await ben.id("\(plans)/f1000")
+            try await ben.expect(404, "GET content/\(plans)/f1001")
+        }
+    }
+
     @Test func `the sender is credited on the file, its versions and in the activity`() throws {
         try ShareLinkTests.run { ben, plans, visitor, _ in
             let path = try await ben.link(plans, ["role": "uploader"]).string("path")
