@@ -104,11 +104,18 @@ struct PlannerPropertyTests {
     }
 
     @Test func `a device that only receives sends nothing, however often it restarts`() throws {
+        var initial: [SyncEntry] = []
         try self.forRandomTrees(20, devices: 1, hashesAll: true) { world in
+            initial = world.server.below().compactMap(world.devices[0].trees.entry(withNumber:))
             try self.race(world, editors: [nil])
         } finally: { world in
-            guard world.performed.allSatisfy({ $0.changedSide != .remote }) else {
-                throw Violation("the agent changed the server")
+            for sent in world.performed where sent.changedSide == .remote {
+                // A folder that replaces a private one must become private too.
+                let first = (initial + world.performed.map(\.entry)).first { $0.id == sent.step.id }
+                guard sent.entry.isFolder,
+                    sent.step.operation == .setAttributes(.remote, to: .init(isOwnerOnly: true)),
+                    sent.entry.remoteStamp?.number != first?.remoteStamp?.number
+                else { throw Violation("the agent changed the server") }
             }
         }
     }
