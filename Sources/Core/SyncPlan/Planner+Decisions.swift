@@ -12,8 +12,14 @@ extension Planner {
     func decide(_ entry: SyncEntry) -> Decision {
         if entry.agrees, !entry.isSettled { return .record(.unsent(entry.id)) }
         if self.trees.isUnreadable(entry.id) || self.trees.isWithheld(entry.id) { return .nothing }
-        if entry.incoming != nil, let content = entry.local?.content {
-            return content.hash == nil ? .run(.hash(.local)) : .record(.downloadEnded(entry.id))
+        if let incoming = entry.incoming, let content = entry.local?.content {
+            guard content.hash != nil else { return .run(.hash(.local)) }
+            // Any other content is an edit, and may have replaced either version.
+            if content == incoming.content || content == entry.synced?.content
+                || entry.synced == nil || entry.remote == nil
+            {
+                return .record(.downloadEnded(entry.id))
+            }
         }
         switch (entry.local, entry.remote) {
         case (nil, nil):
@@ -237,7 +243,7 @@ extension Planner {
         let mayBeApplied = entry.sent.contains {
             $0.content != nil && $0.baseVersion != entry.remoteStamp?.version
         }
-        if theirs == synced.content, !mayBeApplied, self.context.isWritable { return .run(.upload) }
+        if entry.isBasedOnRemote, !mayBeApplied, self.context.isWritable { return .run(.upload) }
         if entry.checkedContent != ours || entry.sent.contains(where: { $0.content != nil }) {
             return .run(.checkHistory)
         }

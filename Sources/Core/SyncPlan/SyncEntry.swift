@@ -118,7 +118,8 @@ public enum Side: Hashable, Sendable {
     /// another user's.
     public var sent: [SentChange] = []
     /// The version that is being downloaded. A crash may have kept its installation from being
-    /// recorded, and it must not look like the user's edit then.
+    /// recorded, and it must not look like the user's edit then. If the user has edited the file
+    /// since, it stays until that conflict is resolved.
     public var incoming: TreeNode?
     /// Whether the entry stays on one side: a remote item that the rules exclude, or a local folder
     /// that was deleted on the server but still contains ignored files.
@@ -142,6 +143,13 @@ public enum Side: Hashable, Sendable {
         if self.isExcluded { return self.local == nil && self.synced == nil }
         return self.local == remote && self.synced == remote
             && (self.isFolder || remote.content?.hash != nil)
+    }
+
+    /// Whether the server has the content that a local edit has replaced. After an unrecorded
+    /// download that isn't certain, even if the server has gone back to the synced content.
+    var isBasedOnRemote: Bool {
+        let theirs = self.remote?.content
+        return self.synced?.content == theirs && (self.incoming ?? self.synced)?.content == theirs
     }
 
     /// Whether nothing is left of the entry.
@@ -173,6 +181,7 @@ public enum Side: Hashable, Sendable {
         self.sent.replaceSubrange(
             ...index,
             with: uploads.map { SentChange(content: $0.content, baseVersion: $0.baseVersion) })
+        if change.content != nil { self.incoming = nil }
         guard var node = self.synced ?? change.place.map({ TreeNode($0) }) else { return }
         node.place = change.place ?? node.place
         node.content = change.content ?? node.content

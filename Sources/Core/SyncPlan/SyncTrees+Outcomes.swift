@@ -66,7 +66,10 @@ extension SyncTrees {
     /// Records the hash of a version, if that is still the current one.
     @_spi(Testing) public func didHashRemote(_ id: EntryID, version: String, hash: [UInt8]?) {
         guard self[id]?.remoteStamp?.version == version else { return }
-        self.update(id) { $0.remote?.content?.hash = hash }
+        self.update(id) { entry in
+            if entry.incoming == entry.remote { entry.incoming?.content?.hash = hash }
+            entry.remote?.content?.hash = hash
+        }
     }
 
     /// Advances a file's synced content as far as its versions allow, which are given newest first.
@@ -102,7 +105,11 @@ extension SyncTrees {
 
     /// Notes that the current version is about to be downloaded. Commit before installing it.
     @_spi(Testing) public func willDownload(_ id: EntryID) {
-        self.update(id) { $0.incoming = $0.remote }
+        self.update(id) { entry in
+            // Of the two versions that an edit may have replaced, neither must be forgotten.
+            if entry.synced?.content == entry.remote?.content, !entry.isBasedOnRemote { return }
+            entry.incoming = entry.remote
+        }
     }
 
     /// Records that a folder was created or a download installed as `node`.

@@ -1,5 +1,5 @@
 import Primitives
-import SyncPlan
+@_spi(Testing) import SyncPlan
 import TestSupport
 import Testing
 
@@ -43,6 +43,24 @@ struct SwapTests {
         world.edit(nil, "write a 5; write d 6")
         try world.settle()
         #expect(world.server.listing() == ["a=5", "b=1", "c=4", "d=6"])
+    }
+
+    @Test func `an edit after an unrecorded download conflicts with the earlier content`() throws {
+        let world = try ModelWorld(seed: 1, devices: 1)
+        let device = world.devices[0]
+        world.hashesAll = true
+        world.edit(nil, "write a 1")
+        try world.settle()
+        world.edit(nil, "write a 2")
+        try world.turn(device)
+        try device.restart()
+        world.edit(device, "write a 3")
+        world.edit(nil, "write a 1")
+        try world.turn(device)
+        // The first attempt to resolve the conflict fails.
+        for id in device.trees.openIDs { device.trees.willDownload(id) }
+        try world.settle()
+        #expect(world.server.items.values.compactMap(\.value).sorted() == [1, 3])
     }
 
     @Test func `a swap that was downloaded just before a crash is not the user's`() throws {
