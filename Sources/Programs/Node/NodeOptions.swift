@@ -73,8 +73,15 @@ package struct NodeOptions: Sendable {
 
     // MARK: Memory
 
-    /// What a running request holds without a reservation. Most of it is its task's frames.
-    private static let memoryPerRequestBytes = 160 << 10
+    /// What a running request holds without a reservation. Most of it is its task's frames, which
+    /// are larger in unoptimized code.
+    private static var memoryPerRequestBytes: Int {
+        #if QUICK_BUILD
+        256 << 10
+        #else
+        160 << 10
+        #endif
+    }
     /// What a connection or stream can hold otherwise.
     private static let memoryPerConnectionBytes = 96 << 10
     /// What an idle node takes.
