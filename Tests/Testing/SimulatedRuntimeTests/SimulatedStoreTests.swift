@@ -71,6 +71,33 @@ struct SimulatedStoreTests {
         #expect(left == [3, 4, 5, 6])
     }
 
+    @Test func `a misdirected write's damage survives a kill only if the write does`() {
+        var outcomes: Set<String> = []
+        for seed in 1...20 as ClosedRange<UInt64> {
+            let world = World(seed: seed, nodes: 1)
+            let (node, reads) = (world[0], Notes())
+            @Sendable func read(_ store: any OrderedStore) {
+                reads.add((try? lastBatch(store)) == nil ? "bad" : "good")
+            }
+            for chance in [1.0, 0] {
+                world.run { environment in
+                    await environment.blocking(.disk) {
+                        guard let store = try? open(node, "/state", isLogged: false) else { return }
+                        read(store)
+                        node.disk.conditions[.misdirectedWrite] = chance
+                        try? count(store, 1...1, .unlogged)
+                        node.disk.conditions[.misdirectedWrite] = 0
+                        read(store)
+                    }
+                }
+                node.crash()
+                node.restart()
+            }
+            outcomes.insert(reads.lines.joined(separator: " "))
+        }
+        #expect(outcomes == ["good bad bad bad", "good bad good good"])
+    }
+
     @Test func `a checkpoint can be copied to another machine file by file`() throws {
         let world = World()
         let store = try open(world[0], "/state", isLogged: false)

@@ -130,5 +130,9 @@ extension StoreMedium {
         self.advance(by: survivors)
         self.pending = []
         self.current = self.durable
+        // A write that is lost leaves no damage for its replay to inherit.
+        self.corruptPairs = self.corruptPairs.filter { key, value in
+            self.durable.contains { $0.map[key] == value }
+        }
     }
 }
