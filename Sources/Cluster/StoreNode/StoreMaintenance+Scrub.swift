@@ -128,6 +128,8 @@ extension StoreMaintenance {
             case .device(let reason): reason
             }
         guard let problem else { return false }
+        // Repair does nothing if another disk has the chunk intact.
+        disk.deleteIfDuplicate(row)
         let key = ChunkKey(slot: row.slot, name: row.name)
         let isInUse = try await self.isInUse(key)
         if isInUse { try await self.reportBadCopy(key) }

@@ -215,6 +215,25 @@ struct DiskSetTests {
         }
     }
 
+    @Test(arguments: [false, true])
+    func `a corrupt chunk is deleted if it was replaced while its disk was away or full`(
+        isFull: Bool
+    ) throws {
+        let segment = try #require(self.first.filePaths.first { $0.hasSuffix(".segment") })
+        self.first.flipBits(1, in: segment, at: 6_000)
+        if !isFull { self.first.mountPoint = nil }
+        self.machine.runDisks { set in
+            if isFull { self.first.capacityBytes = self.first.usedBytes }
+            try await self.sleep(5)
+            await Self.put(Self.chunks, set)
+            (self.first.mountPoint, self.first.capacityBytes) = ("/disks/1", 64 << 20)
+            try await self.sleep(20)
+            #expect(set.onlineDisks.count == 2 && set.losses == 0)
+            #expect(await set.status().chunks == 30)
+            await Self.expectReadable(set)
+        }
+    }
+
     @Test func `a hung disk prevents neither starting nor stopping`() {
         self.first.state = .hung
         self.machine.runDisks { await Self.putMore($0) }

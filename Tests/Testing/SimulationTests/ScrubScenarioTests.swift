@@ -1,3 +1,4 @@
+import ChunkProtocol
 import ChunkStore
 import IORuntime
 import MetaNode
@@ -65,6 +66,34 @@ import Testing
                 testbed.simulator.trace.lines.count { $0.contains("repaired a bad chunk") }, 1)
             let second = try await Self.scrub(testbed)
             expectEqual(second.map { $0.status?.badChunks }, [0, 0, 0])
+        }
+    }
+
+    /// A crash can leave a chunk on two disks. Repair would be content with the intact record.
+    @Test(arguments: [[0], [1], [0, 1]])
+    func `a scrub deletes a bad record only if another disk has an intact one`(bad: [Int]) throws {
+        var settings = SimulatedClusterSettings()
+        (settings.nodeCount, settings.chunkDisks) = (1, [64 << 30, 64 << 30])
+        try Testbed(seed: 76, settings).run { testbed in
+            let name = try key("one-chunk")
+            try await testbed.retry { await $0.put(name, bytes(200_000), through: testbed[0]) }
+            let store = try #require(testbed.node(0).store)
+            _ = await testbed.cluster.run(on: testbed[0]) {
+                guard let row = try? await store.inventory(after: nil, limit: 1).first,
+                    case (.found(let frames, _), let body) = await store.copy(of: row.name)
+                else { return }
+                let request = PutChunkRequest(name: row.name, slot: row.slot, frames: frames)
+                for disk in store.disks { _ = await disk.run { await $0.put(request, [body]) } }
+            }
+            for disk in bad.map({ testbed[0].chunkDisks[$0] }) {
+                let path = try #require(disk.filePaths.first { $0.hasSuffix(".segment") })
+                #expect(disk.flipBits(0x10, in: path, at: 10_000))
+            }
+            for count in bad.count == 1 ? [1, 0] : [2, 2] as [UInt64] {
+                try await testbed.simulator.loop.sleep(for: .seconds(10))
+                try await expectEqual(Self.scrub(testbed).map { $0.status?.badChunks }, [count])
+            }
+            if bad.count == 1 { try await testbed.expect([name: bytes(200_000)]) }
         }
     }
 

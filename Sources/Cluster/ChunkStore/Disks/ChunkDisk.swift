@@ -36,8 +36,8 @@ package final class ChunkDisk: Sendable {
         var downtime = Duration.zero
         /// Whether the disk failed or was lost, so that other disks may have its chunks too.
         var isSuspect = false
-        /// The puts that moved to another disk, but may finish here too.
-        var abandoned: [InventoryRow] = []
+        /// The chunks to delete here if another disk has them intact.
+        var possibleDuplicates: [InventoryRow] = []
         /// The chunks that couldn't be moved off a read-only disk, because reading them failed.
         var unreadable: Set<ChunkName> = []
         /// Whether the disk came without an index, and hasn't been open yet.
@@ -114,6 +114,18 @@ package final class ChunkDisk: Sendable {
         guard let store else { return nil }
         defer { self.state.withLock { $0.calls -= 1 } }
         return work(store)
+    }
+
+    /// Further duplicates stay until their chunks are deleted, or a scrub finds them corrupt.
+    private static let maxPossibleDuplicates = 1_024
+
+    /// Has a chunk deleted from this disk in the background, if another one has it intact.
+    package func deleteIfDuplicate(_ row: InventoryRow) {
+        self.state.withLock {
+            if $0.possibleDuplicates.count < Self.maxPossibleDuplicates {
+                $0.possibleDuplicates.append(row)
+            }
+        }
     }
 
     /// Takes the store out of service, and logs a new cause.

@@ -31,9 +31,6 @@ extension DiskSet {
         return await requests.indices.concurrentMap { await self.put(requests[$0], bodies[$0]) }
     }
 
-    /// Further duplicates stay until their chunks are deleted.
-    private static let maxAbandoned = 1_024
-
     /// Stores a chunk on one disk, and tries the others if that one is full, busy, slow or failing.
     package func put(_ request: PutChunkRequest, _ body: [[UInt8]]) async -> PutChunkResponse {
         await self.put(request, body: .pieces(body))
@@ -45,10 +42,11 @@ extension DiskSet {
             let others = state.puts[request.name]?.count ?? 0
             state.puts[request.name] = (others + 1, others > 0)
         }
-        var holder = await self.holders(of: request.name).first { !$0.isDraining }
+        let holder = await self.holders(of: request.name).first { !$0.isDraining }
         var rest = self.onlineDisks.filter { !$0.isDraining }
         var refusal = PutChunkResponse.device("no chunk disk takes writes")
-        var left: [ChunkDisk] = []
+        // The disks that may have the chunk too, perhaps corrupt, if it is stored elsewhere.
+        var left = self.disks.filter { !$0.isOnline }
         defer {
             let isShared = self.state.withLock { state -> Bool in
                 guard let puts = state.puts[request.name] else { return false }
@@ -60,12 +58,11 @@ extension DiskSet {
                 let row = InventoryRow(
                     name: request.name, slot: request.slot, storedAt: self.clock(),
                     sealedBytes: UInt32(request.sealedBytes))
-                disk.state.withLock {
-                    $0.abandoned = $0.abandoned.suffix(Self.maxAbandoned) + [row]
-                }
+                disk.deleteIfDuplicate(row)
             }
         }
-        while let disk = holder.take() ?? self.choose(among: rest) {
+        var first = holder
+        while let disk = first.take() ?? self.choose(among: rest) {
             rest.removeAll { $0 === disk }
             let hasAlternative = rest.contains { self.weight(of: $0) > 1 }
             let isAccepted = disk.state.withLock { state in
@@ -86,6 +83,7 @@ extension DiskSet {
             case .device: disk.state.withLock { $0.needsWriteProbe = true }
             case .full, .overloaded: break
             }
+            if disk === holder, !rest.isEmpty { left.append(disk) }
             // A store with a busy disk isn't full.
             if refusal != .overloaded { refusal = answer }
         }

@@ -18,8 +18,9 @@ extension DiskSet {
     func moveChunks() async {
         while await self.pause(Self.probePeriod) {
             for disk in self.onlineDisks {
-                while let row = disk.state.withLock({ $0.isStalled ? nil : $0.abandoned.popLast() })
-                {
+                while let row = disk.state.withLock({
+                    $0.isStalled ? nil : $0.possibleDuplicates.popLast()
+                }) {
                     do { _ = try await self.move([row], from: disk, copies: false) } catch { break }
                 }
                 let (isDraining, isSuspect, isReadOnly) = disk.state.withLock {
