@@ -76,7 +76,9 @@ def test_a_photo_in_the_timeline_can_be_swiped_shared_and_deleted_on_a_phone(use
     expect(ada.page.locator(".photo-caption > *")).to_have_text(["Jul 15, 2020, 12:00 PM", "trip"])
     swipe(ada, 280, 200, 100)
     expect(ada.page.get_by_role("img", name=old)).to_be_visible()
-    ada.press("Share")
+    # The deletion must not overtake this request.
+    with ada.page.expect_response("**/locations"):
+        ada.press("Share")
     expect(ada.heading(f"Share “{old}.png”")).to_be_visible()
     ada.key("Escape")
     ada.press("Delete")
