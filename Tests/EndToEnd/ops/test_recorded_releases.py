@@ -31,6 +31,12 @@ FILES = {
 VOLATILE = {"cursor", "restore_generation"}
 
 
+def find_by_content(api):
+    found = wait_for("the index", lambda: api.send("GET", "search?q=playing&content=true&order=relevance")["files"],
+                     seconds=180)
+    assert [file["name"] for file in found] == ["compressed.txt"]
+
+
 def fill(cluster, ada):
     """Uses most features that store something. Returns what `check` needs."""
     api = ada.api
@@ -50,6 +56,14 @@ def fill(cluster, ada):
     link = api.send("POST", f"files/{files['coded.bin']}/links", {}, status=201)["path"]
     api.send("GET", f"files/{files['pixel.png']}/thumbnail")
     api.send("POST", "uploads", {"path": "ada/unfinished", "size": 9 << 20}, status=201)
+    api.send("LOCK", "/dav/ada/work/coded.bin", X_User_Lock="1")
+    ada.run("mkdir", "ada/watched")
+    ada.run("webhook", "add", "ada/watched", "http://hooks.invalid/secret")
+    ada.run("mkdir", "ada/private")
+    private = api.send("GET", "files?path=ada/private")["id"]
+    api.send("POST", "batch", {"changes": [{"action": "set-attributes", "id": private, "owner_only": True}]})
+    assert api.send("GET", f"files/{private}")["owner_only"]
+    find_by_content(api)
 
     s3, bucket = connect(cluster), create_locked_bucket(cluster)
     set_default_retention(s3, bucket, Mode="COMPLIANCE", Days=2)
@@ -59,9 +73,9 @@ def fill(cluster, ada):
     cluster.admin("coding", "on", "2+2", "--after", "1s")
     wait_for("a coded chunk", lambda: "1 chunk coded" in cluster.admin("coding", "status"), seconds=180)
     paths = [f"files/{work}/children", f"files/{work}/grants", f"files/{edited}/versions", "trash", "favorites",
-             "uploads", "teams/crew", "photos"]
+             "uploads", "teams/crew", "photos", "webhooks", f"files/{private}"]
     return {"password": ada.password, "link": link, "object": f"/{bucket}/object",
-            "bob": {"username": "bob", "password": bob.password, "code": codes[0]},
+            "bob": {"username": "bob", "password": bob.password, "code": codes[0]}, "indexed": True,
             "responses": {path: api.send("GET", path) for path in paths}}
 
 
@@ -103,6 +117,8 @@ def check(cluster, expected):
         assert_includes(ada.send("GET", path), response, path)
     for name, content in FILES.items():
         assert ada.send("GET", f"content/ada/work/{name.lower()}") == content
+    if expected.get("indexed"):
+        find_by_content(ada)
     assert visitor.send("GET", expected["link"]) == FILES["coded.bin"]
     assert visitor.send("GET", expected["object"]) == FILES["compressed.txt"]
     visitor.send("POST", "sessions", expected["bob"], status=201)
