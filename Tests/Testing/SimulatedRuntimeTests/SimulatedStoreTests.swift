@@ -53,6 +53,21 @@ struct SimulatedStoreTests {
         #expect(left == [5, 6, 7, 8, 9])
     }
 
+    @Test(arguments: 0...12)
+    func `a store whose creation was interrupted survives a later power cut`(steps: Int) throws {
+        for seed in 1...20 as ClosedRange<UInt64> {
+            let node = World(seed: seed, nodes: 1)[0]
+            node.die(.killed, afterDiskOperations: steps)
+            if (try? open(node, "/raft", isLogged: true)) != nil { return }
+            node.restart()
+            try count(open(node, "/raft", isLogged: true), 1...5, .synced)
+            try node.environment.files.syncDirectory("/")
+            node.powerCut()
+            node.restart()
+            #expect(try lastBatch(open(node, "/raft", isLogged: true)) == 5)
+        }
+    }
+
     @Test func `a kill keeps flushed batches and a prefix of the unlogged ones`()
         throws
     {

@@ -34,7 +34,15 @@ package struct SimulatedStoreFactory: StoreFactory {
             }
             return medium
         }
-        let medium = StoreMedium(try self.contents(of: directory))
+        let contents = try self.contents(of: directory)
+        if hadMarker, contents == nil {
+            // The store's creator was killed, perhaps before it had synced the marker's name.
+            // RocksDB syncs its directory whenever it opens a store.
+            do throws(FileError) { try self.files.syncDirectory(directory) } catch {
+                throw StoreError(error)
+            }
+        }
+        let medium = StoreMedium(contents)
         self.files.disk.tree.storeChanged(
             fromBytes: entry.store?.sizeBytes ?? 0, toBytes: medium.sizeBytes)
         entry.store = medium
