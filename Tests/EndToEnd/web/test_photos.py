@@ -38,6 +38,8 @@ def test_photos_of_two_users_are_selected_downloaded_and_shared(cluster, user, s
     days = ada.page.locator(".timeline h2")
     expect(days).to_have_text(["Thu, Jan 1, 2015"])
     ada.press("Choose folders")
+    # The choice must not wait for the picker's first listing, which never arrives.
+    ada.page.route("**/children*", lambda route: None, times=1)
     ada.press("Add folder")
     ada.page.get_by_role("treeitem", name="family").click()
     ada.press("Add")

@@ -30,7 +30,8 @@ export async function pickFolder({title, action, start, excluded, allows = canEd
             button("Cancel", () => opened.close(null)), choose],
     });
     tree.element.addEventListener("dblclick", () => opened.close(tree.chosen));
-    await tree.openPath(start.path.split("/").slice(0, -1));
+    // The user can choose before the listings arrive.
+    tree.openPath(start.path.split("/").slice(0, -1));
     return opened.finished;
 }
 
@@ -65,7 +66,7 @@ class FolderTree {
         await this.#open(branch);
         if (branch.folder.path !== root) names = [];
         for (const name of names) {
-            const next = branch.branches.find(({folder}) => folder.name === name);
+            const next = branch.branches?.find(({folder}) => folder.name === name);
             if (!next) break;
             branch = next;
             await this.#open(branch);
