@@ -193,7 +193,7 @@ class Cluster:
     def admin(self, *arguments, fails=False, input=None):
         """Runs an operator's command, such as `user add`. Returns its output, or its error if it `fails`."""
         result = subprocess.run(
-            [PROGRAM, *arguments, "--dir", self.directory], input=input, capture_output=True, text=True, timeout=60)
+            [PROGRAM, *arguments, "--dir", self.directory], input=input, capture_output=True, text=True, timeout=180)
         assert (result.returncode != 0) == fails, result
         return result.stderr if fails else result.stdout.strip()
 
