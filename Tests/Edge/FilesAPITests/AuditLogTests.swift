@@ -52,6 +52,7 @@ import Testing
             try await ben.expect(200, "PATCH files/\(file)", ["path": "ben/photos/c"])
             try await ben.expect(200, "DELETE files/\(file)")
             try await ben.expect(200, "POST trash/\(file)/restore")
+            try await ben.call("DELETE", "/v1/trash")
             let link = try await ben.link(file, ["label": "Press", "max_downloads": 3]).string("id")
             try await ben.request("PATCH files/\(file)/links/\(link)", ["password": "a password"])
             try await ben.grant("viewer", on: folder, to: "ada")
@@ -63,7 +64,7 @@ import Testing
                 [
                     "Added “photos”", "Added “a”", "Renamed “a” to “b”",
                     "Moved “c” (formerly “b”) from “ben” to “photos”", "Deleted “c”",
-                    "Restored “c” to “photos”",
+                    "Restored “c” to “photos”", "Emptied the trash",
                     "Created a link to “c” (“Press”, viewer, download limit 3)",
                     "Edited a link to “c” (“Press”, password set)",
                     "Shared “photos” with ada as viewer",

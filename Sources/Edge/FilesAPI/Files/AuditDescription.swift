@@ -54,6 +54,7 @@ struct AuditDescription {
                 + self[.replaced, " over “", "”"]
         case .deleted: "Deleted \(name)" + self[.replaced, " by moving it over “", "”"]
         case .restored: "Restored \(name)" + self[.folder, " to “", "”"]
+        case .permanentlyDeleted where self.entry.item == nil: "Emptied the trash"
         case .permanentlyDeleted: "Permanently deleted \(name)"
         case .shared:
             "Shared \(name)" + self[.user, " with "] + self[.role, " as "]
