@@ -125,9 +125,14 @@ package struct Testbed: Sendable {
         return group
     }
 
-    /// Submits a command to the leader of a group, and returns its result.
+    /// Submits a command to the leader of a group, once it has one, and returns its result.
     package func submit(_ operation: AnyCommand, in group: GroupID) async throws -> CommandResult {
-        let machine = try #require(await self.cluster.leader(of: group))
+        var leader: SimulatedNode?
+        await self.simulator.poll(every: .milliseconds(5), within: .seconds(60)) {
+            leader = await self.cluster.leader(of: group)
+            return leader != nil
+        }
+        let machine = try #require(leader)
         let meta = try #require(self.cluster.node(on: machine)?.meta)
         let command = CatalogCommand(operation: operation).encoded
         let reply = await self.cluster.run(on: machine) {
