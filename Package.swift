@@ -5,8 +5,672 @@ import CompilerPluginSupport
 import Foundation
 import PackageDescription
 
-let swiftSettings: [SwiftSetting] = [
-    .swiftLanguageMode(.v6),
+let package = Package(
+    name: "holdfast",
+    products: [.executable(name: "holdfast", targets: ["holdfast"])],
+    targets: [
+        // MARK: C
+        .systemLibrary(
+            name: "CRocksDB", path: "Sources/C/CRocksDB", providers: [.apt(["librocksdb-dev"])]),
+        .systemLibrary(
+            name: "COpenSSL", path: "Sources/C/COpenSSL", providers: [.apt(["libssl-dev"])]),
+        .systemLibrary(name: "CZstd", path: "Sources/C/CZstd", providers: [.apt(["libzstd-dev"])]),
+        .systemLibrary(
+            name: "CNghttp2", path: "Sources/C/CNghttp2", providers: [.apt(["libnghttp2-dev"])]),
+        .systemLibrary(name: "CZlib", path: "Sources/C/CZlib", providers: [.apt(["zlib1g-dev"])]),
+        .systemLibrary(
+            name: "CUTF8Proc", path: "Sources/C/CUTF8Proc", providers: [.apt(["libutf8proc-dev"])]),
+        .systemLibrary(
+            name: "CStemmer", path: "Sources/C/CStemmer", providers: [.apt(["libstemmer-dev"])]),
+        .systemLibrary(name: "CISAL", path: "Sources/C/CISAL", providers: [.apt(["libisal-dev"])]),
+        .target(
+            name: "CLinux", dependencies: ["COpenSSL"], path: "Sources/C/CLinux",
+            linkerSettings: [.linkedLibrary("crypto")]),
+        .target(
+            name: "CChecksum", path: "Sources/C/CChecksum", linkerSettings: [.linkedLibrary("isal")]
+        ),
+        .target(name: "CHooks", path: "Sources/C/CHooks"),
+        .target(
+            name: "CSimulation", dependencies: ["CHooks", "COpenSSLShim"],
+            path: "Sources/C/CSimulation"),
+        .target(
+            name: "CSeededRandom", dependencies: ["COpenSSL"], path: "Sources/C/CSeededRandom",
+            linkerSettings: [.linkedLibrary("crypto")]),
+        .target(name: "CFuzzing", path: "Sources/C/CFuzzing"),
+        .target(name: "CThumbnail", path: "Sources/C/CThumbnail"),
+        .target(name: "CCurlShim", path: "Sources/C/CCurlShim"),
+        .target(
+            name: "CGeoIPShim", path: "Sources/C/CGeoIPShim",
+            linkerSettings: [.linkedLibrary("maxminddb"), .linkedLibrary("m")]),
+        .target(
+            name: "CRocksDBShim", dependencies: ["CRocksDB"], path: "Sources/C/CRocksDBShim",
+            cxxSettings: [.unsafeFlags(["-fno-rtti"])],
+            linkerSettings: [.linkedLibrary("rocksdb"), .linkedLibrary("stdc++")]),
+        .target(
+            name: "COpenSSLShim", dependencies: ["COpenSSL"], path: "Sources/C/COpenSSLShim",
+            linkerSettings: [.linkedLibrary("ssl"), .linkedLibrary("crypto")]),
+        .target(
+            name: "CZstdShim", dependencies: ["CZstd"], path: "Sources/C/CZstdShim",
+            linkerSettings: [.linkedLibrary("zstd")]),
+
+        // MARK: Base
+        .macro(name: "Macros", path: "Sources/Base/Macros"),
+        .target(
+            name: "OrderedStorage", dependencies: ["Primitives"],
+            path: "Sources/Base/OrderedStorage"),
+        .target(
+            name: "Primitives", dependencies: ["CChecksum", "CHooks", "CUTF8Proc", "Macros"],
+            path: "Sources/Base/Primitives"),
+        .target(name: "Telemetry", dependencies: ["Primitives"], path: "Sources/Base/Telemetry"),
+        .target(name: "Wire", dependencies: ["Primitives"], path: "Sources/Base/Wire"),
+
+        // MARK: Core
+        .target(
+            name: "APIDocuments", dependencies: ["Formats", "Primitives"],
+            path: "Sources/Core/APIDocuments"),
+        .target(
+            name: "CachePolicy", dependencies: ["Primitives", "Wire"],
+            path: "Sources/Core/CachePolicy"),
+        .target(
+            name: "Catalog",
+            dependencies: [
+                "Formats", "HTTPSyntax", "Mail", "OrderedStorage", "Placement", "Primitives",
+                "Signing", "Wire",
+            ], path: "Sources/Core/Catalog"),
+        .target(
+            name: "ChunkProtocol", dependencies: ["CISAL", "Placement", "Primitives", "Wire"],
+            path: "Sources/Core/ChunkProtocol"),
+        .target(
+            name: "Consensus", dependencies: ["Primitives", "Wire"], path: "Sources/Core/Consensus"),
+        .target(
+            name: "Delta", dependencies: ["CChecksum", "Primitives"], path: "Sources/Core/Delta"),
+        .target(
+            name: "Formats", dependencies: ["CStemmer", "Primitives"], path: "Sources/Core/Formats"),
+        .target(name: "HTTPSyntax", dependencies: ["Primitives"], path: "Sources/Core/HTTPSyntax"),
+        .target(name: "Health", dependencies: ["Primitives", "Wire"], path: "Sources/Core/Health"),
+        .target(
+            name: "Mail", dependencies: ["HTTPSyntax", "Primitives", "Telemetry"],
+            path: "Sources/Core/Mail"),
+        .target(
+            name: "OpenID", dependencies: ["Formats", "Primitives"], path: "Sources/Core/OpenID"),
+        .target(
+            name: "Placement", dependencies: ["Primitives", "Wire"], path: "Sources/Core/Placement"),
+        .target(
+            name: "Signing", dependencies: ["Formats", "Primitives", "Wire"],
+            path: "Sources/Core/Signing"),
+        .target(
+            name: "SyncPlan", dependencies: ["OrderedStorage", "Primitives", "Wire"],
+            path: "Sources/Core/SyncPlan"),
+
+        // MARK: Runtime
+        .target(
+            name: "Compression", dependencies: ["CZlib", "CZstd", "CZstdShim", "Primitives"],
+            path: "Sources/Runtime/Compression"),
+        .target(
+            name: "Cryptography",
+            dependencies: ["COpenSSL", "COpenSSLShim", "IORuntime", "Primitives", "Signing"],
+            path: "Sources/Runtime/Cryptography"),
+        .target(
+            name: "CurlMail", dependencies: ["CCurlShim", "Mail", "Primitives", "Telemetry"],
+            path: "Sources/Runtime/CurlMail"),
+        .target(
+            name: "GeoIP", dependencies: ["CGeoIPShim", "Catalog", "IORuntime", "Signing"],
+            path: "Sources/Runtime/GeoIP"),
+        .target(
+            name: "HTTPTransport",
+            dependencies: [
+                "CNghttp2", "Cryptography", "HTTPSyntax", "IORuntime", "Primitives", "Signing",
+            ], path: "Sources/Runtime/HTTPTransport"),
+        .target(
+            name: "IORuntime", dependencies: ["CLinux", "Primitives"],
+            path: "Sources/Runtime/IORuntime"),
+        .target(
+            name: "PeerTransport",
+            dependencies: ["Cryptography", "IORuntime", "Primitives", "Telemetry", "Wire"],
+            path: "Sources/Runtime/PeerTransport"),
+        .target(
+            name: "RocksStore",
+            dependencies: ["CRocksDB", "CRocksDBShim", "OrderedStorage", "Primitives"],
+            path: "Sources/Runtime/RocksStore"),
+
+        // MARK: Cluster
+        .target(
+            name: "ACME",
+            dependencies: [
+                "Catalog", "Cryptography", "Formats", "HTTPSyntax", "HTTPTransport", "IORuntime",
+                "Primitives", "Telemetry", "Wire",
+            ], path: "Sources/Cluster/ACME"),
+        .target(
+            name: "ChunkStore",
+            dependencies: [
+                "CachePolicy", "ChunkProtocol", "Formats", "Health", "IORuntime", "OrderedStorage",
+                "Primitives", "Telemetry",
+            ], path: "Sources/Cluster/ChunkStore"),
+        .target(
+            name: "ClusterClient",
+            dependencies: [
+                "CachePolicy", "Catalog", "ChunkProtocol", "Cryptography", "GeoIP", "HTTPTransport",
+                "Health", "IORuntime", "OrderedStorage", "PeerTransport", "Placement", "Primitives",
+                "Signing", "Telemetry", "Wire",
+            ], path: "Sources/Cluster/ClusterClient"),
+        .target(
+            name: "MetaNode",
+            dependencies: [
+                "ACME", "CachePolicy", "Catalog", "ChunkProtocol", "ClusterClient", "Consensus",
+                "Cryptography", "Formats", "HTTPSyntax", "HTTPTransport", "Health", "IORuntime",
+                "Mail", "OpenID", "OrderedStorage", "PeerTransport", "Placement", "Primitives",
+                "Signing", "Telemetry", "Wire",
+            ], path: "Sources/Cluster/MetaNode"),
+        .target(
+            name: "StoreNode",
+            dependencies: [
+                "Catalog", "ChunkProtocol", "ChunkStore", "ClusterClient", "Health", "IORuntime",
+                "PeerTransport", "Placement", "Primitives", "Telemetry", "Wire",
+            ], path: "Sources/Cluster/StoreNode"),
+
+        // MARK: Web
+        // The target's path includes `app`, so that SwiftPM notices added and removed files.
+        .target(
+            name: "WebApp", path: "Sources/Web", exclude: ["app", "Plugin", "README.md"],
+            plugins: ["BundleWebApp"]),
+        .plugin(
+            name: "BundleWebApp", capability: .buildTool(), path: "Sources/Web/Plugin",
+            exclude: ["bundle"]),
+
+        // MARK: Edge
+        .target(
+            name: "CacheNode",
+            dependencies: [
+                "CachePolicy", "Catalog", "ClusterClient", "Cryptography", "EdgeNode", "FilesAPI",
+                "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "IORuntime", "ObjectAccess",
+                "Primitives", "SignedURLs", "Signing", "Telemetry", "Wire",
+            ], path: "Sources/Edge/CacheNode"),
+        .target(
+            name: "DriveAccess",
+            dependencies: [
+                "CachePolicy", "Catalog", "ClusterClient", "Cryptography", "Formats", "IORuntime",
+                "ObjectAccess", "Primitives", "Telemetry", "Wire",
+            ], path: "Sources/Edge/DriveAccess"),
+        .target(
+            name: "EdgeNode",
+            dependencies: [
+                "Catalog", "ClusterClient", "Cryptography", "DriveAccess", "FilesAPI", "Gateway",
+                "HTTPSyntax", "HTTPTransport", "IORuntime", "NextcloudAPI", "ObjectAccess",
+                "PeerTransport", "Primitives", "S3API", "SignedURLs", "Signing", "Telemetry",
+                "WebDAV", "WebUI", "Wire",
+            ], path: "Sources/Edge/EdgeNode"),
+        .target(
+            name: "FilesAPI",
+            dependencies: [
+                "APIDocuments", "Catalog", "ClusterClient", "Compression", "Cryptography", "Delta",
+                "DriveAccess", "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "Health",
+                "IORuntime", "ObjectAccess", "Placement", "Primitives", "Signing", "WebApp", "Wire",
+            ], path: "Sources/Edge/FilesAPI"),
+        .target(
+            name: "Gateway",
+            dependencies: [
+                "CachePolicy", "Catalog", "ClusterClient", "Compression", "Cryptography",
+                "DriveAccess", "Formats", "HTTPSyntax", "HTTPTransport", "IORuntime",
+                "ObjectAccess", "Primitives", "Signing", "Telemetry", "Wire",
+            ], path: "Sources/Edge/Gateway"),
+        .target(
+            name: "NextcloudAPI",
+            dependencies: [
+                "Catalog", "ClusterClient", "Compression", "Cryptography", "DriveAccess", "Formats",
+                "Gateway", "HTTPSyntax", "HTTPTransport", "IORuntime", "ObjectAccess", "Primitives",
+                "Signing", "Telemetry", "WebApp", "WebDAV",
+            ], path: "Sources/Edge/NextcloudAPI"),
+        .target(
+            name: "ObjectAccess",
+            dependencies: [
+                "CachePolicy", "Catalog", "ChunkProtocol", "ClusterClient", "Compression",
+                "Cryptography", "IORuntime", "PeerTransport", "Placement", "Primitives",
+                "Telemetry", "Wire",
+            ], path: "Sources/Edge/ObjectAccess"),
+        .target(
+            name: "S3API",
+            dependencies: [
+                "Catalog", "Cryptography", "DriveAccess", "Formats", "Gateway", "HTTPSyntax",
+                "HTTPTransport", "IORuntime", "ObjectAccess", "Primitives", "Signing", "Wire",
+            ], path: "Sources/Edge/S3API"),
+        .target(
+            name: "SignedURLs",
+            dependencies: [
+                "Catalog", "ClusterClient", "Cryptography", "Formats", "Gateway", "HTTPSyntax",
+                "HTTPTransport", "IORuntime", "ObjectAccess", "Primitives", "Signing",
+            ], path: "Sources/Edge/SignedURLs"),
+        .target(
+            name: "WebDAV",
+            dependencies: [
+                "Catalog", "Cryptography", "DriveAccess", "Formats", "Gateway", "HTTPSyntax",
+                "HTTPTransport", "IORuntime", "ObjectAccess", "Primitives", "SyncPlan",
+            ], path: "Sources/Edge/WebDAV"),
+        .target(
+            name: "WebUI",
+            dependencies: [
+                "Catalog", "ClusterClient", "Compression", "Cryptography", "DriveAccess", "Formats",
+                "Gateway", "HTTPSyntax", "HTTPTransport", "IORuntime", "ObjectAccess", "Primitives",
+                "WebApp",
+            ], path: "Sources/Edge/WebUI"),
+
+        // MARK: Client
+        .target(
+            name: "FileClient",
+            dependencies: [
+                "APIDocuments", "Compression", "Cryptography", "Delta", "Formats", "HTTPSyntax",
+                "HTTPTransport", "Health", "IORuntime", "Primitives", "Signing", "Telemetry",
+            ], path: "Sources/Client/FileClient"),
+        .target(
+            name: "SyncAgent",
+            dependencies: [
+                "Cryptography", "FileClient", "Formats", "IORuntime", "OrderedStorage",
+                "Primitives", "SyncPlan",
+            ], path: "Sources/Client/SyncAgent"),
+
+        // MARK: Programs
+        .target(
+            name: "Backup",
+            dependencies: [
+                "Catalog", "ChunkProtocol", "ClusterClient", "Compression", "Cryptography",
+                "DriveAccess", "FileClient", "Formats", "HTTPSyntax", "HTTPTransport", "Health",
+                "IORuntime", "MetaNode", "ObjectAccess", "OrderedStorage", "PeerTransport",
+                "Placement", "Primitives", "Signing", "Telemetry", "Wire",
+            ], path: "Sources/Programs/Backup"),
+        .target(
+            name: "Export",
+            dependencies: [
+                "Backup", "Catalog", "ChunkProtocol", "ChunkStore", "Consensus", "Cryptography",
+                "IORuntime", "MetaNode", "OrderedStorage", "Placement", "Primitives", "Wire",
+            ], path: "Sources/Programs/Export"),
+        .target(
+            name: "Node",
+            dependencies: [
+                "ACME", "Backup", "CacheNode", "CachePolicy", "Catalog", "ChunkProtocol",
+                "ChunkStore", "ClusterClient", "Consensus", "Cryptography", "DriveAccess",
+                "EdgeNode", "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "Health",
+                "IORuntime", "Mail", "MetaNode", "ObjectAccess", "OrderedStorage", "PeerTransport",
+                "Placement", "Primitives", "Settings", "Signing", "StoreNode", "Telemetry", "Wire",
+            ], path: "Sources/Programs/Node"),
+        .target(
+            name: "Settings",
+            dependencies: [
+                "FileClient", "Formats", "HTTPTransport", "IORuntime", "Primitives", "Telemetry",
+            ], path: "Sources/Programs/Settings"),
+        .executableTarget(
+            name: "holdfast",
+            dependencies: [
+                "APIDocuments", "Backup", "CThumbnail", "Catalog", "ChunkStore", "ClusterClient",
+                "Cryptography", "CurlMail", "DriveAccess", "EdgeNode", "Export", "FileClient",
+                "Formats", "Gateway", "HTTPTransport", "Health", "IORuntime", "Node",
+                "OrderedStorage", "Placement", "Primitives", "RocksStore", "Settings", "Signing",
+                "StoreNode", "SyncAgent", "SyncPlan", "Telemetry",
+            ], path: "Sources/Programs/holdfast", plugins: ["RecordCommit"]),
+        .plugin(
+            name: "RecordCommit", capability: .buildTool(), path: "ops/packaging/RecordCommit",
+            exclude: ["record-commit"]),
+
+        // MARK: Testing
+        .target(
+            name: "APITesting",
+            dependencies: [
+                "Cryptography", "Formats", "HTTPSyntax", "HTTPTransport", "IORuntime", "Primitives",
+                "Signing",
+            ], path: "Sources/Testing/APITesting"),
+        .target(
+            name: "ChaosKit",
+            dependencies: [
+                "APITesting", "ChunkProtocol", "FileClient", "Formats", "HTTPSyntax",
+                "HTTPTransport", "Health", "IORuntime", "Linearizability", "Primitives",
+                "Telemetry",
+            ], path: "Sources/Testing/ChaosKit"),
+        .target(
+            name: "RaftSimulation", dependencies: ["Consensus", "Primitives"],
+            path: "Sources/Testing/RaftSimulation"),
+        .target(
+            name: "Linearizability", dependencies: ["Formats", "Primitives"],
+            path: "Sources/Testing/Linearizability"),
+        .target(
+            name: "SimulatedRuntime",
+            dependencies: [
+                "CHooks", "CSimulation", "Cryptography", "IORuntime", "OrderedStorage",
+                "Primitives",
+            ], path: "Sources/Testing/SimulatedRuntime"),
+        .target(
+            name: "Simulation",
+            dependencies: [
+                "APITesting", "CSeededRandom", "CacheNode", "Catalog", "ChunkProtocol",
+                "ChunkStore", "ClusterClient", "Consensus", "Cryptography", "EdgeNode",
+                "FileClient", "HTTPTransport", "Health", "IORuntime", "Linearizability", "Mail",
+                "MetaNode", "Node", "ObjectAccess", "OrderedStorage", "Placement", "Primitives",
+                "Settings", "Signing", "SimulatedRuntime", "StoreNode", "Telemetry", "Wire",
+            ], path: "Sources/Testing/Simulation"),
+        .target(
+            name: "Workloads",
+            dependencies: [
+                "APIDocuments", "APITesting", "Backup", "Catalog", "ClusterClient", "Cryptography",
+                "Export", "FileClient", "Formats", "HTTPSyntax", "Health", "IORuntime", "MetaNode",
+                "Node", "ObjectAccess", "Primitives", "SimulatedRuntime", "Simulation", "SyncAgent",
+                "Telemetry",
+            ], path: "Sources/Testing/Workloads"),
+        .executableTarget(
+            name: "holdfast-bench",
+            dependencies: [
+                "Catalog", "ClusterClient", "Formats", "IORuntime", "Node", "Placement",
+                "Primitives", "Settings",
+            ], path: "Sources/Testing/holdfast-bench"),
+        .executableTarget(
+            name: "holdfast-chaos",
+            dependencies: ["ChaosKit", "IORuntime", "Linearizability", "Primitives", "Settings"],
+            path: "Sources/Testing/holdfast-chaos"),
+        .executableTarget(
+            name: "holdfast-fuzz",
+            dependencies: [
+                "APITesting", "Backup", "CFuzzing", "CachePolicy", "Catalog", "ChunkProtocol",
+                "ChunkStore", "ClusterClient", "Compression", "Consensus", "Cryptography", "Delta",
+                "FileClient", "FilesAPI", "Formats", "HTTPSyntax", "HTTPTransport", "Health",
+                "IORuntime", "MetaNode", "NextcloudAPI", "Node", "ObjectAccess", "OpenID",
+                "OrderedStorage", "PeerTransport", "Placement", "Primitives", "S3API", "Settings",
+                "Signing", "SimulatedRuntime", "Simulation", "StoreNode", "SyncAgent", "SyncPlan",
+                "Telemetry", "WebDAV", "Wire", "Workloads",
+            ], path: "Sources/Testing/holdfast-fuzz"),
+        .executableTarget(
+            name: "holdfast-simulate",
+            dependencies: [
+                "IORuntime", "Primitives", "RaftSimulation", "Settings", "SimulatedRuntime",
+                "Simulation", "Workloads",
+            ], path: "Sources/Testing/holdfast-simulate"),
+
+        // MARK: Test support
+        .target(
+            name: "CatalogSupport", dependencies: ["Catalog", "OrderedStorage", "Primitives"],
+            path: "Tests/Support/CatalogSupport"),
+        .target(
+            name: "SimulatedAPI",
+            dependencies: [
+                "APITesting", "Catalog", "ClusterClient", "Cryptography", "DriveAccess", "Formats",
+                "HTTPSyntax", "HTTPTransport", "IORuntime", "MetaNode", "Node", "ObjectAccess",
+                "Primitives", "Signing", "SimulatedRuntime", "Simulation", "TestSupport", "Wire",
+            ], path: "Tests/Support/SimulatedAPI"),
+        .target(
+            name: "Exploration",
+            dependencies: [
+                "Catalog", "ClusterClient", "Consensus", "IORuntime", "Node", "Primitives",
+                "RaftSimulation",
+            ], path: "Tests/Support/Exploration"),
+        .target(
+            name: "MemoryIO", dependencies: ["IORuntime", "Primitives"],
+            path: "Tests/Support/MemoryIO"),
+        .target(
+            name: "StoreContract", dependencies: ["OrderedStorage", "Primitives"],
+            path: "Tests/Support/StoreContract"),
+        .target(name: "TestSupport", path: "Tests/Support/TestSupport"),
+
+        // MARK: Tests
+        .testTarget(
+            name: "OrderedStorageTests",
+            dependencies: ["OrderedStorage", "Primitives", "StoreContract"],
+            path: "Tests/Base/OrderedStorageTests"),
+        .testTarget(
+            name: "PrimitivesTests", dependencies: ["Primitives"],
+            path: "Tests/Base/PrimitivesTests"),
+        .testTarget(
+            name: "TelemetryTests", dependencies: ["Primitives", "Telemetry"],
+            path: "Tests/Base/TelemetryTests"),
+        .testTarget(
+            name: "WireTests", dependencies: ["Primitives", "Wire"], path: "Tests/Base/WireTests"),
+        .testTarget(
+            name: "APIDocumentsTests", dependencies: ["APIDocuments", "Formats", "TestSupport"],
+            path: "Tests/Core/APIDocumentsTests"),
+        .testTarget(
+            name: "CachePolicyTests", dependencies: ["CachePolicy", "Primitives", "Wire"],
+            path: "Tests/Core/CachePolicyTests"),
+        .testTarget(
+            name: "CatalogTests",
+            dependencies: [
+                "Catalog", "CatalogSupport", "ClusterClient", "Formats", "OrderedStorage",
+                "PeerTransport", "Placement", "Primitives", "Signing", "TestSupport", "Wire",
+            ], path: "Tests/Core/CatalogTests", resources: [.copy("Recordings")]),
+        .testTarget(
+            name: "ChunkProtocolTests",
+            dependencies: ["ChunkProtocol", "Placement", "Primitives", "Wire"],
+            path: "Tests/Core/ChunkProtocolTests"),
+        .testTarget(
+            name: "ConsensusTests",
+            dependencies: ["Consensus", "Primitives", "RaftSimulation", "TestSupport", "Wire"],
+            path: "Tests/Core/ConsensusTests", resources: [.copy("Scripts")]),
+        .testTarget(
+            name: "DeltaTests", dependencies: ["Cryptography", "Delta", "Primitives"],
+            path: "Tests/Core/DeltaTests"),
+        .testTarget(
+            name: "FormatsTests", dependencies: ["Formats", "Primitives"],
+            path: "Tests/Core/FormatsTests"),
+        .testTarget(
+            name: "HTTPSyntaxTests", dependencies: ["HTTPSyntax", "Primitives"],
+            path: "Tests/Core/HTTPSyntaxTests"),
+        .testTarget(
+            name: "HealthTests", dependencies: ["Health", "Primitives", "Wire"],
+            path: "Tests/Core/HealthTests"),
+        .testTarget(
+            name: "MailTests", dependencies: ["Mail", "Primitives"], path: "Tests/Core/MailTests"),
+        .testTarget(
+            name: "OpenIDTests", dependencies: ["Cryptography", "Formats", "OpenID", "Primitives"],
+            path: "Tests/Core/OpenIDTests"),
+        .testTarget(
+            name: "PlacementTests", dependencies: ["Placement", "Primitives", "Wire"],
+            path: "Tests/Core/PlacementTests"),
+        .testTarget(
+            name: "SigningTests", dependencies: ["Cryptography", "Primitives", "Signing", "Wire"],
+            path: "Tests/Core/SigningTests"),
+        .testTarget(
+            name: "SyncPlanTests",
+            dependencies: ["OrderedStorage", "Primitives", "SyncPlan", "TestSupport"],
+            path: "Tests/Core/SyncPlanTests"),
+        .testTarget(
+            name: "CompressionTests", dependencies: ["Compression", "Primitives"],
+            path: "Tests/Runtime/CompressionTests"),
+        .testTarget(
+            name: "CryptographyTests",
+            dependencies: ["Cryptography", "IORuntime", "MemoryIO", "Primitives"],
+            path: "Tests/Runtime/CryptographyTests"),
+        .testTarget(
+            name: "HTTPTransportTests",
+            dependencies: [
+                "CNghttp2", "Cryptography", "HTTPSyntax", "HTTPTransport", "IORuntime", "MemoryIO",
+                "Primitives", "Signing", "SimulatedRuntime",
+            ], path: "Tests/Runtime/HTTPTransportTests"),
+        .testTarget(
+            name: "IORuntimeTests", dependencies: ["CLinux", "IORuntime", "Primitives"],
+            path: "Tests/Runtime/IORuntimeTests"),
+        .testTarget(
+            name: "PeerTransportTests",
+            dependencies: [
+                "Cryptography", "IORuntime", "PeerTransport", "Primitives", "SimulatedRuntime",
+                "Telemetry", "Wire",
+            ], path: "Tests/Runtime/PeerTransportTests"),
+        .testTarget(
+            name: "RocksStoreTests",
+            dependencies: ["OrderedStorage", "Primitives", "RocksStore", "StoreContract"],
+            path: "Tests/Runtime/RocksStoreTests"),
+        .testTarget(
+            name: "ChunkStoreTests",
+            dependencies: [
+                "Catalog", "ChunkProtocol", "ChunkStore", "Health", "IORuntime", "OrderedStorage",
+                "PeerTransport", "Placement", "Primitives", "RocksStore", "SimulatedRuntime",
+                "StoreNode", "Telemetry", "Wire",
+            ], path: "Tests/Cluster/ChunkStoreTests"),
+        .testTarget(
+            name: "ClusterClientTests",
+            dependencies: [
+                "CachePolicy", "Catalog", "CatalogSupport", "ChunkProtocol", "ClusterClient",
+                "IORuntime", "OrderedStorage", "PeerTransport", "Placement", "Primitives",
+                "Signing", "SimulatedRuntime", "Telemetry", "TestSupport", "Wire",
+            ], path: "Tests/Cluster/ClusterClientTests"),
+        .testTarget(
+            name: "MetaNodeTests",
+            dependencies: [
+                "Catalog", "CatalogSupport", "ChunkProtocol", "ClusterClient", "Consensus",
+                "Cryptography", "Health", "IORuntime", "MetaNode", "OrderedStorage",
+                "PeerTransport", "Placement", "Primitives", "SimulatedRuntime", "Telemetry",
+                "TestSupport", "Wire",
+            ], path: "Tests/Cluster/MetaNodeTests"),
+        .testTarget(
+            name: "CacheNodeTests",
+            dependencies: [
+                "CacheNode", "Catalog", "ClusterClient", "Cryptography", "EdgeNode", "Formats",
+                "Gateway", "HTTPSyntax", "HTTPTransport", "IORuntime", "Node", "ObjectAccess",
+                "Primitives", "Signing", "SimulatedAPI", "SimulatedRuntime", "Simulation",
+                "Telemetry", "TestSupport", "Wire",
+            ], path: "Tests/Edge/CacheNodeTests"),
+        .testTarget(
+            name: "DriveAccessTests", dependencies: ["Catalog", "DriveAccess"],
+            path: "Tests/Edge/DriveAccessTests"),
+        .testTarget(
+            name: "EdgeNodeTests",
+            dependencies: [
+                "Catalog", "ClusterClient", "EdgeNode", "FilesAPI", "Formats", "Gateway",
+                "HTTPSyntax", "HTTPTransport", "IORuntime", "NextcloudAPI", "Node", "Primitives",
+                "SignedURLs", "Signing", "SimulatedAPI", "SimulatedRuntime", "Simulation",
+                "TestSupport", "WebDAV", "WebUI", "Wire",
+            ], path: "Tests/Edge/EdgeNodeTests"),
+        .testTarget(
+            name: "FilesAPITests",
+            dependencies: [
+                "APIDocuments", "Backup", "CacheNode", "Catalog", "ClusterClient", "Compression",
+                "Cryptography", "Delta", "DriveAccess", "EdgeNode", "FileClient", "FilesAPI",
+                "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "Health", "IORuntime", "Mail",
+                "MetaNode", "Node", "ObjectAccess", "OrderedStorage", "Primitives", "Signing",
+                "SimulatedAPI", "SimulatedRuntime", "Simulation", "Telemetry", "TestSupport",
+                "Wire",
+            ], path: "Tests/Edge/FilesAPITests"),
+        .testTarget(
+            name: "GatewayTests",
+            dependencies: [
+                "Catalog", "Cryptography", "Gateway", "HTTPSyntax", "IORuntime", "Primitives",
+                "Signing",
+            ], path: "Tests/Edge/GatewayTests"),
+        .testTarget(
+            name: "NextcloudAPITests",
+            dependencies: [
+                "Catalog", "ClusterClient", "Cryptography", "Formats", "HTTPSyntax", "IORuntime",
+                "MetaNode", "NextcloudAPI", "Node", "Primitives", "Signing", "SimulatedAPI",
+                "SimulatedRuntime", "Simulation", "TestSupport", "WebDAV", "Wire",
+            ], path: "Tests/Edge/NextcloudAPITests"),
+        .testTarget(
+            name: "ObjectAccessTests",
+            dependencies: [
+                "CachePolicy", "Catalog", "CatalogSupport", "ChunkProtocol", "ClusterClient",
+                "Compression", "Cryptography", "IORuntime", "ObjectAccess", "OrderedStorage",
+                "PeerTransport", "Placement", "Primitives", "SimulatedRuntime", "Telemetry",
+                "TestSupport", "Wire",
+            ], path: "Tests/Edge/ObjectAccessTests"),
+        .testTarget(
+            name: "S3APITests",
+            dependencies: [
+                "Catalog", "ClusterClient", "Cryptography", "EdgeNode", "Formats", "Gateway",
+                "HTTPSyntax", "HTTPTransport", "Health", "IORuntime", "Node", "ObjectAccess",
+                "Primitives", "S3API", "Signing", "SimulatedAPI", "SimulatedRuntime", "Simulation",
+                "TestSupport", "Wire",
+            ], path: "Tests/Edge/S3APITests"),
+        .testTarget(
+            name: "SignedURLsTests",
+            dependencies: [
+                "Catalog", "ClusterClient", "Formats", "Gateway", "HTTPSyntax", "IORuntime",
+                "ObjectAccess", "Primitives", "SignedURLs", "Signing", "SimulatedRuntime",
+            ], path: "Tests/Edge/SignedURLsTests"),
+        .testTarget(
+            name: "WebDAVTests",
+            dependencies: [
+                "Catalog", "ClusterClient", "DriveAccess", "Formats", "HTTPSyntax", "Node",
+                "Primitives", "SimulatedAPI", "SimulatedRuntime", "Simulation", "StoreNode",
+                "Telemetry", "TestSupport", "WebDAV",
+            ], path: "Tests/Edge/WebDAVTests"),
+        .testTarget(
+            name: "FileClientTests",
+            dependencies: [
+                "APIDocuments", "Backup", "Cryptography", "FileClient", "Formats", "HTTPSyntax",
+                "HTTPTransport", "Health", "IORuntime", "Primitives", "Signing", "SimulatedRuntime",
+                "Telemetry",
+            ], path: "Tests/Client/FileClientTests"),
+        .testTarget(
+            name: "BackupTests",
+            dependencies: [
+                "Backup", "Catalog", "ChunkProtocol", "ChunkStore", "ClusterClient", "Cryptography",
+                "Health", "IORuntime", "MetaNode", "Node", "OrderedStorage", "Placement",
+                "Primitives", "SimulatedAPI", "SimulatedRuntime", "Simulation", "StoreNode",
+                "Telemetry", "TestSupport", "Wire",
+            ], path: "Tests/Programs/BackupTests"),
+        .testTarget(
+            name: "ClusterTests",
+            dependencies: [
+                "APITesting", "ChaosKit", "FileClient", "HTTPSyntax", "HTTPTransport", "Health",
+                "IORuntime", "Linearizability", "Primitives", "TestSupport", "holdfast",
+            ], path: "Tests/Programs/ClusterTests"),
+        .testTarget(
+            name: "ExportTests",
+            dependencies: [
+                "Catalog", "ChunkStore", "ClusterClient", "Consensus", "Cryptography", "Export",
+                "Formats", "IORuntime", "MetaNode", "Node", "OrderedStorage", "Placement",
+                "Primitives", "SimulatedAPI", "SimulatedRuntime", "Simulation", "TestSupport",
+                "Wire",
+            ], path: "Tests/Programs/ExportTests"),
+        .testTarget(
+            name: "NodeTests",
+            dependencies: [
+                "Catalog", "ClusterClient", "Cryptography", "EdgeNode", "Gateway", "HTTPTransport",
+                "IORuntime", "MetaNode", "Node", "ObjectAccess", "PeerTransport", "Placement",
+                "Primitives", "Settings", "Signing", "SimulatedRuntime", "Simulation", "StoreNode",
+                "Telemetry", "TestSupport",
+            ], path: "Tests/Programs/NodeTests"),
+        .testTarget(
+            name: "SettingsTests",
+            dependencies: [
+                "FileClient", "IORuntime", "Primitives", "Settings", "SimulatedRuntime",
+                "Telemetry",
+            ], path: "Tests/Programs/SettingsTests"),
+        .testTarget(
+            name: "ExplorationTests",
+            dependencies: ["Exploration", "Primitives", "SimulatedRuntime", "TestSupport"],
+            path: "Tests/Testing/ExplorationTests"),
+        .testTarget(
+            name: "EtcdComparisonTests",
+            dependencies: [
+                "Consensus", "Primitives", "RaftSimulation", "SimulatedRuntime", "TestSupport",
+            ], path: "Tests/Testing/EtcdComparisonTests", resources: [.copy("driver.go")]),
+        .testTarget(
+            name: "SimulatedRuntimeTests",
+            dependencies: [
+                "Cryptography", "IORuntime", "OrderedStorage", "Primitives", "SimulatedRuntime",
+                "StoreContract",
+            ], path: "Tests/Testing/SimulatedRuntimeTests"),
+        .testTarget(
+            name: "SimulationTests",
+            dependencies: [
+                "CacheNode", "Catalog", "CatalogSupport", "ChunkProtocol", "ChunkStore",
+                "ClusterClient", "Consensus", "Cryptography", "DriveAccess", "EdgeNode",
+                "FileClient", "Formats", "HTTPSyntax", "Health", "IORuntime", "Linearizability",
+                "MetaNode", "Node", "ObjectAccess", "OrderedStorage", "PeerTransport", "Placement",
+                "Primitives", "SimulatedAPI", "SimulatedRuntime", "Simulation", "StoreNode",
+                "Telemetry", "TestSupport", "Wire",
+            ], path: "Tests/Testing/SimulationTests"),
+        .testTarget(
+            name: "WorkloadsTests",
+            dependencies: [
+                "APITesting", "Catalog", "FileClient", "Formats", "IORuntime", "MetaNode",
+                "ObjectAccess", "Primitives", "SimulatedRuntime", "Simulation", "StoreNode",
+                "SyncAgent", "Telemetry", "TestSupport", "Workloads",
+            ], path: "Tests/Testing/WorkloadsTests"),
+        .testTarget(
+            name: "TidyTests", dependencies: ["TestSupport"], path: "Tests/Tidy",
+            resources: [.copy("banned-terms.txt")]),
+    ],
+    cxxLanguageStandard: .cxx17
+)
+
+// MARK: - Compiler settings
+
+// `ops/design/builds.md` has the reasons for these, and what they cost.
+
+let commonSettings: [SwiftSetting] = [
     .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
@@ -15,365 +679,105 @@ let swiftSettings: [SwiftSetting] = [
     .unsafeFlags(["-Xllvm", "-dse-memoryssa-scanlimit=0"]),
 ]
 
-/// The targets to build. `ops/setup/build` sets this variable, because SwiftPM builds either one
-/// product or all, and always every test target.
-let selected = Context.environment["HOLDFAST_TARGETS"]?.split(separator: ",").map(String.init)
-
-/// Whether this is a quick build rather than a full one. See `ops/design/builds.md`.
-let isQuick = Context.environment["HOLDFAST_BUILD"] == "quick"
-
-/// The modules that a quick build optimizes: those that handle each byte, or each simulated step.
+/// The modules that even a debug build optimizes: they handle each byte, or each simulated step.
 let hotModules: Set = [
-    "ChunkProtocol", "Compression", "Consensus", "Cryptography", "Delta", "Formats", "HTTPSyntax",
-    "HTTPTransport", "IORuntime", "Linearizability", "OrderedStorage", "PeerTransport", "Placement",
-    "Primitives", "RaftSimulation", "RocksStore", "Signing", "SimulatedRuntime", "Wire",
+    "ChunkProtocol", "Compression", "Consensus", "Cryptography", "Delta", "Exploration", "Formats",
+    "HTTPSyntax", "HTTPTransport", "IORuntime", "Linearizability", "OrderedStorage",
+    "PeerTransport", "Placement", "Primitives", "RaftSimulation", "RocksStore", "Signing",
+    "SimulatedRuntime", "Wire",
 ]
 
-/// Returns the compiler's settings for the target at `path`.
-func settings(_ path: String, name: String) -> [SwiftSetting] {
-    if isQuick && !hotModules.contains(name) {
-        // An edit recompiles only the files that it affects. Each batch of files expands the
-        // module's macros again, so batches are large.
-        let flags = [
-            "-Onone", "-no-whole-module-optimization", "-incremental", "-enable-batch-mode",
-            "-driver-batch-size-limit", "500",
+/// Returns the compiler's flags for a target in a debug build.
+func debugFlags(of target: Target) -> [String] {
+    // SwiftPM puts `-g` after these flags, so only an option of the frontend can override it.
+    let flags = ["-Xfrontend", "-gnone"]
+    if hotModules.contains(target.name) {
+        return flags + [
+            "-O", "-whole-module-optimization", "-disable-batch-mode", "-enable-default-cmo",
+            "-num-threads", "\(ProcessInfo.processInfo.activeProcessorCount)",
         ]
-        return swiftSettings + [.define("QUICK_BUILD"), .unsafeFlags(flags)]
     }
-    if name == "Exploration" { return swiftSettings }
-    // Other tests and command lines spend their time in the modules that they call.
-    let isThin = path.hasPrefix("Tests/") || name.hasPrefix("holdfast") && name != "holdfast-bench"
-    return swiftSettings + (isThin ? [.unsafeFlags(["-Onone"])] : [])
+    // Each batch of files expands all macros of its module again, so use few batches. Test targets
+    // need only one, because they compile side by side.
+    return flags + ["-driver-batch-size-limit", "500"]
+        + (target.isTest ? ["-driver-batch-count", "1"] : [])
 }
 
-/// Parses a list of module names that are separated by white space.
-func targets(_ names: String) -> [Target.Dependency] {
-    names.split(whereSeparator: \.isWhitespace).map { .byName(name: String($0)) }
+/// Returns the compiler's flags for a target in a release build.
+func releaseFlags(of target: Target) -> [String] {
+    // Tests and command lines spend their time in the modules that they call.
+    let isTestCode = target.path?.hasPrefix("Tests/") == true && !hotModules.contains(target.name)
+    let isCommandLine = target.type == .executable && target.name != "holdfast-bench"
+    return isTestCode || isCommandLine ? ["-Onone"] : []
 }
 
-let testData = [
-    "CatalogTests": ["Recordings"], "ConsensusTests": ["Scripts"],
-    "EtcdComparisonTests": ["driver.go"], "TidyTests": ["banned-terms.txt"],
-]
-
-/// Returns the tests, program or library at `path`, as its name implies.
-func target(_ path: String, _ imports: String) -> Target {
-    let name = path == "Tests/Tidy" ? "TidyTests" : String(path.split(separator: "/").last ?? "")
-    if name.hasSuffix("Tests") {
-        return .testTarget(
-            name: name, dependencies: targets(imports), path: path,
-            resources: testData[name, default: []].map { .copy($0) },
-            swiftSettings: settings(path, name: name))
+for target in package.targets where [.regular, .executable, .test].contains(target.type) {
+    if target.path?.hasPrefix("Sources/C/") == true {
+        target.cSettings = [.unsafeFlags(["-O2"])]
+    } else {
+        target.swiftSettings =
+            commonSettings + [
+                .unsafeFlags(debugFlags(of: target), .when(configuration: .debug)),
+                .unsafeFlags(releaseFlags(of: target), .when(configuration: .release)),
+            ]
     }
-    if name.hasPrefix("holdfast") {
-        return .executableTarget(
-            name: name, dependencies: targets(imports), path: path,
-            swiftSettings: settings(path, name: name),
-            plugins: name == "holdfast" ? [.plugin(name: "RecordCommit")] : [])
-    }
-    return .target(
-        name: name, dependencies: targets(imports), path: path,
-        swiftSettings: settings(path, name: name))
 }
 
-/// The toolchain's own swift-syntax libraries. They are found from the library that runs this
-/// manifest, because the `swiftc` on the path may be a wrapper.
-let syntaxLibraries: String = {
+// MARK: - Macros
+
+/// Returns the folder with the toolchain's own swift-syntax libraries, or `nil` if it has none.
+///
+/// It is found from the library that runs this manifest, because the `swiftc` on the path may be a
+/// wrapper.
+func findSwiftSyntax() -> String? {
     let maps = FileHandle(forReadingAtPath: "/proc/self/maps")?.readDataToEndOfFile() ?? Data()
-    let root = String(decoding: maps, as: UTF8.self).firstMatch(of: #/ (/.*)/pm/ManifestAPI//#)?.1
-    let library = "\(root ?? "")/host/SwiftCompilerPluginMessageHandling.swiftmodule"
-    guard let root, FileManager.default.fileExists(atPath: library) else {
-        print("error: this toolchain lacks swift-syntax in lib/swift/host; install swift.org's")
-        exit(1)
+    let match = String(decoding: maps, as: UTF8.self).firstMatch(of: #/ (/.*)/pm/ManifestAPI//#)
+    guard let folder = match.map({ "\($0.1)/host" }) else { return nil }
+    let module = "\(folder)/SwiftCompilerPluginMessageHandling.swiftmodule"
+    return FileManager.default.fileExists(atPath: module) ? folder : nil
+}
+
+for macros in package.targets where macros.type == .macro {
+    if let folder = findSwiftSyntax() {
+        macros.exclude = ["Unsupported"]
+        macros.swiftSettings = [.unsafeFlags(["-I", folder, "-Onone"])]
+        macros.linkerSettings = [.unsafeFlags(["-L", folder, "-Xlinker", "-rpath=\(folder)"])]
+    } else {
+        // Fail the build rather than the manifest, so that an editor can still show the code.
+        macros.path = "Sources/Base/Macros/Unsupported"
     }
-    return "\(root)/host"
-}()
-
-func system(_ name: String, apt: String) -> Target {
-    .systemLibrary(name: name, path: "Sources/C/\(name)", providers: [.apt([apt])])
 }
 
-func shim(_ name: String, _ imports: String = "", links: [String] = []) -> Target {
-    .target(
-        name: name, dependencies: targets(imports), path: "Sources/C/\(name)",
-        cxxSettings: [.unsafeFlags(["-fno-rtti"])],
-        linkerSettings: links.map { .linkedLibrary($0) })
-}
+// MARK: - Indirect dependencies
 
-let special: [Target] = [
-    system("CRocksDB", apt: "librocksdb-dev"),
-    system("COpenSSL", apt: "libssl-dev"),
-    system("CZstd", apt: "libzstd-dev"),
-    system("CNghttp2", apt: "libnghttp2-dev"),
-    system("CZlib", apt: "zlib1g-dev"),
-    system("CUTF8Proc", apt: "libutf8proc-dev"),
-    system("CStemmer", apt: "libstemmer-dev"),
-    system("CISAL", apt: "libisal-dev"),
-    shim("CLinux", "COpenSSL", links: ["crypto"]),
-    shim("CChecksum", links: ["isal"]),
-    shim("CHooks"),
-    shim("CSimulation", "CHooks COpenSSLShim"),
-    shim("CSeededRandom", "COpenSSL", links: ["crypto"]),
-    shim("CFuzzing"),
-    shim("CThumbnail"),
-    shim("CCurlShim"),
-    shim("CGeoIPShim", links: ["maxminddb", "m"]),
-    shim("CRocksDBShim", "CRocksDB", links: ["rocksdb", "stdc++"]),
-    shim("COpenSSLShim", "COpenSSL", links: ["ssl", "crypto"]),
-    shim("CZstdShim", "CZstd", links: ["zstd"]),
+let targetsByName = Dictionary(uniqueKeysWithValues: package.targets.map { ($0.name, $0) })
 
-    .plugin(
-        name: "RecordCommit", capability: .buildTool(), path: "ops/packaging/RecordCommit",
-        exclude: ["record-commit"]),
-
-    // The target's path includes `app`, so that SwiftPM notices when files are added or removed.
-    .target(
-        name: "WebApp", path: "Sources/Web", exclude: ["app", "Plugin", "README.md"],
-        swiftSettings: swiftSettings, plugins: ["BundleWebApp"]),
-    .plugin(
-        name: "BundleWebApp", capability: .buildTool(), path: "Sources/Web/Plugin",
-        exclude: ["bundle"]),
-
-    .macro(
-        name: "Macros", path: "Sources/Base/Macros",
-        swiftSettings: [.unsafeFlags(["-I", syntaxLibraries, "-Onone"])],
-        linkerSettings: [
-            .unsafeFlags(["-L", syntaxLibraries, "-Xlinker", "-rpath=\(syntaxLibraries)"])
-        ]),
-]
-
-/// The other targets. Each path is followed by the modules that the target imports.
-let table = """
-    Sources/Base/OrderedStorage: Primitives
-    Sources/Base/Primitives: CChecksum CHooks CUTF8Proc Macros
-    Sources/Base/Telemetry: Primitives
-    Sources/Base/Wire: Primitives
-
-    Sources/Core/APIDocuments: Formats Primitives
-    Sources/Core/CachePolicy: Primitives Wire
-    Sources/Core/Catalog: Formats HTTPSyntax Mail OrderedStorage Placement Primitives Signing Wire
-    Sources/Core/ChunkProtocol: CISAL Placement Primitives Wire
-    Sources/Core/Consensus: Primitives Wire
-    Sources/Core/Delta: CChecksum Primitives
-    Sources/Core/Formats: CStemmer Primitives
-    Sources/Core/HTTPSyntax: Primitives
-    Sources/Core/Health: Primitives Wire
-    Sources/Core/Mail: HTTPSyntax Primitives Telemetry
-    Sources/Core/OpenID: Formats Primitives
-    Sources/Core/Placement: Primitives Wire
-    Sources/Core/Signing: Formats Primitives Wire
-    Sources/Core/SyncPlan: OrderedStorage Primitives Wire
-
-    Sources/Runtime/Compression: CZlib CZstd CZstdShim Primitives
-    Sources/Runtime/Cryptography: COpenSSL COpenSSLShim IORuntime Primitives Signing
-    Sources/Runtime/CurlMail: CCurlShim Mail Primitives Telemetry
-    Sources/Runtime/GeoIP: CGeoIPShim Catalog IORuntime Signing
-    Sources/Runtime/HTTPTransport: CNghttp2 Cryptography HTTPSyntax IORuntime Primitives Signing
-    Sources/Runtime/IORuntime: CLinux Primitives
-    Sources/Runtime/PeerTransport: Cryptography IORuntime Primitives Telemetry Wire
-    Sources/Runtime/RocksStore: CRocksDB CRocksDBShim OrderedStorage Primitives
-
-    Sources/Cluster/ACME: Catalog Cryptography Formats HTTPSyntax HTTPTransport IORuntime Primitives
-        Telemetry Wire
-    Sources/Cluster/ChunkStore: CachePolicy ChunkProtocol Formats Health IORuntime OrderedStorage
-        Primitives Telemetry
-    Sources/Cluster/ClusterClient: CachePolicy Catalog ChunkProtocol Cryptography GeoIP
-        HTTPTransport Health IORuntime OrderedStorage PeerTransport Placement Primitives Signing
-        Telemetry Wire
-    Sources/Cluster/MetaNode: ACME CachePolicy Catalog ChunkProtocol ClusterClient Consensus
-        Cryptography Formats HTTPSyntax HTTPTransport Health IORuntime Mail OpenID OrderedStorage
-        PeerTransport Placement Primitives Signing Telemetry Wire
-    Sources/Cluster/StoreNode: Catalog ChunkProtocol ChunkStore ClusterClient Health IORuntime
-        PeerTransport Placement Primitives Telemetry Wire
-
-    Sources/Edge/CacheNode: CachePolicy Catalog ClusterClient Cryptography EdgeNode FilesAPI Formats
-        Gateway HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives SignedURLs Signing
-        Telemetry Wire
-    Sources/Edge/DriveAccess: CachePolicy Catalog ClusterClient Cryptography Formats IORuntime
-        ObjectAccess Primitives Telemetry Wire
-    Sources/Edge/EdgeNode: Catalog ClusterClient Cryptography DriveAccess FilesAPI Gateway
-        HTTPSyntax HTTPTransport IORuntime NextcloudAPI ObjectAccess PeerTransport Primitives S3API
-        SignedURLs Signing Telemetry WebDAV WebUI Wire
-    Sources/Edge/FilesAPI: APIDocuments Catalog ClusterClient Compression Cryptography Delta
-        DriveAccess Formats Gateway HTTPSyntax HTTPTransport Health IORuntime ObjectAccess Placement
-        Primitives Signing WebApp Wire
-    Sources/Edge/Gateway: CachePolicy Catalog ClusterClient Compression Cryptography DriveAccess
-        Formats HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives Signing Telemetry Wire
-    Sources/Edge/NextcloudAPI: Catalog ClusterClient Compression Cryptography DriveAccess Formats
-        Gateway HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives Signing Telemetry WebApp
-        WebDAV
-    Sources/Edge/ObjectAccess: CachePolicy Catalog ChunkProtocol ClusterClient Compression
-        Cryptography IORuntime PeerTransport Placement Primitives Telemetry Wire
-    Sources/Edge/S3API: Catalog Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport
-        IORuntime ObjectAccess Primitives Signing Wire
-    Sources/Edge/SignedURLs: Catalog ClusterClient Cryptography Formats Gateway HTTPSyntax
-        HTTPTransport IORuntime ObjectAccess Primitives Signing
-    Sources/Edge/WebDAV: Catalog Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport
-        IORuntime ObjectAccess Primitives SyncPlan
-    Sources/Edge/WebUI: Catalog ClusterClient Compression Cryptography DriveAccess Formats Gateway
-        HTTPSyntax HTTPTransport IORuntime ObjectAccess Primitives WebApp
-
-    Sources/Client/FileClient: APIDocuments Compression Cryptography Delta Formats HTTPSyntax
-        HTTPTransport Health IORuntime Primitives Signing Telemetry
-    Sources/Client/SyncAgent: Cryptography FileClient Formats IORuntime OrderedStorage Primitives
-        SyncPlan
-
-    Sources/Programs/Backup: Catalog ChunkProtocol ClusterClient Compression Cryptography
-        DriveAccess FileClient Formats HTTPSyntax HTTPTransport Health IORuntime MetaNode
-        ObjectAccess OrderedStorage PeerTransport Placement Primitives Signing Telemetry Wire
-    Sources/Programs/Export: Backup Catalog ChunkProtocol ChunkStore Consensus Cryptography
-        IORuntime MetaNode OrderedStorage Placement Primitives Wire
-    Sources/Programs/Node: ACME Backup CacheNode CachePolicy Catalog ChunkProtocol ChunkStore
-        ClusterClient Consensus Cryptography DriveAccess EdgeNode Formats Gateway HTTPSyntax
-        HTTPTransport Health IORuntime Mail MetaNode ObjectAccess OrderedStorage PeerTransport
-        Placement Primitives Settings Signing StoreNode Telemetry Wire
-    Sources/Programs/Settings: FileClient Formats HTTPTransport IORuntime Primitives Telemetry
-    Sources/Programs/holdfast: APIDocuments Backup CThumbnail Catalog ChunkStore ClusterClient
-        Cryptography CurlMail DriveAccess EdgeNode Export FileClient Formats Gateway HTTPTransport
-        Health IORuntime Node OrderedStorage Placement Primitives RocksStore Settings Signing
-        StoreNode SyncAgent SyncPlan Telemetry
-
-    Sources/Testing/APITesting: Cryptography Formats HTTPSyntax HTTPTransport IORuntime Primitives
-        Signing
-    Sources/Testing/ChaosKit: APITesting ChunkProtocol FileClient Formats HTTPSyntax HTTPTransport
-        Health IORuntime Linearizability Primitives Telemetry
-    Sources/Testing/RaftSimulation: Consensus Primitives
-    Sources/Testing/Linearizability: Formats Primitives
-    Sources/Testing/SimulatedRuntime: CHooks CSimulation Cryptography IORuntime OrderedStorage
-        Primitives
-    Sources/Testing/Simulation: APITesting CSeededRandom CacheNode Catalog ChunkProtocol ChunkStore
-        ClusterClient Consensus Cryptography EdgeNode FileClient HTTPTransport Health IORuntime
-        Linearizability Mail MetaNode Node ObjectAccess OrderedStorage Placement Primitives Settings
-        Signing SimulatedRuntime StoreNode Telemetry Wire
-    Sources/Testing/Workloads: APIDocuments APITesting Backup Catalog ClusterClient Cryptography
-        Export FileClient Formats HTTPSyntax Health IORuntime MetaNode Node ObjectAccess Primitives
-        SimulatedRuntime Simulation SyncAgent Telemetry
-    Sources/Testing/holdfast-bench: Catalog ClusterClient Formats IORuntime Node Placement
-        Primitives Settings
-    Sources/Testing/holdfast-chaos: ChaosKit IORuntime Linearizability Primitives Settings
-    Sources/Testing/holdfast-fuzz: APITesting Backup CFuzzing CachePolicy Catalog ChunkProtocol
-        ChunkStore ClusterClient Compression Consensus Cryptography Delta FileClient
-        FilesAPI Formats HTTPSyntax HTTPTransport Health IORuntime MetaNode NextcloudAPI Node
-        ObjectAccess OpenID OrderedStorage PeerTransport Placement Primitives S3API Settings Signing
-        SimulatedRuntime Simulation StoreNode SyncAgent SyncPlan Telemetry WebDAV Wire Workloads
-    Sources/Testing/holdfast-simulate: IORuntime Primitives RaftSimulation Settings SimulatedRuntime
-        Simulation Workloads
-
-    Tests/Support/CatalogSupport: Catalog OrderedStorage Primitives
-    Tests/Support/SimulatedAPI: APITesting Catalog ClusterClient Cryptography DriveAccess Formats
-        HTTPSyntax HTTPTransport IORuntime MetaNode Node ObjectAccess Primitives Signing
-        SimulatedRuntime Simulation TestSupport Wire
-    Tests/Support/Exploration: Catalog ClusterClient Consensus IORuntime Node Primitives
-        RaftSimulation
-    Tests/Support/MemoryIO: IORuntime Primitives
-    Tests/Support/StoreContract: OrderedStorage Primitives
-    Tests/Support/TestSupport:
-    Tests/Base/OrderedStorageTests: OrderedStorage Primitives StoreContract
-    Tests/Base/PrimitivesTests: Primitives
-    Tests/Base/TelemetryTests: Primitives Telemetry
-    Tests/Base/WireTests: Primitives Wire
-    Tests/Core/APIDocumentsTests: APIDocuments Formats TestSupport
-    Tests/Core/CachePolicyTests: CachePolicy Primitives Wire
-    Tests/Core/CatalogTests: Catalog CatalogSupport ClusterClient Formats OrderedStorage
-        PeerTransport Placement Primitives Signing TestSupport Wire
-    Tests/Core/ChunkProtocolTests: ChunkProtocol Placement Primitives Wire
-    Tests/Core/ConsensusTests: Consensus Primitives RaftSimulation TestSupport Wire
-    Tests/Core/DeltaTests: Cryptography Delta Primitives
-    Tests/Core/FormatsTests: Formats Primitives
-    Tests/Core/HTTPSyntaxTests: HTTPSyntax Primitives
-    Tests/Core/HealthTests: Health Primitives Wire
-    Tests/Core/MailTests: Mail Primitives
-    Tests/Core/OpenIDTests: Cryptography Formats OpenID Primitives
-    Tests/Core/PlacementTests: Placement Primitives Wire
-    Tests/Core/SigningTests: Cryptography Primitives Signing Wire
-    Tests/Core/SyncPlanTests: OrderedStorage Primitives SyncPlan TestSupport
-    Tests/Runtime/CompressionTests: Compression Primitives
-    Tests/Runtime/CryptographyTests: Cryptography IORuntime MemoryIO Primitives
-    Tests/Runtime/HTTPTransportTests: CNghttp2 Cryptography HTTPSyntax HTTPTransport IORuntime
-        MemoryIO Primitives Signing SimulatedRuntime
-    Tests/Runtime/IORuntimeTests: CLinux IORuntime Primitives
-    Tests/Runtime/PeerTransportTests: Cryptography IORuntime PeerTransport Primitives
-        SimulatedRuntime Telemetry Wire
-    Tests/Runtime/RocksStoreTests: OrderedStorage Primitives RocksStore StoreContract
-    Tests/Cluster/ChunkStoreTests: Catalog ChunkProtocol ChunkStore Health IORuntime OrderedStorage
-        PeerTransport Placement Primitives RocksStore SimulatedRuntime StoreNode Telemetry Wire
-    Tests/Cluster/ClusterClientTests: CachePolicy Catalog CatalogSupport ChunkProtocol ClusterClient
-        IORuntime OrderedStorage PeerTransport Placement Primitives Signing SimulatedRuntime
-        Telemetry TestSupport Wire
-    Tests/Cluster/MetaNodeTests: Catalog CatalogSupport ChunkProtocol ClusterClient Consensus
-        Cryptography Health IORuntime MetaNode OrderedStorage PeerTransport Placement Primitives
-        SimulatedRuntime Telemetry TestSupport Wire
-    Tests/Edge/CacheNodeTests: CacheNode Catalog ClusterClient Cryptography EdgeNode Formats Gateway
-        HTTPSyntax HTTPTransport IORuntime Node ObjectAccess Primitives Signing SimulatedAPI
-        SimulatedRuntime Simulation Telemetry TestSupport Wire
-    Tests/Edge/DriveAccessTests: Catalog DriveAccess
-    Tests/Edge/EdgeNodeTests: Catalog ClusterClient EdgeNode FilesAPI Formats Gateway HTTPSyntax
-        HTTPTransport IORuntime NextcloudAPI Node Primitives SignedURLs Signing SimulatedAPI
-        SimulatedRuntime Simulation TestSupport WebDAV WebUI Wire
-    Tests/Edge/FilesAPITests: APIDocuments Backup CacheNode Catalog ClusterClient Compression
-        Cryptography Delta DriveAccess EdgeNode FileClient FilesAPI Formats Gateway HTTPSyntax
-        HTTPTransport Health IORuntime Mail MetaNode Node ObjectAccess OrderedStorage Primitives
-        Signing SimulatedAPI SimulatedRuntime Simulation Telemetry TestSupport Wire
-    Tests/Edge/GatewayTests: Catalog Cryptography Gateway HTTPSyntax IORuntime Primitives Signing
-    Tests/Edge/NextcloudAPITests: Catalog ClusterClient Cryptography Formats HTTPSyntax IORuntime
-        MetaNode NextcloudAPI Node Primitives Signing SimulatedAPI SimulatedRuntime Simulation
-        TestSupport WebDAV Wire
-    Tests/Edge/ObjectAccessTests: CachePolicy Catalog CatalogSupport ChunkProtocol ClusterClient
-        Compression Cryptography IORuntime ObjectAccess OrderedStorage PeerTransport Placement
-        Primitives SimulatedRuntime Telemetry TestSupport Wire
-    Tests/Edge/S3APITests: Catalog ClusterClient Cryptography EdgeNode Formats Gateway HTTPSyntax
-        HTTPTransport Health IORuntime Node ObjectAccess Primitives S3API Signing SimulatedAPI
-        SimulatedRuntime Simulation TestSupport Wire
-    Tests/Edge/SignedURLsTests: Catalog ClusterClient Formats Gateway HTTPSyntax IORuntime
-        ObjectAccess Primitives SignedURLs Signing SimulatedRuntime
-    Tests/Edge/WebDAVTests: Catalog ClusterClient DriveAccess Formats HTTPSyntax Node Primitives
-        SimulatedAPI SimulatedRuntime Simulation StoreNode Telemetry TestSupport WebDAV
-    Tests/Client/FileClientTests: APIDocuments Backup Cryptography FileClient Formats HTTPSyntax
-        HTTPTransport Health IORuntime Primitives Signing SimulatedRuntime Telemetry
-    Tests/Programs/BackupTests: Backup Catalog ChunkProtocol ChunkStore ClusterClient Cryptography
-        Health IORuntime MetaNode Node OrderedStorage Placement Primitives SimulatedAPI
-        SimulatedRuntime Simulation StoreNode Telemetry TestSupport Wire
-    Tests/Programs/ClusterTests: APITesting ChaosKit FileClient HTTPSyntax HTTPTransport Health
-        IORuntime Linearizability Primitives TestSupport holdfast
-    Tests/Programs/ExportTests: Catalog ChunkStore ClusterClient Consensus Cryptography Export
-        Formats IORuntime MetaNode Node OrderedStorage Placement Primitives SimulatedAPI
-        SimulatedRuntime Simulation TestSupport Wire
-    Tests/Programs/NodeTests: Catalog ClusterClient Cryptography EdgeNode Gateway HTTPTransport
-        IORuntime MetaNode Node ObjectAccess PeerTransport Placement Primitives Settings Signing
-        SimulatedRuntime Simulation StoreNode Telemetry TestSupport
-    Tests/Programs/SettingsTests: FileClient IORuntime Primitives Settings SimulatedRuntime
-        Telemetry
-    Tests/Testing/ExplorationTests: Exploration Primitives SimulatedRuntime TestSupport
-    Tests/Testing/EtcdComparisonTests: Consensus Primitives RaftSimulation SimulatedRuntime
-        TestSupport
-    Tests/Testing/SimulatedRuntimeTests: Cryptography IORuntime OrderedStorage Primitives
-        SimulatedRuntime StoreContract
-    Tests/Testing/SimulationTests: CacheNode Catalog CatalogSupport ChunkProtocol ChunkStore
-        ClusterClient Consensus Cryptography DriveAccess EdgeNode FileClient Formats HTTPSyntax
-        Health IORuntime Linearizability MetaNode Node ObjectAccess OrderedStorage PeerTransport
-        Placement Primitives SimulatedAPI SimulatedRuntime Simulation StoreNode Telemetry
-        TestSupport Wire
-    Tests/Testing/WorkloadsTests: APITesting Catalog FileClient Formats IORuntime MetaNode
-        ObjectAccess Primitives SimulatedRuntime Simulation StoreNode SyncAgent Telemetry
-        TestSupport Workloads
-    Tests/Tidy: TestSupport
-    """
-
-let all =
-    special + table.matches(of: #/(\S+):((?:\s+\w++(?!/))*)/#).map { target("\($0.1)", "\($0.2)") }
-
-/// The named targets and everything that they depend on, in their original order.
-func closure(of names: [String], in all: [Target]) -> [Target] {
-    var needed = Set(names)
-    for _ in all {
-        for target in all where needed.contains(target.name) {
-            for case .byNameItem(let name, _) in target.dependencies { needed.insert(name) }
-            for case .plugin(let name, _) in target.plugins ?? [] { needed.insert(name) }
-        }
+/// Returns the given names, and those of all targets that they depend on, however indirectly.
+@MainActor func closure(of names: [String]) -> Set<String> {
+    var (found, pending) = (Set<String>(), names)
+    while let next = pending.popLast() {
+        guard found.insert(next).inserted, let target = targetsByName[next] else { continue }
+        for case .byNameItem(let name, _) in target.dependencies { pending.append(name) }
+        for case .plugin(let name, _) in target.plugins ?? [] { pending.append(name) }
     }
-    return all.filter { needed.contains($0.name) }
+    return found
 }
 
-let package = Package(
-    name: "holdfast", targets: selected.map { closure(of: $0, in: all) } ?? all,
-    cxxLanguageStandard: .cxx17)
+// SwiftPM compiles a module again only if a direct dependency has changed. But a new field in a
+// struct of Primitives also moves the fields of a Catalog struct that contains it, and a module
+// that imports only Catalog would keep reading the old offsets. So make all Swift libraries direct.
+for target in package.targets {
+    var indirect = closure(of: [target.name]).subtracting([target.name])
+    for case .byNameItem(let name, _) in target.dependencies { indirect.remove(name) }
+    target.dependencies += indirect.sorted()
+        .filter { targetsByName[$0]?.type == .regular && targetsByName[$0]?.swiftSettings != nil }
+        .map { .byName(name: $0) }
+}
+
+// SwiftPM always builds all test targets, which takes minutes. So `ops/setup/build` names the
+// targets that it needs in this variable, and only they and their dependencies remain.
+if let names = Context.environment["HOLDFAST_TARGETS"] {
+    let needed = closure(of: names.split(separator: ",").map(String.init))
+    package.targets.removeAll { !needed.contains($0.name) }
+    package.products.removeAll { !needed.contains($0.name) }
+}

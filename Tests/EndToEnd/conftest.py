@@ -52,7 +52,7 @@ def dist(tmp_path_factory):
     if "HOLDFAST_DIST" in os.environ:
         return (ROOT / os.environ["HOLDFAST_DIST"]).resolve()
     directory = tmp_path_factory.mktemp("dist")
-    run(ROOT / "ops/release", directory, env=os.environ | {"HOLDFAST_PROGRAM": PROGRAM})
+    run(ROOT / "ops/release", "--unchecked", directory, env=os.environ | {"HOLDFAST_PROGRAM": PROGRAM})
     return directory
 
 

@@ -23,11 +23,13 @@ struct ImportTests {
     private var layer: [String: String] = [:]
 
     init() throws {
-        let row = try Regex(#"\n    (\w+/[\w/-]+):((?:\s+\w++(?!/))*)"#)
-        self.targets = try Checkout.text("Package.swift").matches(of: row).map { match in
-            let names = (match[2].substring ?? "").split(whereSeparator: \.isWhitespace)
+        let declaration = try Regex(
+            #"\.(?:target|executableTarget|testTarget)\(\s*name: "[\w-]+",\s*"#
+                + #"(?:dependencies: \[([^\]]*)\],\s*)?path: "(?!Sources/(?:C/|Web"))([^"]+)""#)
+        self.targets = try Checkout.text("Package.swift").matches(of: declaration).map { match in
+            let names = (match[1].substring ?? "").split { !$0.isLetter && !$0.isNumber }
             return Target(
-                path: String(match[1].substring ?? ""), dependencies: Set(names.map(String.init)))
+                path: String(match[2].substring ?? ""), dependencies: Set(names.map(String.init)))
         }
         try #require(self.targets.count > 60, "Package.swift could not be parsed")
         for layer in Self.layers {

@@ -144,4 +144,26 @@ struct StyleTests {
         }
         #expect(found == [])
     }
+
+    /// Such tests show that the checkers can still fail. The rule holds for whole files, because a
+    /// helper may plant the bug.
+    @Test func `continuous integration runs the tests that plant a bug`() throws {
+        func files(with pattern: String) throws -> Set<String> {
+            Set(try SourceTree.search(pattern, in: ["Tests"], named: "*Tests.swift").map(\.path))
+        }
+        let planting = try files(with: #"\b(PlantedBug|CommandBug|\w+\.Bug)\b|\bbug: \."#)
+        #expect(planting.count > 5)
+        #expect(try planting.intersection(files(with: #"(\(|^ +)\.full\b[,)]"#)) == [])
+    }
+
+    /// The suite's trait would win, and the test would silently run less often than it says.
+    @Test func `no test is in an earlier tier than its suite`() throws {
+        let tiers = Tier.allCases.map(\.rawValue)
+        for suite in try SourceTree.search(#"^@Suite\(\.(ci|full|long)\b"#, in: ["Tests"]) {
+            let earlier = tiers.prefix { !suite.text.contains("(.\($0)") }.joined(separator: "|")
+            let rest = try Checkout.text(suite.path).components(separatedBy: "\n")[suite.line...]
+            let body = rest.prefix { $0 != "}" }.joined()
+            #expect(try !body.contains(Regex(#"@Test\(\s*\.(\#(earlier))\b"#)), "\(suite)")
+        }
+    }
 }

@@ -67,16 +67,16 @@ def variables_of(directory):
 def build():
     """Builds `PROGRAM` in full, unless HOLDFAST_PROGRAM names it. Exits if that is another kind of build."""
     if os.environ.get("HOLDFAST_PROGRAM"):
-        command = [f"{ROOT}/ops/setup/require-full-build", PROGRAM]
+        command = [f"{ROOT}/ops/setup/require-release-build", PROGRAM]
     else:
-        command = [f"{ROOT}/ops/setup/build", "--full"]
+        command = [f"{ROOT}/ops/setup/build", "--release"]
     if subprocess.call(command, stdout=sys.stderr) != 0:
         sys.exit(1)
     os.environ["HOLDFAST_PROGRAM"] = PROGRAM
 
 
 def cluster(verb, *words, **variables):
-    """Runs a script of `cluster/` with a full build, and further environment variables."""
+    """Runs a script of `cluster/` with a release build, and further environment variables."""
     if verb == "up":
         build()
     subprocess.run([os.path.join(ROOT, "cluster", verb), *words], check=True,

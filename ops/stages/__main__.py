@@ -1,6 +1,7 @@
 """Checks the repository: installs the tools, lints, builds, and runs the tests.
 
-Each stage writes its output to .build/check/TIER. To run one test, see ops/test.
+Without options, it runs the short tier on the debug build, which cluster/up and swift build also make.
+Each stage writes its output to .build/check. To run one test, see ops/test.
 """
 
 import argparse
@@ -10,24 +11,31 @@ import fcntl
 import hashlib
 import os
 import pathlib
+import subprocess
 import sys
 import time
 import xml.etree.ElementTree
 
+from progress import minutes
 from runner import Runner
 from table import stages_of
 
 LOGS = pathlib.Path(".build/check")
+TOP_FILES = ".dockerignore", ".gitattributes", ".swift-format", "LICENSE"
+# With these, tests would run fewer cases, or overwrite the recordings that they compare with.
+IGNORED_VARIABLES = "FUZZ_SEEDS", "PYTEST_ADDOPTS", "REWRITE", "SEEDS"
 
 
 def parse_arguments():
     parser = argparse.ArgumentParser(prog="ops/check", description=__doc__, allow_abbrev=False)
     tiers = parser.add_mutually_exclusive_group()
-    tiers.add_argument("--quick", dest="tier", action="store_const", const="quick", default="standard",
-                       help="only lint, the fastest suites and README's tour, on the quick build")
+    tiers.add_argument("--ci", dest="tier", action="store_const", const="ci", default="short",
+                       help="add the slower tests that continuous integration runs, on the same debug build")
+    tiers.add_argument("--full", dest="tier", action="store_const", const="full",
+                       help="run all tests but the long ones on the release build, as ops/release requires; needs root")
     tiers.add_argument("--long", dest="tier", action="store_const", const="long",
-                       help="add long random runs, large transfers, more clients, the quick build, planted bugs, "
-                            "failing disks and the packages; needs root")
+                       help="add to --full long random runs, large transfers, more clients, the debug build, "
+                            "more planted bugs, failing disks and the packages; needs root")
     parser.add_argument("--continue", dest="resumes", action="store_true",
                         help="skip what has passed in this tier, unless a file has changed since")
     parser.add_argument("--list", action="store_true", help="list the tier's stages")
@@ -38,7 +46,7 @@ def parse_arguments():
 def select(stages, names):
     """Returns the named stages and their needs."""
     if unknown := set(names) - {stage.name for stage in stages}:
-        print(f"error: no stage '{min(unknown)}' in this tier; see ops/check [--quick | --long] --list", file=sys.stderr)
+        print(f"error: no stage '{min(unknown)}' in this tier; see ops/check [--ci | --full | --long] --list", file=sys.stderr)
         sys.exit(2)
     wanted = {stage for stage in stages if stage.name in names}
     for stage in reversed(stages):
@@ -57,9 +65,27 @@ def digest_sources():
         folders[:] = sorted(name for name in folders if name[0] not in "._" and folder != "./cluster")
         for path in (pathlib.Path(folder, name) for name in sorted(files)):
             # The output of the check itself may be saved at the top.
-            if path.is_file() and (folder != "." or path.suffix in (".md", ".swift", ".yaml") or path.name == ".swift-format"):
+            if path.is_file() and (folder != "." or path.suffix in (".md", ".swift", ".yaml") or path.name in TOP_FILES):
                 digest.update(b"%b %d\0" % (path, path.stat().st_ctime_ns))
     return digest.hexdigest()
+
+
+def clean_commit():
+    """Returns the commit that is checked out, or None if the files differ from it or there is none."""
+    with contextlib.suppress(OSError, subprocess.CalledProcessError):
+        if not subprocess.check_output(["git", "status", "--porcelain"], stderr=subprocess.DEVNULL):
+            return subprocess.check_output(["git", "rev-parse", "HEAD"], text=True, stderr=subprocess.DEVNULL).strip()
+    return None
+
+
+def record_for_release(commit, passed):
+    """Leaves the file that ops/release looks for, or takes it back after a failure."""
+    record = LOGS / "passed" / commit
+    record.parent.mkdir(exist_ok=True)
+    if passed:
+        record.touch()
+    else:
+        record.unlink(missing_ok=True)
 
 
 def wall_seconds(results):
@@ -92,27 +118,25 @@ def print_slowest(runner):
 
 
 def print_stages(runner, seconds):
-    print(f"\n{'stage':26}{'wall':>7}{'processor':>11}{'tests':>7}")
+    print(f"\n{'stage':28}{'wall':>7}{'processor':>11}{'tests':>7}")
     for stage in runner.stages:
         results = runner.results[stage].values()
         outcome = runner.outcomes.get(stage, "interrupted" if stage in runner.announced else "not run")
-        skipped = sum(result.skipped_count for result in results)
         count = sum(result.test_count for result in results)
-        if outcome == "passed" and skipped and not count:
-            outcome = "skipped"
-        print(f"{stage.name:14}{outcome:12}{wall_seconds(results):5.0f} s{sum(r.cpu_seconds for r in results):9.0f} s"
-              f"{count or '':7}{f'  ({skipped} skipped without root)' if skipped else ''}".rstrip())
-    print(f"{'this run':26}{seconds:5.0f} s{sum(os.times()[:4]):9.0f} s")
+        print(f"{stage.name:16}{outcome:12}{wall_seconds(results):5.0f} s{sum(r.cpu_seconds for r in results):9.0f} s"
+              f"{count or '':7}".rstrip())
+    print(f"{'this run':28}{seconds:5.0f} s{sum(os.times()[:4]):9.0f} s")
 
 
 def main():
     options = parse_arguments()
-    directory = LOGS / options.tier
+    # The CI tier only adds stages to the short one, so they share their results.
+    directory = LOGS / ("short" if options.tier == "ci" else options.tier)
     known, stages = stages_of(options.tier, directory)
     if options.names:
         stages = select(known, options.names)
     if options.list:
-        print("\n".join(f"{stage.name:15}{stage.summary}" for stage in stages))
+        print("\n".join(f"{stage.name:16}{stage.summary}" for stage in stages))
         return 0
     directory.mkdir(parents=True, exist_ok=True)
     try:
@@ -120,15 +144,27 @@ def main():
     except BlockingIOError:
         return "error: another ops/check is running in this checkout"
 
-    os.environ["HOLDFAST_LONG"] = "1" if options.tier == "long" else "0"
+    os.environ["HOLDFAST_TIER"] = options.tier
+    for name in IGNORED_VARIABLES:
+        os.environ.pop(name, None)
+    commit = clean_commit()
     started = time.monotonic()
     runner = Runner(stages, directory, digest_sources(), options.resumes)
     passed = runner.run()
+    seconds = time.monotonic() - started
+    is_unchanged = digest_sources() == runner.sources
+    if options.tier in ("full", "long") and commit and is_unchanged:
+        # A run of some stages can show that the commit fails, but not that it passes.
+        has_failed = any(not result.passed for results in runner.results.values() for result in results.values())
+        if has_failed or passed and not options.names:
+            record_for_release(commit, passed)
     with open(directory / "summary", "w") as summary, contextlib.redirect_stdout(summary):
         print_slowest(runner)
-        print_stages(runner, time.monotonic() - started)
-        if digest_sources() != runner.sources:
+        print_stages(runner, seconds)
+        if not is_unchanged:
             print("warning: files changed during the check, so its results may not hold for them")
+        if passed:
+            print(f"\n{runner.test_count:,} tests passed in {minutes(seconds)}.")
     with contextlib.suppress(BrokenPipeError):  # Ctrl-C also ends the reader of a pipe.
         print((directory / "summary").read_text(), end="")
     if passed:

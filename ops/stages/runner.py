@@ -5,6 +5,7 @@ import contextlib
 import ctypes
 import dataclasses
 import json
+import math
 import os
 import pathlib
 import re
@@ -12,12 +13,14 @@ import signal
 import subprocess
 import time
 
+from progress import Progress, step_in
+
 STOP_SIGNALS = signal.SIGINT, signal.SIGQUIT, signal.SIGTERM, signal.SIGHUP
 # How long interrupted jobs get to stop their clusters and unmount their disks.
 GRACE_SECONDS = 20
 PR_SET_CHILD_SUBREAPER = 36
-# The last line of pytest or holdfast-chaos.
-SKIPPED = re.compile(r"^\d+ passed, (\d+) skipped|: skipped faults=", re.M)
+# The summary of pytest, Node.js or holdfast-chaos after a skipped test.
+SKIPPED = re.compile(r"^\d+ passed, \d+ skipped|^# skipped [1-9]|: skipped faults=", re.M)
 
 
 class JobError(Exception):
@@ -32,6 +35,8 @@ class Job:
     name: str = ""
     variables: dict = dataclasses.field(default_factory=dict)
     count_tests: collections.abc.Callable[[str], int] = lambda _: 0
+    # The job fails if the peak of its largest process is above this.
+    max_memory_bytes: float = math.inf
 
 
 @dataclasses.dataclass(eq=False)
@@ -55,7 +60,6 @@ class Stage:
     is_setup: bool = False
     # It may ask for a password on the terminal.
     is_interactive: bool = False
-    shows_output: bool = False
 
 
 @dataclasses.dataclass
@@ -69,8 +73,6 @@ class Result:
     # The peak of the job's largest process.
     memory_bytes: int
     test_count: int
-    # The tests and scenarios that need root, without it.
-    skipped_count: int
 
 
 class Runner:
@@ -87,6 +89,7 @@ class Runner:
         self.running = {}
         self.announced = set()
         self.is_interrupted = False
+        self.progress = Progress()
         # Browsers and nodes that outlive their parents are charged to the foreground job.
         self.orphan_cpu_seconds = 0
         self.results = {stage: {} for stage in stages}
@@ -108,9 +111,27 @@ class Runner:
                 if not self.running:
                     break
                 self.reap()
+                # Redrawing the line would erase sudo's prompt.
+                if self.running and not any(stage.is_interactive for stage, *_ in self.running.values()):
+                    self.progress.update(self.describe)
         finally:
+            self.progress.clear()
             self.stop()
         return all(self.outcomes.get(stage) == "passed" for stage in self.stages)
+
+    @property
+    def test_count(self):
+        """The number of tests that have passed."""
+        return sum(result.test_count for results in self.results.values() for result in results.values())
+
+    def describe(self):
+        """Returns one line about the tests so far, and about each stage that is running."""
+        parts = []
+        for stage, job in {stage: job for stage, job, *_ in self.running.values()}.items():
+            done = len(self.results[stage])
+            total = done + len(self.queues[stage]) + sum(other is stage for other, *_ in self.running.values())
+            parts.append(f"{stage.name} {f'{done}/{total}' if total > 1 else step_in(self.log_of(stage, job))}".strip())
+        return f"{len(self.outcomes)}/{len(self.stages)} stages, {self.test_count:,} tests passed; running {', '.join(parts)}"
 
     def advance(self, stage):
         if stage in self.outcomes or any(self.outcomes.get(need) != "passed" for need in stage.needs):
@@ -119,7 +140,7 @@ class Runner:
             try:
                 self.queues[stage] = [job for job in stage.jobs() if job.name not in self.results[stage]]
             except JobError as error:
-                print(f"error: {stage.name}: {error}")
+                self.progress.say(f"error: {stage.name}: {error}")
                 self.outcomes[stage] = "FAILED"
                 return
         queue = self.queues[stage]
@@ -128,7 +149,8 @@ class Runner:
         if not queue and all(other is not stage for other, *_ in self.running.values()):
             passed = all(result.passed for result in self.results[stage].values())
             self.outcomes[stage] = "passed" if passed else "FAILED"
-            print(f"== {stage.name} {self.outcomes[stage]}{'' if stage in self.announced else ' earlier'}")
+            is_old = self.results[stage] and stage not in self.announced
+            self.progress.say(f"== {stage.name} {self.outcomes[stage]}{' earlier' if is_old else ''}")
 
     def log_of(self, stage, job):
         return self.directory / (f"{stage.name}/{job.name}.log" if job.name else f"{stage.name}.log")
@@ -137,10 +159,9 @@ class Runner:
         if stage not in self.announced:
             self.announced.add(stage)
             self.save(stage)
-            print(f"== {stage.name}")
+            self.progress.say(f"== {stage.name}: {stage.summary}")
         log = self.log_of(stage, job)
         log.parent.mkdir(exist_ok=True)
-        shell = '"$@" 2>&1 | tee "$0"' if stage.shows_output else 'exec "$@" >"$0" 2>&1'
         # If this process is killed, the job must not run beside its repetition.
         tied = ["setpriv", "--pdeathsig", "INT"]
         # Not `nice`, which SwiftPM undoes for its compilers.
@@ -148,7 +169,7 @@ class Runner:
         # In a group of its own, a job gets one SIGINT from `stop`. A second one would abort its cleanup.
         detached = {} if stage.is_interactive else {"stdin": subprocess.DEVNULL, "process_group": 0}
         process = subprocess.Popen(
-            [*tied, "bash", "-o", "pipefail", "-c", shell, log, *command], env=os.environ | job.variables, **detached)
+            [*tied, "bash", "-c", 'exec "$@" >"$0" 2>&1', log, *command], env=os.environ | job.variables, **detached)
         self.running[process.pid] = stage, job, process, time.time()
 
     def reap(self):
@@ -169,15 +190,17 @@ class Runner:
         try:
             if code != 0:
                 raise JobError(f"exit status {code}" if code > 0 else signal.Signals(-code).name)
+            if SKIPPED.search(output):
+                raise JobError("it skipped tests, as it does those that need root")
+            if usage.ru_maxrss << 10 > job.max_memory_bytes:
+                raise JobError(f"it took {usage.ru_maxrss >> 10} MiB")
             passed, count = True, job.count_tests(output)
         except JobError as error:
             passed, count = False, 0
-            if not stage.shows_output:
-                print(excerpt(output))
-            print(f"error: {job.name or stage.name} failed ({error}); see {self.log_of(stage, job)}")
-        skipped = sum(int(number or 1) for number in SKIPPED.findall(output))
+            self.progress.say(excerpt(output))
+            self.progress.say(f"error: {job.name or stage.name} failed ({error}); see {self.log_of(stage, job)}")
         self.results[stage][job.name] = Result(
-            passed, self.sources, started, time.time(), cpu_seconds, usage.ru_maxrss << 10, count, skipped)
+            passed, self.sources, started, time.time(), cpu_seconds, usage.ru_maxrss << 10, count)
         self.save(stage)
 
     def stop(self):
@@ -199,8 +222,7 @@ class Runner:
     def load(self, stage):
         with contextlib.suppress(FileNotFoundError, ValueError, TypeError):
             stored = json.loads((self.directory / f"{stage.name}.json").read_text())
-            passed = {name: result for name, row in stored.items()
-                      if (result := Result(**row)).passed and not result.skipped_count}
+            passed = {name: result for name, row in stored.items() if (result := Result(**row)).passed}
             if all(result.sources == self.sources for result in passed.values()):
                 self.results[stage] = passed
             else:

@@ -76,7 +76,7 @@ package struct NodeOptions: Sendable {
     /// What a running request holds without a reservation. Most of it is its task's frames, which
     /// are larger in unoptimized code.
     private static var memoryPerRequestBytes: Int {
-        #if QUICK_BUILD
+        #if DEBUG
         256 << 10
         #else
         160 << 10

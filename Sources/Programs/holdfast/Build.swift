@@ -5,10 +5,8 @@ import Primitives
 enum Build {
     #if DEBUG
     private static let kind = "debug"
-    #elseif QUICK_BUILD
-    private static let kind = "quick"
     #else
-    private static let kind = "full"
+    private static let kind = "release"
     #endif
 
     /// The text for `--version`. The RecordCommit plugin generates `buildCommit`.

@@ -78,6 +78,7 @@ def test_a_cached_file_is_served_without_the_cluster_until_the_staleness_bound(c
     wait_for("the node serves again", lambda: fetch(urls[0]).body == content)
 
 
+@pytest.mark.short
 def test_overwrites_and_revocations_reach_the_cache(cluster, user, file):
     link = user.send("POST", f"files/{file['id']}/links", {}, status=201)
     by_link, by_signature = cluster.at_cache(link["url"]), signed_url(user, file)
@@ -125,6 +126,7 @@ def test_an_object_decides_how_it_is_cached(cluster):
         assert bytes_fetched(cluster, lambda: fetch(urls["no-store"])) > len(content)
 
 
+@pytest.mark.short
 def test_get_and_sync_download_through_the_cache_and_fall_back(cluster, user, file, content, shell, tmp_path):
     served = cluster.metric("holdfast_cache_miss_bytes_total")
     shell.run("get", f"{user.name}/office/report.bin", "first/")

@@ -9,6 +9,8 @@ import urllib.request
 
 import pytest
 
+pytestmark = pytest.mark.ci
+
 
 def chunk(mark, size=5_000_000):
     return bytes([mark]) * size

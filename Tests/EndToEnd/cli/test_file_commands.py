@@ -7,6 +7,8 @@ import pytest
 
 from support.cluster import PROGRAM
 
+pytestmark = pytest.mark.short
+
 
 @pytest.fixture
 def holdfast(user, tmp_path):

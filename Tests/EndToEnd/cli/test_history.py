@@ -1,7 +1,11 @@
 """`holdfast versions`, `trash` and `audit`."""
 
+import pytest
+
 from cli.shell import DENIED, FAILED, NOT_FOUND, USAGE
 from support.cluster import unique
+
+pytestmark = pytest.mark.ci
 
 
 def test_versions_are_listed_restored_and_deleted(ada, plan):

@@ -2,8 +2,12 @@
 
 import json
 
+import pytest
+
 from cli.shell import FAILED, USAGE
 from support.cluster import totp
+
+pytestmark = pytest.mark.ci
 
 
 def test_login_saves_all_edges_and_commands_skip_a_dead_one(cluster, ada, plan):

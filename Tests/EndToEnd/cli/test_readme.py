@@ -76,6 +76,7 @@ def test_the_readme_takes_a_reader_from_a_drive_to_two_folders_in_sync(follow, c
     assert not (checkout / "cluster/run").exists()
 
 
+@pytest.mark.ci
 def test_the_user_guide_downloads_what_it_uploads(follow, checkout):
     follow("ops/guide/users.md")
     run = checkout / "cluster/run"

@@ -2,7 +2,11 @@
 
 import os
 
+import pytest
+
 from support.cluster import Cluster, free_base_port
+
+pytestmark = pytest.mark.ci
 
 
 def test_a_backup_in_s3_is_restored_into_a_cluster_with_other_groups_and_keys(tmp_path, monkeypatch):

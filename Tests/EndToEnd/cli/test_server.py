@@ -14,6 +14,8 @@ import pytest
 
 from support.cluster import PROGRAM, free_base_port, wait_for
 
+pytestmark = pytest.mark.ci
+
 CONTENT = os.urandom(300_000)
 
 

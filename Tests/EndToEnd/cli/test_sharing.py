@@ -10,6 +10,8 @@ from s3.client import fetch
 from support.cluster import PROGRAM, unique, wait_for
 from support.sync_client import contents
 
+pytestmark = pytest.mark.ci
+
 
 def shared_with(shell):
     return {line["name"]: line for line in shell.json("share", "--with-me")}

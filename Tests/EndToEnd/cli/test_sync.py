@@ -18,6 +18,8 @@ from cli.sync_device import problems, remote_file, remote_paths, sync
 from support.cluster import PROGRAM, wait_for
 from support.flaky_network import FlakyNetwork
 
+pytestmark = pytest.mark.ci
+
 MIB = 1 << 20
 
 
@@ -35,6 +37,7 @@ def edit_on_both(earlier, later, names):
 # The command
 
 
+@pytest.mark.short
 def test_changes_travel_both_ways_while_agents_run(laptop, desktop):
     laptop.save({"notes/plan": "first", "old": "gone soon"})
     laptop.start()

@@ -15,6 +15,8 @@ from support.cluster import Cluster, unique, wait_for
 from support.flaky_network import FlakyNetwork
 from support.webdav import lock
 
+pytestmark = pytest.mark.ci
+
 MIB = 1 << 20
 
 

@@ -4,6 +4,8 @@ import pytest
 
 from cli.sync_model import Read, Stable, Write, explained_length
 
+pytestmark = pytest.mark.ci
+
 # All three devices have "a".
 SYNCED = [Write(0, "a", None), Stable("a")]
 CONCURRENT = [*SYNCED, Write(0, "b", "a"), Write(1, "c", "a")]

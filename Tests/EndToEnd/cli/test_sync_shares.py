@@ -17,6 +17,7 @@ def laptop(ada, bob, notes, new_device):
     return new_device(bob, bob.name).start("--shares", "on")
 
 
+@pytest.mark.ci
 def test_a_share_is_renamed_removed_included_and_revoked(ada, bob, notes, laptop):
     share = f"notes ({ada})"
     (laptop / share).rename(laptop / "ours")

@@ -10,6 +10,8 @@ from cli.shell import FAILED, PARTIAL
 from support.cluster import PROGRAM, wait_for
 from support.sync_client import contents
 
+pytestmark = pytest.mark.ci
+
 
 def small_file(number):
     """The relative path of a file of `tree`."""

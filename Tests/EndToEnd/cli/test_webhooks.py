@@ -27,6 +27,7 @@ def test_an_admin_port_answers_no_webhook_even_if_its_address_passes_the_check(t
         assert "status" not in delivery and "private address" not in delivery["detail"]
 
 
+@pytest.mark.short
 def test_changes_are_signed_and_arrive_within_two_seconds(tmp_path):
     with Cluster(tmp_path / "cluster", nodes=1) as cluster, Receiver() as receiver:
         ada = sign_in(cluster, tmp_path)

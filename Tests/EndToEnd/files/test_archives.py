@@ -6,6 +6,8 @@ import time
 
 import pytest
 
+pytestmark = pytest.mark.ci
+
 LONG = "a name that is longer than the hundred bytes that fit into a plain tar header, " * 2 + "ä"
 FILES = {
     "plan.txt": b"plan a\n", "Grüße/日本語 🎉.txt": "こんにちは".encode(), "empty": b"",

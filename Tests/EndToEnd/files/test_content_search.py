@@ -119,6 +119,7 @@ def test_extraction_shows_that_it_stopped_at_a_limit(extract, filler, mebibytes)
     assert (text[:5], len(text), "last" in text) == ("first", MIB + 1, False)
 
 
+@pytest.mark.ci
 def test_a_word_is_found_in_every_format(user):
     files = {name: content for name, (content, _) in DOCUMENTS.items()}
     files |= {f"{encoding}.txt": "État: invoices".encode(encoding) for encoding in ("cp1252", "utf-16")}

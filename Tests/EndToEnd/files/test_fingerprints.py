@@ -4,6 +4,10 @@ import hashlib
 import os
 import urllib.request
 
+import pytest
+
+pytestmark = pytest.mark.short
+
 
 def sha256(content):
     return hashlib.sha256(content).hexdigest()

@@ -26,6 +26,7 @@ def curl(user, path, *options, input=None):
     return result.stderr.decode(), result.stdout
 
 
+@pytest.mark.short
 def test_curl_uploads_and_downloads(user, tmp_path):
     content = os.urandom(10_000_000)
     (tmp_path / "file").write_bytes(content)

@@ -69,6 +69,7 @@ def export(tmp_path):
 
 
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.ci
 def test_writer_calc_and_impress_work_in_the_sandbox(convert, kind):
     assert "Quarterly" in text_of(convert(document(kind), kind))
 

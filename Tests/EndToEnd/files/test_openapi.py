@@ -31,6 +31,7 @@ def transfer(method, url, content=None):
     return response.content
 
 
+@pytest.mark.ci
 def test_a_node_serves_the_description_to_anyone(cluster):
     visitor = Client(cluster)
     assert visitor.send("GET", "openapi.yaml") == DESCRIPTION.read_bytes()
@@ -39,6 +40,7 @@ def test_a_node_serves_the_description_to_anyone(cluster):
 
 # The requests delete users and change the administrator's account, so they get their own cluster.
 @pytest.mark.parametrize("phases", ["examples", pytest.param("examples,coverage", marks=pytest.mark.long)])
+@pytest.mark.ci
 def test_responses_conform_to_the_description(own_cluster, tmp_path, phases):
     # The examples in the description refer to these users, files and this upload.
     ada = own_cluster.sign_in("ada", own_cluster.admin("user", "add", "ada", "--administrator"))

@@ -17,6 +17,8 @@ import pytest
 from support.cluster import Client, Cluster, wait_for
 from support.pages import open_page
 
+pytestmark = pytest.mark.ci
+
 PREFLIGHT = {
     "Access_Control_Request_Method": "DELETE", "Access_Control_Request_Headers": "if-match,x-requested-with"}
 TEXT, CLOSE, PING, PONG = 1, 8, 9, 10

@@ -11,6 +11,8 @@ import pytest
 
 from support.cluster import Cluster
 
+pytestmark = pytest.mark.ci
+
 POISON = 0xa5
 
 

@@ -8,6 +8,8 @@ import pytest
 
 from support.cluster import ROOT
 
+pytestmark = pytest.mark.ci
+
 # A scenario outlasts its share of the soak, so that none is repeated.
 CHAOS = """
 case $1 in

@@ -19,6 +19,8 @@ from support.glewlwyd import Glewlwyd
 from support.slow_step import plant_slow_step, stall
 from support.smtp import MailServer
 
+pytestmark = pytest.mark.ci
+
 MONITORING = ROOT / "ops/monitoring"
 RULES = [rule for group in yaml.safe_load((MONITORING / "alerts.yaml").read_text())["groups"] for rule in group["rules"]]
 # The alerts, by the names of their runbooks.

@@ -18,6 +18,8 @@ from s3.client import connect, create_locked_bucket, public_policy, set_default_
 from support.clock import shifted_clock
 from support.cluster import PIXEL, PROGRAM, ROOT, WEAK_HASHES, Client, Cluster, totp, wait_for
 
+pytestmark = pytest.mark.ci
+
 # Above the ports that other tests choose from, and below the ephemeral ones.
 BASE_PORT = 31_500
 # An inline file, a compressed chunk, and a chunk that is just large enough for erasure coding.

@@ -17,13 +17,15 @@ from files.test_thumbnails import PDF
 from support.cluster import PIXEL, PROGRAM, ROOT, WEAK_HASHES, wait_for
 from support.containers import Compose, Machine, run
 
+pytestmark = pytest.mark.ci
+
 SUITE = platform.freedesktop_os_release().get("VERSION_CODENAME")
 NODES = [f"node{number}" for number in range(1, 6)]
 RETRY = ["--retry", "30", "--retry-delay", "1", "--retry-all-errors"]
 
 
 def test_the_changelog_and_compose_files_name_the_version():
-    version = re.fullmatch(r"holdfast (\S+) \(commit [0-9a-f]{12}, (quick|full) build\)\n", run(PROGRAM, "--version"))[1]
+    version = re.fullmatch(r"holdfast (\S+) \(commit [0-9a-f]{12}, (debug|release) build\)\n", run(PROGRAM, "--version"))[1]
     assert re.search(r"(?m)^## (\S+)", (ROOT / "CHANGELOG.md").read_text())[1] == version
     for file in (ROOT / "ops/compose").glob("*.yaml"):
         assert set(re.findall(r"image: holdfast:(.*)", file.read_text())) == {version}

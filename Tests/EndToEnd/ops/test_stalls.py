@@ -23,6 +23,8 @@ from s3.client import connect, error_code, new_key
 from support.cluster import Cluster, unique, wait_for
 from support.slow_step import plant_slow_step, slow_request, stall
 
+pytestmark = pytest.mark.ci
+
 
 def planted(directory, nodes, threads):
     return plant_slow_step(Cluster(directory / "cluster", nodes, ("--threads", str(threads))))

@@ -13,6 +13,8 @@ import pytest
 from s3.client import connect, read
 from support.cluster import Cluster, wait_for
 
+pytestmark = pytest.mark.ci
+
 MIB = 1 << 20
 CONTENT = bytes(range(256)) * 4096
 

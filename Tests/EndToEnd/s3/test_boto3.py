@@ -14,6 +14,8 @@ from botocore.exceptions import ClientError
 
 from s3.client import connect, fetch, read
 
+pytestmark = pytest.mark.short
+
 MIB = 1 << 20
 
 

@@ -65,6 +65,7 @@ def link(cluster, path):
     return run(PROGRAM, "link", "--expires", "10m", "--edges", cluster.url(), path, env=cluster.env).strip()
 
 
+@pytest.mark.ci
 def test_a_page_uploads_and_downloads_by_presigned_urls_over_http_and_https(cluster, s3, page, cors_bucket):
     writer, reader = s3, connect(cluster, "https")
     for key, size in {"a.txt": 11, "b/c d+é.bin": 300_000, "b/e/f": 2_000_000, "b/empty": 0}.items():

@@ -2,8 +2,12 @@
 
 import datetime
 
+import pytest
+
 from s3.client import error_code, fetch, public_policy, read, set_default_retention
 from support.cluster import wait_for
+
+pytestmark = pytest.mark.ci
 
 
 def test_a_policy_publishes_tagged_objects_until_public_access_is_blocked(cluster, s3, bucket):

@@ -11,6 +11,8 @@ from botocore.signers import CloudFrontSigner
 from s3.client import connect, fetch
 from support.cluster import PROGRAM, unique
 
+pytestmark = pytest.mark.ci
+
 KEYS = ["a b/ü.txt", "a b/c.txt", "other.txt"]
 RSA = ["genrsa"]
 ECDSA = ["ecparam", "-name", "prime256v1", "-genkey", "-noout"]
@@ -88,6 +90,7 @@ def ecdsa(site):
     return site.add_signer(ECDSA, "--sha256", "--prefix", f"{site.bucket}/a b/", digest="sha256")
 
 
+@pytest.mark.short
 def test_a_canned_policy_allows_reading_one_url(site, rsa):
     link = rsa.canned(f"{site.url}?size=large")
     assert opens(link) and fetch(link, "HEAD").status == 200
@@ -150,6 +153,7 @@ def test_signed_cookies_work_like_signed_urls(site, rsa):
     assert opens(site.s3.generate_presigned_url("get_object", {"Bucket": site.bucket, "Key": KEYS[2]}), Cookie=folder)
 
 
+@pytest.mark.short
 def test_revoking_a_link_or_a_key_affects_no_others(cluster, site, ecdsa):
     def holdfast_link(*arguments):
         return subprocess.run([PROGRAM, "link", *arguments], env=site.env, timeout=60).returncode

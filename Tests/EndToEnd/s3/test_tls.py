@@ -9,6 +9,8 @@ import pytest
 
 from support.cluster import wait_for
 
+pytestmark = pytest.mark.ci
+
 Connection = collections.namedtuple("Connection", "certificate session is_resumed")
 
 

@@ -56,6 +56,7 @@ def large(request, tmp_path):
         path.unlink()
 
 
+@pytest.mark.ci
 def test_aws_cli_syncs_a_folder_and_copies_a_large_file(cluster, run, http, https, tree, large, tmp_path):
     def aws(endpoint, *arguments):
         return run(pathlib.Path(sys.executable).with_name("aws"), "--endpoint-url", endpoint, "s3", *arguments,
@@ -107,6 +108,7 @@ def test_rclone_stays_within_the_prefix_of_its_key(run, http, scoped, tree):
     assert rclone("lsf", f"{bucket}/in") == ""
 
 
+@pytest.mark.short
 def test_rclone_syncs_a_folder_and_copies_a_large_file(cluster, run, http, https, tree, large, tmp_path):
     def rclone(endpoint, *arguments):
         return run("rclone", "--ca-cert", cluster.env["HOLDFAST_CA"], "--config", os.devnull, "--retries", "1",
@@ -128,6 +130,7 @@ def test_rclone_syncs_a_folder_and_copies_a_large_file(cluster, run, http, https
     rclone(http, "purge", bucket)
 
 
+@pytest.mark.ci
 def test_restic_backs_up_checks_prunes_and_restores_with_a_scoped_key(
         cluster, run, http, https, scoped, tree, large, tmp_path):
     def restic(endpoint, *arguments):

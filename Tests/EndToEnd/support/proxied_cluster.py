@@ -16,7 +16,7 @@ from support.proxy import Proxy
 # Nodes 1 to 3 hold the data, and are never killed. Clients use only these.
 EDGE_NODES = (4, 5, 6)
 # The pause between a restart and the next kill.
-PAUSE_SECONDS = 2 if os.environ.get("HOLDFAST_LONG") == "1" else 6
+PAUSE_SECONDS = 2 if os.environ.get("HOLDFAST_TIER") == "long" else 6
 SUDDEN_PAUSE_SECONDS = 0.2
 # How long a kill waits for the edge's requests to finish, before it spares the edge.
 DRAIN_SECONDS = 3

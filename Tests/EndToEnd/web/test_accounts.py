@@ -10,6 +10,7 @@ from playwright.sync_api import expect
 from support.cluster import totp, unique, wait_for
 
 
+@pytest.mark.ci
 def test_signing_out_removes_file_names_from_the_browser(user, visit):
     # Requests that overlap the sign-out get a 401.
     ada = visit(f"{user.url}/ui/", allow=["status of 401"])
@@ -71,6 +72,7 @@ def test_an_invitation_link_sets_a_password_once(admin, visit):
     expect(late.alert).to_contain_text("used")
 
 
+@pytest.mark.ci
 def test_with_two_factor_authentication_signing_in_needs_a_code(user, sign_in, visit):
     ada = sign_in(user)
     ada.go("Settings")

@@ -10,6 +10,7 @@ from support.webdav import lock
 from web.visitor import PHONE, TRIP, png, write_files
 
 
+@pytest.mark.short
 def test_a_dropped_folder_is_uploaded_and_its_names_are_shown_as_text(user, sign_in, tmp_path):
     files = {**TRIP, "trip/photos/raw/empty": b"", "trip/<b>Grüße & so.txt": b"hello",
              # Unescaped, this would read "invoiceexe.pdf".
@@ -55,6 +56,7 @@ def test_a_locked_file_shows_its_holder_and_can_be_unlocked(user, ada):
         expect(ada.text(f"Locked by {user.name}")).to_have_count(count)
 
 
+@pytest.mark.ci
 def test_markdown_is_rendered_and_its_html_stays_text(ada):
     ada.open("trip", "notes.md")
     expect(ada.link("place")).to_have_attribute("href", "https://example.org/a_(b)")
@@ -64,6 +66,7 @@ def test_markdown_is_rendered_and_its_html_stays_text(ada):
     ada.expect_accessible()
 
 
+@pytest.mark.short
 def test_rename_delete_and_undo_appear_in_a_browser_at_another_edge(ada, user, sign_in):
     other = sign_in(user)
     for visitor in (ada, other):
@@ -186,6 +189,7 @@ def test_a_search_result_can_be_deleted_and_restored(ada):
     expect(ada.link("beach 2.png")).to_be_visible()
 
 
+@pytest.mark.ci
 def test_recent_activity_and_trash_show_what_happened(ada, user):
     user.send("DELETE", f"files/{user.send('GET', f'files?path={user.name}/trip/plan.txt')['id']}", status=None)
     ada.go("Recents")

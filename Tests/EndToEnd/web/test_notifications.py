@@ -7,6 +7,8 @@ from playwright.sync_api import expect
 
 from web.visitor import PHONE
 
+pytestmark = pytest.mark.ci
+
 
 def test_a_recipient_is_notified_live_and_accepts_a_share(cluster, ada, sign_in):
     friend = cluster.add_user()

@@ -28,6 +28,7 @@ def tile(visitor, name):
     return visitor.page.locator(".timeline").get_by_role("link", name=name)
 
 
+@pytest.mark.ci
 def test_photos_of_two_users_are_selected_downloaded_and_shared(cluster, user, sign_in):
     ben = cluster.add_user()
     add_photos(user, "a/IMG_20150101_073000", "b/IMG_20150101_073000")

@@ -34,6 +34,7 @@ def team(cluster, friend):
     return name
 
 
+@pytest.mark.short
 def test_a_recipient_sees_renames_and_role_changes_without_reloading(ada, user, trip, friend, sign_in, tmp_path):
     friend.send("PATCH", "me", {"display_name": "Bob Hopper"})
     ada.open_sharing("trip")
@@ -146,6 +147,7 @@ def test_done_shares_with_the_name_in_the_field_and_a_display_name_must_be_chose
     assert [grant["username"] for grant in user.send("GET", f"{trip}/grants")["grants"]] == [friend.name]
 
 
+@pytest.mark.ci
 def test_a_file_request_accepts_files_and_explains_why_a_folder_fails(ada, visit, tmp_path):
     ada.menu_item("trip", "Request files").click()
     ada.field("Title").fill("Your photos")
@@ -196,6 +198,7 @@ def test_a_file_request_resumes_a_large_file_after_a_reload(user, trip, visit, t
     assert user.send("GET", f"files?path={user.name}/trip/plan%20(2).txt")["size"] == len(content)
 
 
+@pytest.mark.short
 def test_a_link_previews_text_markdown_and_images_without_an_account(ada, visit):
     ada.open_sharing("trip")
     visitor = visit(ada.create_link())

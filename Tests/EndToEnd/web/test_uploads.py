@@ -92,6 +92,7 @@ def test_an_upload_survives_a_lost_connection_and_resumes_in_another_browser(use
     pytest.param({}, id="no time"),
     pytest.param({"modified_at": "2001-02-03T04:05:06Z"}, id="other time", marks=pytest.mark.long),
 ])
+@pytest.mark.ci
 def test_resuming_with_a_changed_file_of_the_same_size_starts_over(user, sign_in, draft, options):
     path = f"{user.name}/folder/draft.bin"
     upload = user.send("POST", "uploads", {"path": path, "parents": True, "size": 9 << 20, **options}, status=201)

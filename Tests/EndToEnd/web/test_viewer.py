@@ -3,6 +3,8 @@
 import pytest
 from playwright.sync_api import expect
 
+pytestmark = pytest.mark.ci
+
 
 def edit(ada, text):
     ada.open("trip", "plan.txt")

@@ -22,11 +22,13 @@ def rclone(user, path, *arguments, vendor="other"):
                *arguments)
 
 
+@pytest.mark.short
 def test_litmus_passes_all_suites(user, tmp_path):
     output = run("litmus", f"{user.url}/dav/{user.name}/", user.name, user.token, cwd=tmp_path)
     assert re.findall(r"tests run: \d+ passed, (\d+) failed", output) == ["0"] * 5, output
 
 
+@pytest.mark.ci
 def test_cadaver_uploads_moves_lists_and_downloads(user, tmp_path):
     host = user.edge.split(":")[0]
     (tmp_path / ".netrc").write_text(f"machine {host}\nlogin {user.name}\npassword {user.password}\n")

@@ -2,7 +2,11 @@
 
 import http.client
 
+import pytest
+
 from support.webdav import home, top_level
+
+pytestmark = pytest.mark.ci
 
 AGENT = "Mozilla/5.0 (Macintosh) mirall/3.16.7 (Nextcloud, macos-24.5.0)"
 MAC = {"User_Agent": AGENT}

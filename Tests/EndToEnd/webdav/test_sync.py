@@ -19,6 +19,7 @@ def sync(*devices):
 
 
 @pytest.mark.parametrize("rounds, large_mib", [(1, 12), pytest.param(4, 130, marks=pytest.mark.long)])
+@pytest.mark.short
 def test_nextcloudcmd_merges_the_edits_of_two_devices(user, tmp_path, rounds, large_mib):
     rng = random.Random(7)
     one, two = Device(tmp_path, "one", user, OWNCLOUD_CHUNK_SIZE="10000000"), Device(tmp_path, "two", user)
