@@ -408,7 +408,7 @@ let package = Package(
         // MARK: Tests
         .testTarget(
             name: "OrderedStorageTests",
-            dependencies: ["OrderedStorage", "Primitives", "StoreContract"],
+            dependencies: ["OrderedStorage", "Primitives", "StoreContract", "TestSupport"],
             path: "Tests/Base/OrderedStorageTests"),
         .testTarget(
             name: "PrimitivesTests", dependencies: ["Primitives"],
@@ -417,12 +417,14 @@ let package = Package(
             name: "TelemetryTests", dependencies: ["Primitives", "Telemetry"],
             path: "Tests/Base/TelemetryTests"),
         .testTarget(
-            name: "WireTests", dependencies: ["Primitives", "Wire"], path: "Tests/Base/WireTests"),
+            name: "WireTests", dependencies: ["Primitives", "TestSupport", "Wire"],
+            path: "Tests/Base/WireTests"),
         .testTarget(
             name: "APIDocumentsTests", dependencies: ["APIDocuments", "Formats", "TestSupport"],
             path: "Tests/Core/APIDocumentsTests"),
         .testTarget(
-            name: "CachePolicyTests", dependencies: ["CachePolicy", "Primitives", "Wire"],
+            name: "CachePolicyTests",
+            dependencies: ["CachePolicy", "Primitives", "TestSupport", "Wire"],
             path: "Tests/Core/CachePolicyTests"),
         .testTarget(
             name: "CatalogTests",
@@ -445,10 +447,10 @@ let package = Package(
             name: "FormatsTests", dependencies: ["Formats", "Primitives"],
             path: "Tests/Core/FormatsTests"),
         .testTarget(
-            name: "HTTPSyntaxTests", dependencies: ["HTTPSyntax", "Primitives"],
+            name: "HTTPSyntaxTests", dependencies: ["HTTPSyntax", "Primitives", "TestSupport"],
             path: "Tests/Core/HTTPSyntaxTests"),
         .testTarget(
-            name: "HealthTests", dependencies: ["Health", "Primitives", "Wire"],
+            name: "HealthTests", dependencies: ["Health", "Primitives", "TestSupport", "Wire"],
             path: "Tests/Core/HealthTests"),
         .testTarget(
             name: "MailTests", dependencies: ["Mail", "Primitives"], path: "Tests/Core/MailTests"),
@@ -459,7 +461,8 @@ let package = Package(
             name: "PlacementTests", dependencies: ["Placement", "Primitives", "Wire"],
             path: "Tests/Core/PlacementTests"),
         .testTarget(
-            name: "SigningTests", dependencies: ["Cryptography", "Primitives", "Signing", "Wire"],
+            name: "SigningTests",
+            dependencies: ["Cryptography", "Primitives", "Signing", "TestSupport", "Wire"],
             path: "Tests/Core/SigningTests"),
         .testTarget(
             name: "SyncPlanTests",
@@ -470,33 +473,36 @@ let package = Package(
             path: "Tests/Runtime/CompressionTests"),
         .testTarget(
             name: "CryptographyTests",
-            dependencies: ["Cryptography", "IORuntime", "MemoryIO", "Primitives"],
+            dependencies: ["Cryptography", "IORuntime", "MemoryIO", "Primitives", "TestSupport"],
             path: "Tests/Runtime/CryptographyTests"),
         .testTarget(
             name: "HTTPTransportTests",
             dependencies: [
                 "CNghttp2", "Cryptography", "HTTPSyntax", "HTTPTransport", "IORuntime", "MemoryIO",
-                "Primitives", "Signing", "SimulatedRuntime",
+                "Primitives", "Signing", "SimulatedRuntime", "TestSupport",
             ], path: "Tests/Runtime/HTTPTransportTests"),
         .testTarget(
-            name: "IORuntimeTests", dependencies: ["CLinux", "IORuntime", "Primitives"],
+            name: "IORuntimeTests",
+            dependencies: ["CLinux", "IORuntime", "Primitives", "TestSupport"],
             path: "Tests/Runtime/IORuntimeTests"),
         .testTarget(
             name: "PeerTransportTests",
             dependencies: [
                 "Cryptography", "IORuntime", "PeerTransport", "Primitives", "SimulatedRuntime",
-                "Telemetry", "Wire",
+                "Telemetry", "TestSupport", "Wire",
             ], path: "Tests/Runtime/PeerTransportTests"),
         .testTarget(
             name: "RocksStoreTests",
-            dependencies: ["OrderedStorage", "Primitives", "RocksStore", "StoreContract"],
+            dependencies: [
+                "OrderedStorage", "Primitives", "RocksStore", "StoreContract", "TestSupport",
+            ],
             path: "Tests/Runtime/RocksStoreTests"),
         .testTarget(
             name: "ChunkStoreTests",
             dependencies: [
                 "Catalog", "ChunkProtocol", "ChunkStore", "Health", "IORuntime", "OrderedStorage",
                 "PeerTransport", "Placement", "Primitives", "RocksStore", "SimulatedRuntime",
-                "StoreNode", "Telemetry", "Wire",
+                "StoreNode", "Telemetry", "TestSupport", "Wire",
             ], path: "Tests/Cluster/ChunkStoreTests"),
         .testTarget(
             name: "ClusterClientTests",
@@ -589,7 +595,7 @@ let package = Package(
             dependencies: [
                 "APIDocuments", "Backup", "Cryptography", "FileClient", "Formats", "HTTPSyntax",
                 "HTTPTransport", "Health", "IORuntime", "Primitives", "Signing", "SimulatedRuntime",
-                "Telemetry",
+                "Telemetry", "TestSupport",
             ], path: "Tests/Client/FileClientTests"),
         .testTarget(
             name: "BackupTests",
@@ -640,7 +646,7 @@ let package = Package(
             name: "SimulatedRuntimeTests",
             dependencies: [
                 "Cryptography", "IORuntime", "OrderedStorage", "Primitives", "SimulatedRuntime",
-                "StoreContract",
+                "StoreContract", "TestSupport",
             ], path: "Tests/Testing/SimulatedRuntimeTests"),
         .testTarget(
             name: "SimulationTests",

@@ -1,8 +1,9 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// Limits the size of lines, functions, files and types.
-struct SizeTests {
+@Suite(.short) struct SizeTests {
     private static let extensionFiles = 8
     private static let storedProperties = 25
 

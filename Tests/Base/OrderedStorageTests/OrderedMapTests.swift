@@ -1,5 +1,6 @@
 import OrderedStorage
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct OrderedMapTests {
@@ -24,7 +25,7 @@ import Testing
         return number % 3 == 0 ? key : key + Array(repeating: 7, count: Int(number % 11))
     }
 
-    @Test(arguments: 1...4 as ClosedRange<UInt64>)
+    @Test(.ci, arguments: 1...4 as ClosedRange<UInt64>)
     func `the map does what a sorted array does`(seed: UInt64) {
         var random = SeededGenerator(seed: seed)
         var map = OrderedMap<Int>()

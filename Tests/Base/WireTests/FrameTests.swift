@@ -1,4 +1,5 @@
 import Primitives
+import TestSupport
 import Testing
 import Wire
 
@@ -31,7 +32,7 @@ import Wire
         #expect(FrameKind.allCases.map(\.rawValue) == [1, 2, 3, 4, 5, 6, 7, 8, 9, 10])
     }
 
-    @Test(arguments: [1, 2, 27, 28, 29, 1_000, 70_000])
+    @Test(.ci, arguments: [1, 2, 27, 28, 29, 1_000, 70_000])
     func `frames are decoded however the stream is split`(piece: Int) throws {
         let frames = Self.frames(seed: 3, count: 60)
         var stream: [UInt8] = []
@@ -42,7 +43,7 @@ import Wire
         #expect(arrived == frames)
     }
 
-    @Test func `random frames survive random splits`() throws {
+    @Test(.ci) func `random frames survive random splits`() throws {
         for seed: UInt64 in 0..<40 {
             var generator = SeededGenerator(seed: seed)
             let frames = Self.frames(seed: seed, count: 20)

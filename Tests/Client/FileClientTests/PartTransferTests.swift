@@ -4,10 +4,11 @@ import IORuntime
 import Primitives
 import SimulatedRuntime
 import Synchronization
+import TestSupport
 import Testing
 
 /// Multipart transfers, and resuming them after an interruption.
-@Suite struct PartTransferTests {
+@Suite(.short) struct PartTransferTests {
     private static let partBytes: UInt64 = 5 << 20
     /// Three parts, the last of them short.
     private static let content = noise((10 << 20) + 12_345)

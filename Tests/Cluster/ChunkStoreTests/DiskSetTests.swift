@@ -5,6 +5,7 @@ import IORuntime
 import Primitives
 import SimulatedRuntime
 import Telemetry
+import TestSupport
 import Testing
 
 struct DiskSetTests {
@@ -162,7 +163,7 @@ struct DiskSetTests {
         try list.save(files)
     }
 
-    @Test func `an adoption can be repeated after a power cut at any step`() throws {
+    @Test(.ci) func `an adoption can be repeated after a power cut at any step`() throws {
         for operations in 0..<200 {
             let test = Self()
             try test.replaceSystemDisk()

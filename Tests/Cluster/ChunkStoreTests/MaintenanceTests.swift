@@ -4,6 +4,7 @@ import IORuntime
 import Primitives
 import SimulatedRuntime
 import Telemetry
+import TestSupport
 import Testing
 
 /// Compaction neither loses stored chunks nor resurrects deleted ones.
@@ -105,6 +106,7 @@ struct MaintenanceTests {
     }
 
     @Test(
+        .full,
         arguments: [CrashKind.powerCut, .killed], [false, true])
     func `a crash at any disk operation loses nothing and resurrects nothing`(
         death: CrashKind, isIndexLost: Bool

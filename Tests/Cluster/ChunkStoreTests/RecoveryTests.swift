@@ -4,6 +4,7 @@ import IORuntime
 import Primitives
 import SimulatedRuntime
 import Telemetry
+import TestSupport
 import Testing
 
 /// Recovery after crashes, power failures and damage.
@@ -28,7 +29,7 @@ struct RecoveryTests {
         }
     }
 
-    @Test(arguments: [CrashKind.powerCut, .killed])
+    @Test(.ci, arguments: [CrashKind.powerCut, .killed])
     func `acknowledged chunks survive a crash at any disk operation`(
         death: CrashKind
     ) {
@@ -292,7 +293,7 @@ struct RecoveryTests {
         }
     }
 
-    @Test(arguments: 1...12 as ClosedRange<UInt64>)
+    @Test(.ci, arguments: 1...12 as ClosedRange<UInt64>)
     func `a store agrees with a map through restarts, kills and power cuts`(seed: UInt64) {
         let machine = self.machine(seed: seed)
         var generator = SeededGenerator(seed: seed)

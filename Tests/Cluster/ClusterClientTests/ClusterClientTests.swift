@@ -7,6 +7,7 @@ import Primitives
 import SimulatedRuntime
 import Synchronization
 import Telemetry
+import TestSupport
 import Testing
 import Wire
 
@@ -373,7 +374,7 @@ import Wire
         #expect(try world.createBucket("next").value == .success(bucketCreated))
     }
 
-    @Test(arguments: 0..<20 as Range<UInt64>)
+    @Test(.ci, arguments: 0..<20 as Range<UInt64>)
     func `commands are applied at most once while command streams are lost and reopened`(
         seed: UInt64
     ) throws {

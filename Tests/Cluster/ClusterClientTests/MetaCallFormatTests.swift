@@ -4,6 +4,7 @@ import ClusterClient
 import PeerTransport
 import Primitives
 import Signing
+import TestSupport
 import Testing
 import Wire
 
@@ -123,7 +124,7 @@ import Wire
         #expect(throws: FormatError.trailing(count: 1)) { try sample.read(sample.bytes + [0]) }
     }
 
-    @Test(arguments: Self.samples)
+    @Test(.ci, arguments: Self.samples)
     func `decoding never traps, and what it accepts encodes identically`(sample: Sample) {
         var generator = SeededGenerator(seed: StableHash.of(sample.name.utf8))
         for round in 0..<2_000 {

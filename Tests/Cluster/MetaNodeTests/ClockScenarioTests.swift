@@ -69,7 +69,7 @@ struct ClockScenarioTests {
         #expect(time >= now + .milliseconds(-2_000), "the log is \(time - now) behind")
     }
 
-    @Test(arguments: Tier.sample(1...3 as ClosedRange<UInt64>))
+    @Test(.ci, arguments: Tier.sample(1...3 as ClosedRange<UInt64>))
     func `a leader whose clock jumps hands over, and the log keeps the others' time`(
         seed: UInt64
     ) throws {
@@ -109,7 +109,7 @@ struct ClockScenarioTests {
         }
     }
 
-    @Test func `if only skewed nodes can lead, the leader still uses the median time`()
+    @Test(.ci) func `if only skewed nodes can lead, the leader still uses the median time`()
         throws
     {
         let world = try MetaWorld(seed: 5, nodes: 3)

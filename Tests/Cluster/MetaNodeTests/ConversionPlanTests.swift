@@ -201,7 +201,7 @@ final class ConversionPlanTests {
         }
     }
 
-    @Test(arguments: 1...12 as ClosedRange<UInt64>)
+    @Test(.ci, arguments: 1...12 as ClosedRange<UInt64>)
     func `any order of layouts, losses and strays is safe, and settles`(seed: UInt64) throws {
         var random = SeededGenerator(seed: seed)
         for _ in 0..<250 {

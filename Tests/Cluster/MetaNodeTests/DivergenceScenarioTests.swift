@@ -69,7 +69,7 @@ struct DivergenceScenarioTests {
         #expect(try #require(removed ?? nil) > 0)
     }
 
-    @Test(arguments: [true, false])
+    @Test(.ci, arguments: [true, false])
     func `a diverged replica is detected within a heartbeat and stops answering`(
         leads: Bool
     ) throws {

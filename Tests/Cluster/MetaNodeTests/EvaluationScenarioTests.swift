@@ -112,7 +112,7 @@ struct EvaluationScenarioTests {
     }
 
     /// A large command doesn't wait for the commit, unless the overlay has reached its byte limit.
-    @Test(arguments: zip([16 << 20, 1], [3, 1] as [UInt64]))
+    @Test(.ci, arguments: zip([16 << 20, 1], [3, 1] as [UInt64]))
     func `large commands get their own entries while the overlay has space`(
         overlayBytes: Int, entryCount: UInt64
     ) throws {
@@ -158,7 +158,8 @@ struct EvaluationScenarioTests {
         }
     }
 
-    @Test func `the overwritten rows of a deposed leader are never seen, even if it leads again`()
+    @Test(.ci)
+    func `the overwritten rows of a deposed leader are never seen, even if it leads again`()
         throws
     {
         let world = try MetaWorld(seed: 22, preferredLeaders: [.system: NodeID(1)]) {

@@ -95,7 +95,7 @@ struct FencingScenarioTests {
         }
     }
 
-    @Test func `a fenced replica serves no reads`() throws {
+    @Test(.ci) func `a fenced replica serves no reads`() throws {
         let world = try MetaWorld(seed: 41, nodes: 3)
         try world.run {
             try await Self.create(1..<4, in: world, through: world.machines[0])

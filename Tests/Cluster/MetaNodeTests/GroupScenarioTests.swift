@@ -89,7 +89,7 @@ struct GroupScenarioTests {
 
     // MARK: Scenarios
 
-    @Test(arguments: [1, 3, 5])
+    @Test(.ci, arguments: [1, 3, 5])
     func `groups bootstrap, and serve commands and queries through every node`(nodes: Int) throws {
         let world = try MetaWorld(nodes: nodes)
         try world.run {
@@ -132,7 +132,7 @@ struct GroupScenarioTests {
         }
     }
 
-    @Test(arguments: Tier.sample(1...4 as ClosedRange<UInt64>))
+    @Test(.ci, arguments: Tier.sample(1...4 as ClosedRange<UInt64>))
     func `a leader's crash costs less than a second and nothing acknowledged`(
         seed: UInt64
     ) throws {
@@ -154,7 +154,7 @@ struct GroupScenarioTests {
         }
     }
 
-    @Test(arguments: Tier.sample(1...4 as ClosedRange<UInt64>))
+    @Test(.ci, arguments: Tier.sample(1...4 as ClosedRange<UInt64>))
     func `a power failure on all nodes loses nothing acknowledged`(seed: UInt64) throws {
         let world = try MetaWorld(seed: seed)
         try world.run {
@@ -269,7 +269,7 @@ struct GroupScenarioTests {
         }
     }
 
-    @Test func `logs are truncated only below what every voter holds`() throws {
+    @Test(.ci) func `logs are truncated only below what every voter holds`() throws {
         let world = try MetaWorld(seed: 7)
         try world.run {
             let names = Self.names(120)
@@ -332,7 +332,7 @@ struct GroupScenarioTests {
     }
 
     /// The machine is either the leader or a follower that restarts midway.
-    @Test(arguments: [(0, false), (2, false), (2, true)])
+    @Test(.ci, arguments: [(0, false), (2, false), (2, true)])
     func `a rejected state is fetched from the leader, and the log is kept`(
         number: Int, restarts: Bool
     ) throws {

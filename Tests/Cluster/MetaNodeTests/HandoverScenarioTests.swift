@@ -54,7 +54,7 @@ struct HandoverScenarioTests {
         }
     }
 
-    @Test func `a voter does not become leader while it is fetching its state`() throws {
+    @Test(.ci) func `a voter does not become leader while it is fetching its state`() throws {
         let world = try MetaWorld(
             seed: 51, nodes: 3, preferredLeaders: [Self.group: NodeID(3)]
         ) { log in

@@ -10,7 +10,7 @@ import Testing
 import Wire
 
 /// Membership changes under load.
-struct MembershipScenarioTests {
+@Suite(.ci) struct MembershipScenarioTests {
     @Test(arguments: Tier.sample(1...4 as ClosedRange<UInt64>))
     func `a new node catches up and votes, and a drained one stops voting`(
         seed: UInt64
@@ -52,7 +52,7 @@ struct MembershipScenarioTests {
 
 /// Replicas that their groups have removed.
 struct FormerReplicaTests {
-    @Test func `a replica is deleted once a majority of the new voters confirms its removal`()
+    @Test(.ci) func `a replica is deleted once a majority of the new voters confirms its removal`()
         throws
     {
         let world = try MetaWorld(seed: 5, nodes: 4, voters: 3)
@@ -73,7 +73,7 @@ struct FormerReplicaTests {
         }
     }
 
-    @Test func `a voter that was removed while it was down finds out and leaves`()
+    @Test(.ci) func `a voter that was removed while it was down finds out and leaves`()
         throws
     {
         let world = try MetaWorld(seed: 6, nodes: 4, voters: 3)
@@ -117,7 +117,7 @@ extension FormerReplicaTests {
         #expect(allowRemoval([2: [2, 3, 4], 4: [3, 4, 5], 5: [3, 4, 5]]))
     }
 
-    @Test func `an isolated node still wakes up when its clock changes rate`() throws {
+    @Test(.ci) func `an isolated node still wakes up when its clock changes rate`() throws {
         let world = try MetaWorld(seed: 7, nodes: 4, voters: 3)
         try world.run {
             let former = world.machines[0]

@@ -75,7 +75,7 @@ import Testing
         expectEqual(mesh.changes, ["+0", "-0"])
     }
 
-    @Test(arguments: [0.01, 0.03, 0.05, 0.2])
+    @Test(.ci, arguments: [0.01, 0.03, 0.05, 0.2])
     func `nobody yields if all links lose equally`(loss: Double) {
         var mesh = Mesh()
         mesh.run(seconds: 600) { _, _ in loss }

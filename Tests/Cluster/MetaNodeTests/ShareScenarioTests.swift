@@ -6,7 +6,7 @@ import SimulatedRuntime
 import TestSupport
 import Testing
 
-struct ShareScenarioTests {
+@Suite(.ci) struct ShareScenarioTests {
     private static func names(_ prefix: String, in slots: Range<UInt16>) -> [UserName] {
         (0..<2_000).compactMap { UserName("\(prefix)\($0)") }
             .filter { slots.contains($0.slot.rawValue) }

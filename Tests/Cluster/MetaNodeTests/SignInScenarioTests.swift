@@ -31,7 +31,7 @@ struct SignInScenarioTests {
         return try? await outcome
     }
 
-    @Test func `a correct password is accepted whenever the user's slot is released`() throws {
+    @Test(.ci) func `a correct password is accepted whenever the user's slot is released`() throws {
         let world = try MetaWorld(preferredLeaders: [GroupID(1): NodeID(1)])
         let names = (0..<100).compactMap { UserName("user\($0)") }
         let user = try #require(names.first { $0.slot.rawValue < 8192 })

@@ -22,7 +22,7 @@ struct SnapshotExpiryTests {
         }
     }
 
-    @Test func `a snapshot is created once even if its receiver is long busy with another`()
+    @Test(.ci) func `a snapshot is created once even if its receiver is long busy with another`()
         throws
     {
         let world = try Self.makeWorld(bytesPerSecond: 2 << 10)

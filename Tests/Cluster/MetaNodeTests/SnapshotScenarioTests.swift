@@ -33,15 +33,15 @@ struct SnapshotScenarioTests {
 
     // Each sweep gets its own process, which frees the memory that simulations leak.
 
-    @Test func `a crash of the receiver at any step loses nothing`() async {
+    @Test(.full) func `a crash of the receiver at any step loses nothing`() async {
         await #expect(processExitsWith: .success) { try Self.walk(.receiver, .killed) }
     }
 
-    @Test func `a power cut of the receiver at any step loses nothing`() async {
+    @Test(.full) func `a power cut of the receiver at any step loses nothing`() async {
         await #expect(processExitsWith: .success) { try Self.walk(.receiver, .powerCut) }
     }
 
-    @Test func `a crash of the sender at any step loses nothing`() async {
+    @Test(.full) func `a crash of the sender at any step loses nothing`() async {
         await #expect(processExitsWith: .success) { try Self.walk(.sender, .killed) }
     }
 

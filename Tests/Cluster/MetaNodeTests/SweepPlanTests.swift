@@ -67,7 +67,7 @@ import Wire
         try expectEqual(self.steps(view, at: .seconds(1_100), downtime: .seconds(1_000)).count, 1)
     }
 
-    @Test func `deletions are confirmed on behalf of a removed node`() throws {
+    @Test(.ci) func `deletions are confirmed on behalf of a removed node`() throws {
         let soon = AnyCommand(
             AuthorizeDeletions(grace: .zero, chunks: [.init(key: Self.key(1), homes: Self.homes)]))
         let view = try Self.view([Self.orphan, soon])

@@ -153,7 +153,7 @@ struct SweepScenarioTests {
 
     // MARK: Scenarios
 
-    @Test(arguments: Tier.sample(1...3 as ClosedRange<UInt64>))
+    @Test(.full, arguments: Tier.sample(1...3 as ClosedRange<UInt64>))
     func `the leader marks, waits and authorizes, and the homes confirm`(seed: UInt64) throws {
         let world = try MetaWorld(seed: seed, sweep: Self.settings)
         try world.run {

@@ -1,7 +1,8 @@
+import TestSupport
 import Testing
 
 struct FreshnessModelTests {
-    @Test(arguments: 1...40 as ClosedRange<UInt64>)
+    @Test(.ci, arguments: 1...40 as ClosedRange<UInt64>)
     func `no edge ever returns a value that was stale when the read began`(seed: UInt64) {
         var world = FreshnessWorld(seed: seed)
         for _ in 0..<8_000 { world.step() }

@@ -1,5 +1,6 @@
 import CachePolicy
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct SieveCacheTests {
@@ -46,7 +47,7 @@ import Testing
         #expect(cache.count == 2)
     }
 
-    @Test(arguments: 0..<20)
+    @Test(.ci, arguments: 0..<20)
     func `sizes always add up and never pass the capacity`(seed: UInt64) {
         var random = SeededGenerator(seed: seed)
         var cache = SieveCache<Int, Int>(capacityBytes: 100)

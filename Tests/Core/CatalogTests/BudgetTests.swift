@@ -41,7 +41,8 @@ import Wire
         return (result, try self.rows(of: world))
     }
 
-    @Test func `a command that is rolled back leaves the same rows as one that did nothing`() throws
+    @Test(.full) func `a command that is rolled back leaves the same rows as one that did nothing`()
+        throws
     {
         let nothing = try self.apply { $0.delete(path("missing")) }
         let tooDeep = try self.apply { $0.makeFolder(Self.deep("a", 64), createsParents: true) }

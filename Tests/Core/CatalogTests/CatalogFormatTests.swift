@@ -330,7 +330,7 @@ import Wire
         }
     }
 
-    @Test func `decoders never trap, and accepted input encodes to the same bytes`() throws {
+    @Test(.ci) func `decoders never trap, and accepted input encodes to the same bytes`() throws {
         var random = SeededGenerator(seed: 31)
         for sample in try Self.operations().map({ Self.command($0).encoded })
         where sample.count < 1_000 {

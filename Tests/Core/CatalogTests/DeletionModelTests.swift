@@ -89,7 +89,7 @@ import Testing
         }
     }
 
-    @Test(arguments: 1...6 as ClosedRange<UInt64>)
+    @Test(.full, arguments: 1...6 as ClosedRange<UInt64>)
     func `a referenced chunk is never deleted, whatever is proposed`(seed: UInt64) throws {
         var source = RandomOperations(
             buckets: self.names, keys: self.keys, random: SeededGenerator(seed: seed))

@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 @Suite struct DriveModelTests {
-    @Test(arguments: 1...12 as ClosedRange<UInt64>)
+    @Test(.full, arguments: 1...12 as ClosedRange<UInt64>)
     func `a drive behaves like a model tree, with correct sums and change feed`(
         seed: UInt64
     ) throws {
@@ -47,7 +47,7 @@ import Testing
         try expectEqual(world.group.manifestCount(of: world.drive), Int(model.files(.root)))
     }
 
-    @Test(arguments: 1...12 as ClosedRange<UInt64>)
+    @Test(.ci, arguments: 1...12 as ClosedRange<UInt64>)
     func `a pass of the change feed ends with the current tree, whatever changes between pages`(
         seed: UInt64
     ) throws {
@@ -67,7 +67,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [1, 12], [false, true])
+    @Test(.full, arguments: [1, 12], [false, true])
     func `a pass ends although folders with unread changes keep changing`(
         folders: Int, renames: Bool
     ) throws {
@@ -92,7 +92,7 @@ import Testing
         }
     }
 
-    @Test(arguments: 1...12 as ClosedRange<UInt64>)
+    @Test(.ci, arguments: 1...12 as ClosedRange<UInt64>)
     func `a pass misses no edit in folders that are written, renamed, moved and restored`(
         seed: UInt64
     ) throws {

@@ -98,7 +98,7 @@ import Wire
         try expectEqual(world.send(restore), .driveRefused(.changed))
     }
 
-    @Test func `a large trash is emptied without affecting other files`() throws {
+    @Test(.ci) func `a large trash is emptied without affecting other files`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("stays")))
         let paths = (0..<1_500).map { path("a/\($0)") }

@@ -8,7 +8,7 @@ import Testing
 import Wire
 
 /// `FUZZ_SEEDS=1000 ops/test CatalogTests FuzzTests` runs more seeds.
-@Suite struct FuzzTests {
+@Suite(.ci) struct FuzzTests {
     private static let seeds =
         1...(ProcessInfo.processInfo.environment["FUZZ_SEEDS"].flatMap { UInt64($0) }
         ?? Tier.pick(12, long: 200))
@@ -24,7 +24,7 @@ import Wire
     }
 
     /// Mutates a sample of every command, and commands that refer to what the drive really holds.
-    @Test(arguments: seeds)
+    @Test(.full, arguments: seeds)
     func `no arguments make any command fail or write a row that can't be read`(seed: UInt64) throws
     {
         var random = SeededGenerator(seed: seed)

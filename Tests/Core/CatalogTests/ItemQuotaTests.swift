@@ -120,7 +120,9 @@ import Testing
         expectEqual(log.compactMap { $0.details[.omitted] }, ["799"])
     }
 
-    @Test func `an editor who uses up the changes stops nobody else, and only for a day`() throws {
+    @Test(.full) func `an editor who uses up the changes stops nobody else, and only for a day`()
+        throws
+    {
         let (world, bob, eve) = (self.world, user("bob"), user("eve"))
         let folder = try world.change(world.makeFolder(path("d"))).item.number
         func isRefused(_ name: UserName) throws -> Bool {

@@ -193,7 +193,7 @@ private final class LargestAnswers {
         MediaDetails IdentityClaim ChunkSizes
         """.split(whereSeparator: \.isWhitespace).map { "\($0)Query" }
 
-    @Test func `the largest answer to every query fits the transport`() throws {
+    @Test(.ci) func `the largest answer to every query fits the transport`() throws {
         let answers = try LargestAnswers()
         try answers.queryFolder()
         try answers.queryDrive()

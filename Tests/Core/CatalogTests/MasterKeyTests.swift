@@ -230,7 +230,7 @@ import Wire
     }
 
     /// The counts must match a full scan after any sequence of commands.
-    @Test(arguments: 1...20 as ClosedRange<UInt64>)
+    @Test(.ci, arguments: 1...20 as ClosedRange<UInt64>)
     func `the counts always match the rows`(seed: UInt64) throws {
         var random = SeededGenerator(seed: seed)
         let group = try self.group()

@@ -207,7 +207,7 @@ import Testing
         try expectEqual(world.group.view.repairLedger().count, count)
     }
 
-    @Test(arguments: 1...12 as ClosedRange<UInt64>)
+    @Test(.full, arguments: 1...12 as ClosedRange<UInt64>)
     func `no chunk loses its last copy, and each ends up on its homes`(seed: UInt64)
         throws
     {

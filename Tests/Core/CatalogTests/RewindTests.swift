@@ -139,7 +139,7 @@ extension RewindPlan {
         try expectEqual(world.snapshot(), original)
     }
 
-    @Test(arguments: 0..<UInt64(40))
+    @Test(.full, arguments: 0..<UInt64(40))
     func `a rewind reaches any earlier state, and its undo the state before`(seed: UInt64) throws {
         let world = try DriveWorld()
         var random = SeededGenerator(seed: seed)
@@ -277,7 +277,7 @@ extension RewindPlan {
         expectEqual(hidden.count, 1)
     }
 
-    @Test func `the activity has every visible overwrite, across pages and in bounded memory`()
+    @Test(.ci) func `the activity has every visible overwrite, across pages and in bounded memory`()
         throws
     {
         let world = try DriveWorld()
@@ -309,7 +309,7 @@ extension RewindPlan {
         try expectEqual(counts(for: ada, maxIntervals: 1), [1_103])
     }
 
-    @Test func `a history of several pages is complete`() throws {
+    @Test(.ci) func `a history of several pages is complete`() throws {
         let world = try DriveWorld()
         try world.save("a/b/keep", 1)
         let (time, before) = (world.moment(), try world.snapshot())

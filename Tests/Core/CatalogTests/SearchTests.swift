@@ -180,7 +180,7 @@ final class Searcher {
         expectEqual(searcher.cache.sizeBytes, 2 * small)
     }
 
-    @Test(arguments: 1...6 as ClosedRange<UInt64>)
+    @Test(.full, arguments: 1...6 as ClosedRange<UInt64>)
     func `the index matches the tree, whatever changes while it is updated`(seed: UInt64) throws {
         let searcher = try Searcher(capacityBytes: 1 << 24, rowsPerQuery: Int(seed) * 60)
         let world = searcher.world

@@ -111,7 +111,7 @@ import Wire
 
     /// A batch ends with the row that crosses its size limit, so entries are bounded only if the
     /// largest row is.
-    @Test func `the largest slot rows are within the limit and can be imported`() throws {
+    @Test(.full) func `the largest slot rows are within the limit and can be imported`() throws {
         let rows = Self.largestRows()
         let largest = try #require(rows.map(\.value.count).max())
         #expect(largest <= CatalogLimits.rowValueBytes)

@@ -7,7 +7,7 @@ import Testing
 import Wire
 
 @Suite struct SlotMoveTests {
-    @Test(arguments: 1...6 as ClosedRange<UInt64>)
+    @Test(.full, arguments: 1...6 as ClosedRange<UInt64>)
     func `the new group gets every row, index and count despite concurrent writes`(
         seed: UInt64
     ) throws {

@@ -317,7 +317,9 @@ import Wire
         try expectEqual(self.cost(of: "top/other/new"), plain)
     }
 
-    @Test func `one command reads a bounded number of changes, even if they add nothing`() throws {
+    @Test(.ci) func `one command reads a bounded number of changes, even if they add nothing`()
+        throws
+    {
         try self.watch()
         for _ in 0..<300 {
             try self.move("top/watched/old", "top/watched/new")

@@ -1,4 +1,5 @@
 import HTTPSyntax
+import TestSupport
 import Testing
 
 @Suite struct HeaderTextTests {
@@ -8,7 +9,7 @@ import Testing
                 == "attachment; filename=\"e _1_.txt\"; filename*=UTF-8''%C3%A9%20%221%22.txt")
     }
 
-    @Test(.timeLimit(.minutes(1))) func `many parameters are encoded in linear time`() {
+    @Test(.short, .timeLimit(.minutes(1))) func `many parameters are encoded in linear time`() {
         let encoded = HeaderText.ascii("a" + String(repeating: ";n=é", count: 50_000))
         #expect(encoded == "a" + String(repeating: "; n=_; n*=UTF-8''%C3%A9", count: 50_000))
     }

@@ -1,4 +1,5 @@
 import Health
+import TestSupport
 import Testing
 
 struct OperationTests {
@@ -65,7 +66,7 @@ struct OperationTests {
             .flatMap(\.details)
     }
 
-    @Test(arguments: Work.allCases)
+    @Test(.full, arguments: Work.allCases)
     func `slow work raises no alarm, and stalled work is named within two minutes`(work: Work) {
         var cluster = self.cluster
         for step: UInt64 in 0..<3 {

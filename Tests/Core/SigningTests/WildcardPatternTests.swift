@@ -1,5 +1,6 @@
 import Primitives
 import Signing
+import TestSupport
 import Testing
 
 @Suite struct WildcardPatternTests {
@@ -14,7 +15,7 @@ import Testing
             && Self.oracle(pattern.dropFirst(), text.dropFirst())
     }
 
-    @Test func `a pattern matches what trying every split matches`() {
+    @Test(.ci) func `a pattern matches what trying every split matches`() {
         var random = SeededGenerator(seed: 1)
         func draw(_ symbols: [String], upTo count: Int) -> [String] {
             (0..<Int.random(in: 0...count, using: &random)).compactMap { _ in

@@ -1,4 +1,5 @@
 import SyncPlan
+import TestSupport
 import Testing
 
 struct FormerRulesTests {
@@ -41,7 +42,7 @@ struct FormerRulesTests {
         #expect(former.records.isEmpty)
     }
 
-    @Test func `a flood of moves is bounded, and releases nothing`() {
+    @Test(.ci) func `a flood of moves is bounded, and releases nothing`() {
         var former = FormerRules()
         for number in 0..<200 {
             former.move("\(number)", to: "moved\(number)", under: Self.rules("[0-9]*/secret"))

@@ -1,4 +1,5 @@
 @_spi(Testing) import SyncPlan
+import TestSupport
 import Testing
 
 /// What another user writes costs a device a bounded amount of work.
@@ -69,7 +70,7 @@ struct HostileEditorTests {
         try world.checkConvergence()
     }
 
-    @Test func `working during a pass of the feed loses no edit`() throws {
+    @Test(.full) func `working during a pass of the feed loses no edit`() throws {
         for seed in 1...200 {
             let world = try ModelWorld(seed: seed, devices: 1)
             let device = world.devices[0]

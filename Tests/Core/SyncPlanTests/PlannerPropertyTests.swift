@@ -48,7 +48,7 @@ struct PlannerPropertyTests {
         }
     }
 
-    @Test func `edits that were made offline converge, and none is lost`() throws {
+    @Test(.full) func `edits that were made offline converge, and none is lost`() throws {
         try self.forRandomTrees(60) { world in
             for device in world.devices {
                 for _ in 0..<Int.random(in: 1...5, using: &world.random) {
@@ -58,11 +58,11 @@ struct PlannerPropertyTests {
         }
     }
 
-    @Test func `edits converge despite races, restarts and lost responses`() throws {
+    @Test(.full) func `edits converge despite races, restarts and lost responses`() throws {
         try self.forRandomTrees(60, devices: 3) { try self.race($0, editors: $0.devices + [nil]) }
     }
 
-    @Test func `edits converge although the server withholds items for a while`() throws {
+    @Test(.full) func `edits converge although the server withholds items for a while`() throws {
         try self.forRandomTrees(60) { world in
             try self.race(world, editors: world.devices + [nil]) {
                 world.devices[0].withheld = Set(
@@ -74,7 +74,7 @@ struct PlannerPropertyTests {
         }
     }
 
-    @Test func `folders that are moved into each other converge`() throws {
+    @Test(.ci) func `folders that are moved into each other converge`() throws {
         var folders = 0
         try self.forRandomTrees(30, devices: 3) { world in
             world.edit(nil, "mkdir p; mkdir q; mkdir r; mkdir p/s; write q/f 100")
@@ -93,7 +93,7 @@ struct PlannerPropertyTests {
         }
     }
 
-    @Test func `the only writer's folder is never changed by its agent`() throws {
+    @Test(.full) func `the only writer's folder is never changed by its agent`() throws {
         try self.forRandomTrees(60, devices: 1, hasHiddenItems: false) { world in
             try self.race(world, editors: world.devices)
         } finally: { world in
@@ -103,7 +103,8 @@ struct PlannerPropertyTests {
         }
     }
 
-    @Test func `a device that only receives sends nothing, however often it restarts`() throws {
+    @Test(.ci) func `a device that only receives sends nothing, however often it restarts`() throws
+    {
         var initial: [SyncEntry] = []
         try self.forRandomTrees(20, devices: 1, hashesAll: true) { world in
             initial = world.server.below().compactMap(world.devices[0].trees.entry(withNumber:))
@@ -120,7 +121,7 @@ struct PlannerPropertyTests {
         }
     }
 
-    @Test func `the same edits on two devices are not a conflict`() throws {
+    @Test(.ci) func `the same edits on two devices are not a conflict`() throws {
         try self.forRandomTrees(30, hasHiddenItems: false) { world in
             for _ in 0..<4 {
                 let script = world.randomScript(for: world.devices[0].disk)
@@ -146,14 +147,16 @@ struct PlannerPropertyTests {
         }
     }
 
-    @Test func `a device with read-only access gets all changes and keeps its own edits`() throws {
+    @Test(.full) func `a device with read-only access gets all changes and keeps its own edits`()
+        throws
+    {
         try self.forRandomTrees(40) { world in
             world.devices[0].isWritable = false
             try self.race(world, editors: world.devices)
         }
     }
 
-    @Test func `selective sync loses nothing`() throws {
+    @Test(.full) func `selective sync loses nothing`() throws {
         try self.forRandomTrees(40) { world in
             try self.race(world, editors: world.devices + [nil]) {
                 guard world.chance(30) else { return }

@@ -5,7 +5,7 @@ import Testing
 
 /// Contents that move between files. The agent sees a swap as an edit of each file.
 struct SwapTests {
-    @Test func `no content is lost however two devices swap the same files`() throws {
+    @Test(.full) func `no content is lost however two devices swap the same files`() throws {
         for seed in 0..<Tier.pick(60, long: 3_000) {
             let world = try ModelWorld(seed: seed)
             let names = ["a", "b", "c"].prefix(2 + seed % 2)

@@ -7,7 +7,7 @@ import Telemetry
 import TestSupport
 import Testing
 
-@Suite struct AccessLogTests {
+@Suite(.short) struct AccessLogTests {
     private static func lines(_ branch: Branch) -> [String] {
         branch.testbed.simulator.trace.lines.filter { $0.contains("component=access") }
     }

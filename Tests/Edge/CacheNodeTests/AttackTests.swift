@@ -112,7 +112,7 @@ import Wire
         }
     }
 
-    @Test
+    @Test(.ci)
     func `an expired or revoked URL doesn't open a cached file, whatever the node's clock says`()
         throws
     {
@@ -141,7 +141,7 @@ import Wire
         }
     }
 
-    @Test(arguments: [5, 15])
+    @Test(.ci, arguments: [5, 15])
     func `a node that is cut off serves up to its staleness bound, then 503`(seconds: Int) throws {
         var settings = SimulatedClusterSettings()
         settings.access.cacheBytes = 16 << 20

@@ -33,7 +33,9 @@ import Testing
         return (responses, network.receivedBytes(of: machine) - before, roundTrips)
     }
 
-    @Test func `a gallery of 200 cold images waits for few connections, and is quick`() throws {
+    @Test(.full) func `a gallery of 200 cold images waits for few connections, and is quick`()
+        throws
+    {
         try Branch.run { branch in
             var urls: [String] = []
             for number in 0..<200 {
@@ -51,7 +53,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [false, true])
+    @Test(.ci, arguments: [false, true])
     func `a small file is fetched once for 24 URLs`(isFirstRevoked: Bool) throws {
         try Branch.run { branch in
             let (content, phone) = (bytes(250 << 10), try await branch.ben.signIn())
@@ -106,7 +108,7 @@ import Testing
         }
     }
 
-    @Test func `a request doesn't wait for an equal one in a greedy client's queue`() throws {
+    @Test(.ci) func `a request doesn't wait for an equal one in a greedy client's queue`() throws {
         try Branch.run { branch in
             let url = try await branch.publish("a", [1]).url
             let queue = try #require(branch.cache.process).origin.missQueue

@@ -13,7 +13,7 @@ import Testing
 
 /// What a cache node serves without the cluster, and what it must fetch.
 @Suite struct CachingTests {
-    @Test func `a file is served the second time without asking anybody, also after a minute`()
+    @Test(.ci) func `a file is served the second time without asking anybody, also after a minute`()
         throws
     {
         try Branch.run { branch in
@@ -91,7 +91,7 @@ import Testing
         }
     }
 
-    @Test func `no-store is never stored, and no-cache asks but keeps the bytes`() throws {
+    @Test(.ci) func `no-store is never stored, and no-cache asks but keeps the bytes`() throws {
         try Branch.run { branch in
             let cases = [
                 ("no-store", 70_000, "fwd=bypass"), ("no-store", 600_000, "fwd=bypass"),
@@ -127,7 +127,8 @@ import Testing
         }
     }
 
-    @Test func `a download with several runs of chunks survives the loss of its edge`() throws {
+    @Test(.ci) func `a download with several runs of chunks survives the loss of its edge`() throws
+    {
         var settings = SimulatedClusterSettings()
         settings.access.chunkBytes = 64 << 10
         try Branch.run(settings) { branch in

@@ -111,7 +111,7 @@ import Testing
         }
     }
 
-    @Test func `long polls and WebSockets pass through, and end at a shutdown`() throws {
+    @Test(.ci) func `long polls and WebSockets pass through, and end at a shutdown`() throws {
         try Branch.run(allowsForwarding: true) { branch in
             let ben = branch.ben
             func poll() async throws -> OpenRequest {

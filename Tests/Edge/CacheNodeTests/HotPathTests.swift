@@ -63,7 +63,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [false, true], [100, 30_000, 1 << 20])
+    @Test(.ci, arguments: [false, true], [100, 30_000, 1 << 20])
     func `a hot response equals an ordinary one`(atCache: Bool, size: Int) throws {
         try Branch.run(Self.wholeBlocks) { branch in
             let file = try await HotFile(branch, atCache: atCache, size: size)
@@ -85,7 +85,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [false, true], [false, true])
+    @Test(.ci, arguments: [false, true], [false, true])
     func `a stalled client gets the rest unless access has ended`(
         atCache: Bool, isRevoked: Bool
     ) throws {
@@ -105,7 +105,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [false, true])
+    @Test(.ci, arguments: [false, true])
     func `a hot URL expires, and each use is audited once`(atCache: Bool) throws {
         try Branch.run { branch in
             let file = try await HotFile(branch, atCache: atCache, options: ["expires_in": 4])

@@ -5,7 +5,7 @@ import Testing
 
 /// Which changes in a drive end a file's hits.
 @Suite struct InvalidationTests {
-    @Test func `hits continue beside two saves a second, and into an outage`() throws {
+    @Test(.ci) func `hits continue beside two saves a second, and into an outage`() throws {
         try Branch.run(maxStaleness: .seconds(3_600)) { branch in
             let (ben, content) = (branch.ben, bytes(70_000))
             let other = try await branch.publish("other", [0]).id

@@ -8,7 +8,7 @@ import Simulation
 import TestSupport
 import Testing
 
-@Suite struct LinkCachingTests {
+@Suite(.ci) struct LinkCachingTests {
     @Test func `only plain downloads are redirected, and their visitors share one lease`() throws {
         try Branch.run { branch in
             let (content, edge) = (bytes(20_000), branch.ben.anonymous)

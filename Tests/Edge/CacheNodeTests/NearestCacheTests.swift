@@ -15,7 +15,9 @@ import TestSupport
 import Testing
 
 @Suite struct NearestCacheTests {
-    @Test func `a link goes to the nearest node that is up, unless a network is assigned`() throws {
+    @Test(.ci) func `a link goes to the nearest node that is up, unless a network is assigned`()
+        throws
+    {
         try Globe.run { globe in
             let sydney = globe.sydney
             let auckland = try await globe.testbed.addCache()
@@ -92,7 +94,7 @@ import Testing
         }
     }
 
-    @Test func `an unusable update is reported, and the last database stays in use`() throws {
+    @Test(.ci) func `an unusable update is reported, and the last database stays in use`() throws {
         try Globe.run { globe in
             let moved = try GeoIPFile.database([Globe.melbourne: GeoIPFile.city(48.86, 2.35)])
             var badTree = moved
@@ -117,7 +119,7 @@ import Testing
         }
     }
 
-    @Test func `a database on a hung disk is reported, and delays no download`() throws {
+    @Test(.ci) func `a database on a hung disk is reported, and delays no download`() throws {
         try Globe.run { globe in
             globe.disk.state = .hung
             try await globe.testbed.wait("the report") { _ in globe.problem != nil }

@@ -45,7 +45,7 @@ import Testing
 
     enum Recovery: CaseIterable { case sameEdge, otherEdge, restartedEdge, overwritten, renamed }
 
-    @Test(arguments: Recovery.allCases)
+    @Test(.full, arguments: Recovery.allCases)
     func `a cold download pauses, and continues with its own version`(recovery: Recovery) throws {
         try Branch.run { branch in
             let (content, network) = (bytes(5 << 20), branch.testbed.simulator.network)
@@ -86,7 +86,8 @@ import Testing
         }
     }
 
-    @Test func `stale-if-error ends with its period, the URL, the file and the staleness bound`()
+    @Test(.ci)
+    func `stale-if-error ends with its period, the URL, the file and the staleness bound`()
         throws
     {
         try Branch.run(maxStaleness: .seconds(30)) { branch in

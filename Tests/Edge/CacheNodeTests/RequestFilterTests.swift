@@ -92,7 +92,8 @@ import Testing
         }
     }
 
-    @Test func `an address that guesses share links is sent to an edge for a while`() throws {
+    @Test(.full) func `an address that guesses share links is sent to an edge for a while`() throws
+    {
         try Branch.run { branch in
             let (id, url) = try await branch.publish("a", [1])
             let link = try await branch.ben.link(id).string("path")

@@ -3,7 +3,7 @@ import SimulatedAPI
 import TestSupport
 import Testing
 
-@Suite struct BrowserTests {
+@Suite(.short) struct BrowserTests {
     @Test func `an unknown URL gives browsers a page, and other clients S3's error`() throws {
         try APIClient.run(withSlotsFor: ["login"]) { ada, _ in
             let (visitor, html) = (ada.anonymous, "text/html,*/*")

@@ -122,7 +122,9 @@ private func days(_ count: Int) -> Duration { .seconds(count * 86_400) }
     }
 
     /// An order takes 12 requests, or 13 if the leader first reads the CA's clock.
-    @Test func `a leader that dies at any step of an order causes no second certificate`() throws {
+    @Test(.full) func `a leader that dies at any step of an order causes no second certificate`()
+        throws
+    {
         try Site.run(nodeCount: 3) { site in
             let cluster = site.testbed.cluster
             for step in 1...12 {
@@ -149,7 +151,7 @@ private func days(_ count: Int) -> Duration { .seconds(count * 86_400) }
         }
     }
 
-    @Test func `renewal comes at two thirds of the lifetime by the CA's clock`() throws {
+    @Test(.ci) func `renewal comes at two thirds of the lifetime by the CA's clock`() throws {
         try Site.run { site in
             try await site.configure()
             let first = try await site.awaitCertificate(1)
@@ -170,7 +172,7 @@ private func days(_ count: Int) -> Duration { .seconds(count * 86_400) }
         }
     }
 
-    @Test func `a failing renewal is a health check, and backs off across restarts`() throws {
+    @Test(.ci) func `a failing renewal is a health check, and backs off across restarts`() throws {
         try Site.run { site in
             try await site.configure()
             let first = try await site.awaitCertificate(1)
@@ -213,7 +215,7 @@ private func days(_ count: Int) -> Duration { .seconds(count * 86_400) }
         }
     }
 
-    @Test func `an unusable certificate is never served, nor ordered again soon`() throws {
+    @Test(.ci) func `an unusable certificate is never served, nor ordered again soon`() throws {
         try Site.run { site in
             let reasons = ["another key", "another name", "broken chain", "already due"]
             for (index, defect) in FakeCA.Defect.allCases.enumerated() {

@@ -3,7 +3,7 @@ import SimulatedAPI
 import TestSupport
 import Testing
 
-@Suite struct AccessListTests {
+@Suite(.short) struct AccessListTests {
     @Test func `a file has the links of its folders, but not their uploaders`() throws {
         try ShareLinkTests.run { ben, plans, _, _ in
             let file = try await ben.id("ben/secret/plans/a.txt")

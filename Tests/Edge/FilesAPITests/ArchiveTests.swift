@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// `Tests/EndToEnd/files/test_archives.py` checks the formats against real archivers.
-@Suite struct ArchiveTests {
+@Suite(.short) struct ArchiveTests {
     @Test func `the files of a batch are listed once each among the recent files`() throws {
         try APIClient.run { _, ben in
             try await ben.create("ben/first")
@@ -19,7 +19,7 @@ import Testing
         }
     }
 
-    @Test(arguments: ["tar", "zip", "fetch"])
+    @Test(.ci, arguments: ["tar", "zip", "fetch"])
     func `stalled downloads of many files are evicted only when a request waits`(
         format: String
     ) throws {

@@ -37,7 +37,7 @@ import Testing
         for id in ids { try await user.expect(200, "GET files/\(id)/thumbnail") }
     }
 
-    @Test func `work survives restarts, and the loss of a leader and its edge`() throws {
+    @Test(.full) func `work survives restarts, and the loss of a leader and its edge`() throws {
         try APIClient.run { _, ben in
             try await ben.create("ben/text.jpg", "not a photo")
             let ids = try await Self.upload(80, to: "ben", ben)
@@ -151,7 +151,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [false, true])
+    @Test(.full, arguments: [false, true])
     func `files that have waited for long follow an installation soon`(restarts: Bool) throws {
         try APIClient.run(nodeCount: 1) { _, ben in
             ben.testbed[0].hasTools = false
@@ -165,7 +165,7 @@ import Testing
         }
     }
 
-    @Test func `files wait for a missing tool, and are done once it is installed`() throws {
+    @Test(.ci) func `files wait for a missing tool, and are done once it is installed`() throws {
         try APIClient.run(nodeCount: 1) { ada, ben in
             ben.testbed[0].hasTools = false
             let ids = try await Self.upload(2, to: "ben", ben)

@@ -57,7 +57,7 @@ extension RemoteItem {
         RemotePlace(parent: parent, name: name)
     }
 
-    @Test func `files that go up in one batch come down in one fetch`() throws {
+    @Test(.ci) func `files that go up in one batch come down in one fetch`() throws {
         try APIClient.run { _, ben in
             try await ben.withFolder("ben") { root in
                 let contents = [[], bytes(40_000)] + (0..<260).map { Array("\($0)\n".utf8) }

@@ -25,7 +25,7 @@ import Testing
         ]
     }
 
-    @Test(arguments: [5 << 20, 8 << 20])
+    @Test(.ci, arguments: [5 << 20, 8 << 20])
     func `a file from S3 has hashes, and its blocks can be kept`(partBytes: Int) throws {
         try APIClient.run { _, ben in
             let file = try await ben.putMultipart("ben/a", Self.content.chunks(of: partBytes))

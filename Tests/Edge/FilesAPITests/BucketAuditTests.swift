@@ -8,7 +8,7 @@ import Simulation
 import TestSupport
 import Testing
 
-@Suite struct BucketAuditTests {
+@Suite(.short) struct BucketAuditTests {
     @Test func `a change is recorded once although its edge never learns of it`() throws {
         try APIClient.run(nodeCount: 4, withSlotsFor: ["app"]) { ada, _ in
             let testbed = ada.testbed
@@ -31,7 +31,7 @@ import Testing
         }
     }
 
-    @Test func `an account event is recorded although its edge never learns of it`() throws {
+    @Test(.full) func `an account event is recorded although its edge never learns of it`() throws {
         try APIClient.run(nodeCount: 4, hasAllSlots: true) { ada, _ in
             let testbed = ada.testbed
             let leader = try await testbed.leader()
@@ -73,7 +73,7 @@ import Testing
         }
     }
 
-    @Test func `only a bypass that overcomes a retention is recorded as one`() throws {
+    @Test(.ci) func `only a bypass that overcomes a retention is recorded as one`() throws {
         try APIClient.run(hasAllSlots: true) { ada, _ in
             try await ada.expect(200, "PATCH config/object_lock", ["allow": "on"])
             try await ada.waitForRevocation()

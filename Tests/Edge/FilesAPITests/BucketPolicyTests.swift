@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 /// Policies, ACLs and locks between two users and a stranger, at edges and cache nodes.
-@Suite struct BucketPolicyTests {
+@Suite(.ci) struct BucketPolicyTests {
     /// `ada`'s bucket `site`, with the objects `open/a` and `secret`.
     private struct Site {
         let ada: APIClient
@@ -71,7 +71,8 @@ import Testing
         }
     }
 
-    @Test func `each way to end public access reaches the leases of edges and cache nodes`() throws
+    @Test(.full) func `each way to end public access reaches the leases of edges and cache nodes`()
+        throws
     {
         try Self.run { site in
             let (ada, ben, cache) = (site.ada, site.ben, try await site.ada.testbed.addCache())
@@ -117,7 +118,9 @@ import Testing
         }
     }
 
-    @Test func `a missing key gets 404 in a public-read bucket, unless listing is denied`() throws {
+    @Test(.full) func `a missing key gets 404 in a public-read bucket, unless listing is denied`()
+        throws
+    {
         try Self.run { site in
             try await site.visitor.expect(403, "GET /site/none")
             try await site.ada.expect(200, "PUT /site?acl", headers: ["x-amz-acl": "public-read"])
@@ -140,7 +143,7 @@ import Testing
         }
     }
 
-    @Test func `a cache node never lists, and never vouches for its client`() throws {
+    @Test(.full) func `a cache node never lists, and never vouches for its client`() throws {
         try Self.run { site in
             let cached = site.visitor.through(try await site.ada.testbed.addCache())
             try await site.setPolicy(
@@ -159,7 +162,7 @@ import Testing
         }
     }
 
-    @Test func `copies, parts and batch deletes are decided for each key`() throws {
+    @Test(.full) func `copies, parts and batch deletes are decided for each key`() throws {
         try Self.run { site in
             let ben = site.ben
             try await site.setPolicy(
@@ -186,7 +189,7 @@ import Testing
         }
     }
 
-    @Test func `a form obeys the policy and the owner's quota`() throws {
+    @Test(.full) func `a form obeys the policy and the owner's quota`() throws {
         try Self.run { site in
             try await site.ada.expect(204, "PATCH users/ada", ["quota_bytes": .integer(1_000)])
             try await site.setPolicy(Self.statement("Allow", "s3:PutObject"))
@@ -205,7 +208,9 @@ import Testing
         }
     }
 
-    @Test func `tags decide access, follow a copy, and leave the ETag and date alone`() throws {
+    @Test(.full) func `tags decide access, follow a copy, and leave the ETag and date alone`()
+        throws
+    {
         try Self.run { site in
             let ada = site.ada
             try await site.setPolicy(
@@ -236,7 +241,7 @@ import Testing
         }
     }
 
-    @Test func `an administrator allows object lock, up to a longest retention`() throws {
+    @Test(.full) func `an administrator allows object lock, up to a longest retention`() throws {
         try Self.run { site in
             let (ada, locked) = (site.ada, ["x-amz-bucket-object-lock-enabled": "true"])
             try await ada.expect(403, "PUT /vault", headers: locked)

@@ -7,7 +7,7 @@ import SimulatedAPI
 import TestSupport
 import Testing
 
-@Suite struct BucketTests {
+@Suite(.ci) struct BucketTests {
     /// Runs a test in which ben has the object `/app/a`.
     private static func run(_ test: @escaping @Sendable (APIClient, APIClient) async throws -> Void)
         throws
@@ -36,7 +36,7 @@ import Testing
             + String(decoding: PercentCoding.encode(Array(code.utf8)), as: UTF8.self)
     }
 
-    @Test func `a scoped key is limited, audited, and listed as expired`() throws {
+    @Test(.full) func `a scoped key is limited, audited, and listed as expired`() throws {
         try Self.run { _, ben in
             let invalid: [JSONValue] = [
                 ["lifetime_seconds": 60], ["access": "read"], ["prefix": "a"], ["bucket": ""],
@@ -88,7 +88,7 @@ import Testing
         }
     }
 
-    @Test func `public doesn't revive a blocked statement, and a Deny applies`() throws {
+    @Test(.full) func `public doesn't revive a blocked statement, and a Deny applies`() throws {
         try Self.run { _, ben in
             let deny = Self.statement("Deny", "*", "s3:PutLifecycleConfiguration")
             try await ben.expect(
@@ -128,7 +128,8 @@ import Testing
         }
     }
 
-    @Test func `a deleted owner's buckets are transferred without the access they granted`() throws
+    @Test(.full) func `a deleted owner's buckets are transferred without the access they granted`()
+        throws
     {
         try Self.run { ada, ben in
             let eve = try await ada.addUser("eve")
@@ -147,7 +148,7 @@ import Testing
         }
     }
 
-    @Test func `the members of a team use its buckets by their roles`() throws {
+    @Test(.full) func `the members of a team use its buckets by their roles`() throws {
         try Self.run { ada, ben in
             let eve = try await ada.addUser("eve")
             try await ada.expect(201, "POST teams", ["name": "first"])
@@ -197,7 +198,7 @@ import Testing
         }
     }
 
-    @Test func `without a new owner, only locked buckets survive`() throws {
+    @Test(.full) func `without a new owner, only locked buckets survive`() throws {
         try Self.run { ada, ben in
             try await ada.expect(200, "PATCH config/object_lock", ["allow": "on"])
             let versioning =
@@ -228,7 +229,9 @@ import Testing
         }
     }
 
-    @Test func `simultaneous changes of a bucket's settings don't overwrite each other`() throws {
+    @Test(.full) func `simultaneous changes of a bucket's settings don't overwrite each other`()
+        throws
+    {
         try Self.run { ada, ben in
             let edits = await [0, 1, 2].concurrentResults { edge in
                 try await ben.at(edge).expect(

@@ -14,7 +14,7 @@ import TestSupport
 import Testing
 
 /// How the client library downloads when its network has a cache node.
-@Suite struct CachedDownloadTests {
+@Suite(.short) struct CachedDownloadTests {
     /// Two blocks that don't compress.
     private static let large = bytes([UInt8].blockBytes + 300_000)
     private static let small = bytes(40_000, 2)
@@ -80,7 +80,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Impostor.Fault.allCases)
+    @Test(.ci, arguments: Impostor.Fault.allCases)
     fileprivate func `a faulty cache node changes no file, sees no token, and is then avoided`(
         fault: Impostor.Fault
     ) throws {

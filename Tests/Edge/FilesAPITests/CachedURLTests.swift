@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// Which URLs caches may serve again, and which name the client's cache node.
-@Suite struct CachedURLTests {
+@Suite(.short) struct CachedURLTests {
     /// Requests a URL twice at another edge, and returns whether the second request was a hit.
     private static func isReused(
         _ url: String, _ client: APIClient, headers: [String: String] = [:]
@@ -57,7 +57,7 @@ import Testing
         }
     }
 
-    @Test func `links to a bucket, CloudFront URLs and signed cookies are reused`()
+    @Test(.full) func `links to a bucket, CloudFront URLs and signed cookies are reused`()
         throws
     {
         try APIClient.run(hasAllSlots: true) { _, ben in

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// A chunk that is uploaded in several requests.
-@Suite struct ChunkRangeTests {
+@Suite(.short) struct ChunkRangeTests {
     private static let step = 16 << 10
 
     @Test func `ranges add up to the chunk, also more than a row holds`() throws {

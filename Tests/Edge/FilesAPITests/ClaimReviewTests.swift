@@ -10,7 +10,7 @@ import Simulation
 import TestSupport
 import Testing
 
-@Suite struct ClaimReviewTests {
+@Suite(.short) struct ClaimReviewTests {
     @Test func `claims end with a membership, even if the edge fails before it revokes them`()
         throws
     {

@@ -186,7 +186,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [false, true])
+    @Test(.ci, arguments: [false, true])
     func `a hot text is compressed once for each coding and version`(atCacheNode: Bool) throws {
         try APIClient.run { _, ben in
             let cache = try await ben.testbed.addCache()

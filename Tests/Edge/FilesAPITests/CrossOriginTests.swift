@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// Calls from a web page that isn't the web app.
-@Suite struct CrossOriginTests {
+@Suite(.short) struct CrossOriginTests {
     private static let origin = ("Origin", "https://app.example.org")
 
     @Test func `any origin passes the preflight, unless it is for a bucket of the same name`()

@@ -10,7 +10,7 @@ import TestSupport
 import Testing
 
 /// What the client's transfers of large files put on the wire.
-@Suite struct DeltaTransferTests {
+@Suite(.short) struct DeltaTransferTests {
     private static let block = [UInt8].blockBytes
     /// Two blocks that don't compress.
     private static let content = bytes(Self.block + 300_000)

@@ -21,7 +21,7 @@ import Testing
         try await user.get("directory?q=\(text)").rows("results", "name")
     }
 
-    @Test func `a username or a confirmed address signs in, in any case`() throws {
+    @Test(.ci) func `a username or a confirmed address signs in, in any case`() throws {
         try APIClient.run(hasAllSlots: true) { ada, ben in
             try await ada.expect(201, "POST users", Self.anna)
             for login in ["Anna.Schmidt", "anna@EXAMPLE.org"] {
@@ -59,7 +59,7 @@ import Testing
         }
     }
 
-    @Test func `the directory suggests users and teams, unless it is turned off`() throws {
+    @Test(.ci) func `the directory suggests users and teams, unless it is turned off`() throws {
         try APIClient.run(hasAllSlots: true) { ada, ben in
             try await ada.expect(201, "POST users", Self.anna)
             try await ada.expect(201, "POST teams", ["name": "crew", "display_name": "Film Crew"])

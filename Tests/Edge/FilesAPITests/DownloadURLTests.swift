@@ -68,7 +68,8 @@ extension APIClient {
         }
     }
 
-    @Test func `a URL serves its version after an overwrite, but not from the trash`() throws {
+    @Test(.full) func `a URL serves its version after an overwrite, but not from the trash`() throws
+    {
         try APIClient.run { _, ben in
             let id = try await ben.create("ben/a", "one")
             let old = try await ben.signed(["id": .text(id)])

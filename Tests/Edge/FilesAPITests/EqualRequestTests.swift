@@ -14,7 +14,7 @@ import Testing
 import Wire
 
 /// Equal requests for an object share a lease, and no other request gets it.
-@Suite struct EqualRequestTests {
+@Suite(.ci) struct EqualRequestTests {
     private static let path = "/ben-files/a"
 
     /// Runs a test with an object of `ben` at `path`, and a cache node.
@@ -97,7 +97,8 @@ import Wire
         }
     }
 
-    @Test func `a presigned URL hits at a cache node until it expires or its key is deleted`()
+    @Test(.full)
+    func `a presigned URL hits at a cache node until it expires or its key is deleted`()
         throws
     {
         try Self.run { ben, cache in

@@ -5,7 +5,7 @@ import Simulation
 import TestSupport
 import Testing
 
-@Suite struct FailedSignInTests {
+@Suite(.short) struct FailedSignInTests {
     private static func guess(_ name: String, _ client: APIClient) async throws {
         try await client.anonymous.request(
             "POST sessions", ["username": .text(name), "password": "a-wrong-guess"])
@@ -48,7 +48,8 @@ import Testing
         }
     }
 
-    @Test func `a flood takes a bounded number of lines and entries, and is counted`() throws {
+    @Test(.full) func `a flood takes a bounded number of lines and entries, and is counted`() throws
+    {
         try APIClient.run { _, ben in
             for _ in 0..<30 { try await Self.guess("ben", ben) }
             try await ben.wait(.seconds(302))

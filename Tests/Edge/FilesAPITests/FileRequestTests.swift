@@ -6,7 +6,7 @@ import Simulation
 import TestSupport
 import Testing
 
-@Suite struct FileRequestTests {
+@Suite(.short) struct FileRequestTests {
     private static let key = ["Upload-Key": String(repeating: "k", count: 32)]
     private static let otherKey = ["Upload-Key": String(repeating: "o", count: 32)]
 
@@ -79,7 +79,7 @@ import Testing
         }
     }
 
-    @Test func `the second file of a form is stored however long the first took`() throws {
+    @Test(.ci) func `the second file of a form is stored however long the first took`() throws {
         try ShareLinkTests.run { ben, plans, visitor, _ in
             let path = try await ben.link(plans, ["role": "uploader"]).string("path")
             // One chunk, because simulated nodes keep an uncommitted chunk for only 18 s.

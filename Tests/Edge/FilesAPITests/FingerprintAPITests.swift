@@ -154,7 +154,8 @@ import Testing
     }
 
     /// No turn is long enough for the file, so each must begin where the last one ended.
-    @Test func `a slow verification refuses downloads, and continues after a restart`() throws {
+    @Test(.ci) func `a slow verification refuses downloads, and continues after a restart`() throws
+    {
         try APIClient.run(nodeCount: 1) { _, ben in
             let content = [UInt8].large(12 * Self.chunkBytes)
             let id = try await Self.upload(content, ben)

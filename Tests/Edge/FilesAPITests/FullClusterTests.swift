@@ -9,7 +9,7 @@ import Testing
 
 @Suite struct FullClusterTests {
     /// Promise P8.
-    @Test func `signing in, reading, deleting and revoking work on a full cluster`() throws {
+    @Test(.full) func `signing in, reading, deleting and revoking work on a full cluster`() throws {
         try APIClient.run(withSlotsFor: ["cleo", "design"]) { ada, ben in
             let account: JSONValue = ["username": "cleo", "password": "long enough"]
             try await ada.call("POST", "/v1/users", account)

@@ -6,7 +6,7 @@ import SimulatedAPI
 import TestSupport
 import Testing
 
-@Suite struct GzipUploadTests {
+@Suite(.short) struct GzipUploadTests {
     private static let text = Array((0..<4_000).map { "line \($0 % 500)\n" }.joined().utf8)
 
     /// Sends damaged encodings of a body, which must be refused, and then the right one.

@@ -31,7 +31,7 @@ extension APIClient {
     }
 }
 
-@Suite struct HistoryTests {
+@Suite(.short) struct HistoryTests {
     @Test func `a version stays credited to whoever saved it`() throws {
         try APIClient.run { ada, ben in
             let file = try await ada.create("ada/docs/a")
@@ -66,7 +66,7 @@ extension APIClient {
         }
     }
 
-    @Test
+    @Test(.full)
     func `saving evicts the oldest versions at their limit, and managers can delete versions`()
         throws
     {

@@ -24,7 +24,7 @@ import Testing
         ]
     }
 
-    @Test func `a hostile request gets its response, and the drive stays available`() throws {
+    @Test(.ci) func `a hostile request gets its response, and the drive stays available`() throws {
         try APIClient.run { _, ben in
             let names = (0..<Self.fileCount).map { "a\($0)" }
             let long = String(repeating: "/" + String(repeating: "n", count: 255), count: 4)

@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 /// Copies and moves that continue in the background (`Prefer: respond-async`).
-@Suite struct JobTests {
+@Suite(.short) struct JobTests {
     private static let respondAsync = ["Prefer": "respond-async"]
     private static let longPath =
         String(repeating: String(repeating: "ä", count: 90) + "/", count: 2) + "a"
@@ -122,7 +122,7 @@ import Testing
         }
     }
 
-    @Test func `a job that spends long on one file doesn't look stalled`() throws {
+    @Test(.ci) func `a job that spends long on one file doesn't look stalled`() throws {
         try APIClient.run { ada, ben in
             try await ada.createTeam((ben, "editor"))
             let file = try await ben.expect(201, "PUT content/ben/a", body: bytes(1))
@@ -142,7 +142,7 @@ import Testing
         }
     }
 
-    @Test func `another edge finishes the copy of a crashed one without being asked`() throws {
+    @Test(.ci) func `another edge finishes the copy of a crashed one without being asked`() throws {
         try APIClient.run(nodeCount: 5) { _, ben in
             let source = try await Self.folder("ben/a", ben)
             let job = try await Self.start(
@@ -159,7 +159,7 @@ import Testing
         }
     }
 
-    @Test(arguments: ["COPY", "MOVE"])
+    @Test(.full, arguments: ["COPY", "MOVE"])
     func `a WebDAV request is finished if its edge crashes during the first files`(method: String)
         throws
     {

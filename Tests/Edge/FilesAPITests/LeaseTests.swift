@@ -62,7 +62,7 @@ extension APIClient {
 }
 
 /// The leases that an edge reuses itself, and those that it gives to cache nodes.
-@Suite struct LeaseTests {
+@Suite(.short) struct LeaseTests {
     @Test func `a hot URL gets the same response as a cold one, and its own conditions`() throws {
         try APIClient.run { _, ben in
             let (visitor, content) = (ben.anonymous, bytes(70_000))
@@ -165,7 +165,7 @@ extension APIClient {
         }
     }
 
-    @Test func `the URL of an old version stops when the version is deleted`() throws {
+    @Test(.full) func `the URL of an old version stops when the version is deleted`() throws {
         try APIClient.run { _, ben in
             let id = try await ben.create("ben/a", "one")
             let target = try await ben.target(of: id)

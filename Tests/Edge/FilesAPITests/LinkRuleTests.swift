@@ -13,7 +13,7 @@ import Testing
         try await ada.waitForRevocation()
     }
 
-    @Test(arguments: [["allow": "off"], ["require_password": "on"]] as [JSONValue])
+    @Test(.full, arguments: [["allow": "off"], ["require_password": "on"]] as [JSONValue])
     func `a rule stops links and URLs into drives at every API, until it is relaxed`(
         rule: JSONValue
     )

@@ -9,7 +9,7 @@ import TestSupport
 import Testing
 
 /// Ten buckets, in several groups, that share a quota of 1,000 bytes.
-@Suite struct LockQuotaTests {
+@Suite(.short) struct LockQuotaTests {
     private static let buckets = (0..<10).map { "vault-\($0)" }
     private static let locked = ["x-amz-bucket-object-lock-enabled": "true"]
 
@@ -57,7 +57,7 @@ import Testing
         }
     }
 
-    @Test func `simultaneous uploads lock no more items than the quota allows`() throws {
+    @Test(.ci) func `simultaneous uploads lock no more items than the quota allows`() throws {
         try APIClient.run(withSlotsFor: Self.buckets) { ada, _ in
             try await Self.prepare(ada, Self.locked)
             // With 10 KiB of tags, an empty object weighs 11 of the 1,000 items.
@@ -76,7 +76,7 @@ import Testing
         }
     }
 
-    @Test(arguments: ["retention", "legal-hold", "completion"])
+    @Test(.ci, arguments: ["retention", "legal-hold", "completion"])
     func `what was written beyond the quota can't be locked afterwards`(way: String) throws {
         try APIClient.run(withSlotsFor: Self.buckets) { ada, _ in
             try await Self.prepare(ada, [:])
@@ -102,7 +102,8 @@ import Testing
         }
     }
 
-    @Test func `the quota follows a locked bucket that is transferred, replaced or deleted`() throws
+    @Test(.ci) func `the quota follows a locked bucket that is transferred, replaced or deleted`()
+        throws
     {
         try APIClient.run(withSlotsFor: Self.buckets) { ada, ben in
             func awaitCharge(_ bytes: JSONValue) async throws {

@@ -11,7 +11,7 @@ import TestSupport
 import Testing
 
 /// What limited credentials may do with the locks in `ada`'s bucket `vault`.
-@Suite struct LockScopeTests {
+@Suite(.ci) struct LockScopeTests {
     private enum Way: CaseIterable {
         case put, copy, multipart, form, presigned
     }
@@ -140,7 +140,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [("COMPLIANCE", "GOVERNANCE"), ("GOVERNANCE", "COMPLIANCE")])
+    @Test(.full, arguments: [("COMPLIANCE", "GOVERNANCE"), ("GOVERNANCE", "COMPLIANCE")])
     func `only the owner departs from the default's mode, or shortens it`(
         mode: String, other: String
     ) throws {

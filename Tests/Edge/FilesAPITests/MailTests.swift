@@ -134,7 +134,8 @@ import Testing
         }
     }
 
-    @Test func `only what is still unread, wanted and accessible is mailed, as one message`() throws
+    @Test(.ci) func `only what is still unread, wanted and accessible is mailed, as one message`()
+        throws
     {
         try MailFixture.run { world in
             let (ada, ben) = (world.ada, world.ben)
@@ -175,7 +176,7 @@ import Testing
         }
     }
 
-    @Test func `a link goes to any address within the limit, unless it was revoked meanwhile`()
+    @Test(.ci) func `a link goes to any address within the limit, unless it was revoked meanwhile`()
         throws
     {
         try MailFixture.run { world in

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// The calls below `/files`, `/dropbox/v1/files` and `/api`.
-@Suite struct PresignedAPITests {
+@Suite(.short) struct PresignedAPITests {
     private static let prefixes = ["/files", "/dropbox/v1/files"]
     /// Two chunks, since all but the last have at least 5 MiB.
     private static let film = [UInt8].large((5 << 20) + 1_000)

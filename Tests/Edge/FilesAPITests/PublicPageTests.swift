@@ -4,7 +4,7 @@ import SimulatedAPI
 import TestSupport
 import Testing
 
-@Suite struct PublicPageTests {
+@Suite(.short) struct PublicPageTests {
     @Test func `every page has the branding, escaped and dark enough for white text`() throws {
         try ShareLinkTests.run { ben, plans, visitor, ada in
             let branding: JSONValue = ["name": "<F>", "color": "#ffffff", "logo": "iVBORw0KGgo="]

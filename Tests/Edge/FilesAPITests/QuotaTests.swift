@@ -9,7 +9,7 @@ import Simulation
 import TestSupport
 import Testing
 
-@Suite struct QuotaTests {
+@Suite(.short) struct QuotaTests {
     private static func body(_ count: Int) -> [UInt8] { Array(repeating: 0x61, count: count) }
 
     private static func usage(_ client: APIClient, _ member: String) async throws -> JSONValue? {

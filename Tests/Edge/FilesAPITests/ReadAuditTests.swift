@@ -9,7 +9,7 @@ import Telemetry
 import TestSupport
 import Testing
 
-@Suite struct ReadAuditTests {
+@Suite(.short) struct ReadAuditTests {
     @Test func `a read is in the audit log after ten seconds`() throws {
         try APIClient.run { _, ben in
             try await ben.create("ben/a")

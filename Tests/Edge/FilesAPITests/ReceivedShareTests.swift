@@ -10,7 +10,7 @@ import Simulation
 import TestSupport
 import Testing
 
-@Suite struct ReceivedShareTests {
+@Suite(.short) struct ReceivedShareTests {
     @Test func `an upload-only folder is listed while the revocation of another share of it lags`()
         throws
     {
@@ -50,7 +50,7 @@ import Testing
         }
     }
 
-    @Test func `a sender's oldest unanswered share is listed, searched and accepted`() throws {
+    @Test(.ci) func `a sender's oldest unanswered share is listed, searched and accepted`() throws {
         try APIClient.run(nodeCount: 1) { ada, ben in
             let oldest = try await ada.create("ada/oldest")
             try await ada.grant("viewer", on: oldest, to: "ben")
@@ -68,7 +68,7 @@ import Testing
         }
     }
 
-    @Test func `WebDAV lists an upload-only folder behind pages of newer shares`() throws {
+    @Test(.full) func `WebDAV lists an upload-only folder behind pages of newer shares`() throws {
         try APIClient.run(nodeCount: 1) { ada, ben in
             try await ada.grant("uploader", on: "ada:1", to: "ben")
             try await ada.wait(.seconds(1))

@@ -151,7 +151,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [true, false])
+    @Test(.full, arguments: [true, false])
     func `a watcher wakes for a change at once, also after a cancelled wait`(isActive: Bool) throws
     {
         try APIClient.run { _, ben in
@@ -174,7 +174,7 @@ import Testing
         }
     }
 
-    @Test func `a watcher whose edge crashes follows the folder through another`() throws {
+    @Test(.ci) func `a watcher whose edge crashes follows the folder through another`() throws {
         try APIClient.run { _, ben in
             try await ben.withFolder("ben/top") { top in
                 let tree = try await RemoteTree(top)

@@ -68,7 +68,8 @@ private struct RandomWriter {
 }
 
 @Suite struct RemoteTreeModelTests {
-    @Test func `each pass gives exactly the tree at its state, whatever changes meanwhile`() throws
+    @Test(.ci) func `each pass gives exactly the tree at its state, whatever changes meanwhile`()
+        throws
     {
         try Self.run(seed: 1, rounds: 4)
     }

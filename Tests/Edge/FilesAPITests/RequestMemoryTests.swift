@@ -9,7 +9,7 @@ import Simulation
 import TestSupport
 import Testing
 
-@Suite struct RequestMemoryTests {
+@Suite(.short) struct RequestMemoryTests {
     private static func properties(_ count: Int, namespaceBytes: Int) -> String {
         let namespace = String(repeating: "n", count: namespaceBytes)
         let names = (0..<count).map { "<x:p\($0)/>" }.joined()
@@ -72,7 +72,7 @@ import Testing
         }
     }
 
-    @Test func `listings that wait for memory leave their turns to small ones`() throws {
+    @Test(.ci) func `listings that wait for memory leave their turns to small ones`() throws {
         try Self.withLargeFolder { ben, other in
             expectTrue(other.reserveNow(.max, for: .response, as: TenantContext(.user("ben"))))
             let headers = ["Depth: 1", "Connection: close"]

@@ -163,7 +163,9 @@ import Testing
         return (token, fingerprint)
     }
 
-    @Test func `an interrupted restore serves nothing, and the next run continues it`() throws {
+    @Test(.full) func `an interrupted restore serves nothing, and the next run continues it`()
+        throws
+    {
         let store = try Self.backUpFiles(count: 80)
         try Self.cluster(nodes: 1, seed: 2) { testbed in
             let ben = APIClient(testbed, "ben", token: "")

@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// A restriction or condition in a request is either enforced or rejected.
-@Suite struct RestrictionTests {
+@Suite(.short) struct RestrictionTests {
     @Test func `a scoped session can't search the directory through any API`() throws {
         try APIClient.run { ada, _ in
             let app = try await ada.signIn(["scope": ["role": "viewer"]])

@@ -14,7 +14,7 @@ import TestSupport
 import Testing
 
 /// Promise P2: revoked access ends within a second, also for requests in progress.
-@Suite struct RevocationTests {
+@Suite(.short) struct RevocationTests {
     enum Revocation: CaseIterable, Sendable {
         case disableUser, deleteUser, resetPassword, changePassword, enableTwoFactor
         /// Each credential is revoked individually.
@@ -49,7 +49,7 @@ import Testing
         }
     }
 
-    @Test func `each revocation reaches the leases of edges and cache nodes`() throws {
+    @Test(.ci) func `each revocation reaches the leases of edges and cache nodes`() throws {
         try Self.run { testbed, ada in
             let cache = try await testbed.addCache()
             for (number, revocation) in Revocation.allCases.enumerated() {
@@ -89,7 +89,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [Revocation.disableUser, .revokeCredentials])
+    @Test(.ci, arguments: [Revocation.disableUser, .revokeCredentials])
     func `a cache node's transfers stop with time to spare`(revocation: Revocation) throws {
         try Self.run { testbed, ada in
             let (cache, ben) = (try await testbed.addCache(), try await APIClient(testbed, "ben"))

@@ -29,7 +29,9 @@ extension APIClient {
 }
 
 @Suite struct RewindTests {
-    @Test func `a team's managers are warned once, and the warning's time undoes it all`() throws {
+    @Test(.ci) func `a team's managers are warned once, and the warning's time undoes it all`()
+        throws
+    {
         try APIClient.run(withSlotsFor: ["cleo"]) { ada, ben in
             let cleo = try await ada.addUser("cleo")
             try await ada.createTeam((ben, "editor"), (cleo, "manager"))
@@ -99,7 +101,7 @@ extension APIClient {
         }
     }
 
-    @Test(arguments: [2, 61]) func `each wave of overwrites is offered`(pause: Int) throws {
+    @Test(.full, arguments: [2, 61]) func `each wave of overwrites is offered`(pause: Int) throws {
         try APIClient.run { _, ben in
             for content in ["good", "bad", "worse"] {
                 try await ben.wait(.seconds(pause))
@@ -182,7 +184,7 @@ extension APIClient {
         }
     }
 
-    @Test func `another edge finishes the rewind of a crashed one`() throws {
+    @Test(.ci) func `another edge finishes the rewind of a crashed one`() throws {
         try APIClient.run(nodeCount: 5) { _, ben in
             try await ben.create("ben/keep")
             let time = try await ben.moment()

@@ -4,7 +4,7 @@ import SimulatedAPI
 import TestSupport
 import Testing
 
-@Suite struct RoleTests {
+@Suite(.short) struct RoleTests {
     /// `RouteTests` checks that the table has every operation.
     @Test(arguments: RoleTable.groups.keys.sorted())
     func `every operation returns the status that the role table lists`(group: String) throws {
@@ -21,7 +21,8 @@ import Testing
         }
     }
 
-    @Test func `whatever only an administrator may do asks an old session for the password`() throws
+    @Test(.ci) func `whatever only an administrator may do asks an old session for the password`()
+        throws
     {
         try RoleFixture.run { fixture in
             let ada = fixture[.administrator]
@@ -86,7 +87,7 @@ import Testing
             line)
     }
 
-    @Test func `a batch allows what the single requests allow`() throws {
+    @Test(.ci) func `a batch allows what the single requests allow`() throws {
         let actions = [
             ("delete", "fresh", RoleTable.editors), ("move", "fresh", RoleTable.editors),
             ("copy", "fresh", RoleTable.editors), ("restore", "trashed", RoleTable.editors),

@@ -5,7 +5,7 @@ import SimulatedAPI
 import TestSupport
 import Testing
 
-@Suite struct RouteTests {
+@Suite(.short) struct RouteTests {
     /// The operations of `ops/reference/openapi.yaml`, as `get /v1/files/{}`.
     private static func described() throws -> Set<String> {
         let text = try Checkout.text("ops/reference/openapi.yaml")

@@ -15,7 +15,7 @@ import Testing
         }
     }
 
-    @Test func `a failed sign-in doesn't reveal whether the user exists`() throws {
+    @Test(.ci) func `a failed sign-in doesn't reveal whether the user exists`() throws {
         try APIClient.run(hasAllSlots: true) { ada, _ in
             var details: Set<String> = []
             let password = APIClient.password

@@ -1,9 +1,10 @@
 import Formats
 import SimulatedAPI
+import TestSupport
 import Testing
 
 @Suite struct SetupTests {
-    @Test func `only a copy of the newest master key counts as saved`() throws {
+    @Test(.ci) func `only a copy of the newest master key counts as saved`() throws {
         try RoleFixture.run { fixture in
             let ada = fixture[.administrator]
             let setup = try await ada.get("cluster/setup")

@@ -9,7 +9,7 @@ import TestSupport
 import Testing
 
 /// Copying the URL of an existing share link.
-@Suite struct ShareLinkSecretTests {
+@Suite(.short) struct ShareLinkSecretTests {
     @Test func `any manager can copy a link at any edge after restarts, which is audited`() throws {
         try APIClient.run { ada, ben in
             let file = try await ben.create("ben/a.txt")

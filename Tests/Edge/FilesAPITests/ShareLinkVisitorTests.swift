@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// Links as they arrive through chats and mail, and as programs fetch them.
-@Suite struct ShareLinkVisitorTests {
+@Suite(.short) struct ShareLinkVisitorTests {
     private static let curl = ["User-Agent": "curl/8.5.0", "Accept": "*/*"]
     private static let robots = [
         "Slackbot-LinkExpanding 1.0 (+https://api.slack.com/robots)", "WhatsApp/2.23.20.0 A",
@@ -33,7 +33,7 @@ import Testing
         }
     }
 
-    @Test func `a folder of 1,001 files has a second page`() throws {
+    @Test(.ci) func `a folder of 1,001 files has a second page`() throws {
         try ShareLinkTests.run { ben, plans, visitor, _ in
             try await ben.create((1_000..<2_000).map { "\($0)" }, in: plans)
             let first = try await ShareLinkTests.page(

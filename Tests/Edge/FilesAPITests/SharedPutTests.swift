@@ -11,7 +11,7 @@ import TestSupport
 import Testing
 
 /// The client library's uploads into another user's drive.
-@Suite struct SharedPutTests {
+@Suite(.short) struct SharedPutTests {
     /// Runs `put` as a user who has a role on ada's folder, and gives it a path in that folder.
     private static func run(
         as role: String, stores content: [UInt8]? = nil,

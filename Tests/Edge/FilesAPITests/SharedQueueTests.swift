@@ -13,7 +13,7 @@ import TestSupport
 import Testing
 
 /// One owner or address floods a queue or table that others need.
-@Suite struct SharedQueueTests {
+@Suite(.short) struct SharedQueueTests {
     /// Runs a test in which one group has all buckets, and clients can claim any address.
     private static func run(
         buckets: [String] = [],
@@ -68,7 +68,9 @@ import Testing
         }
     }
 
-    @Test func `undelivered events beyond the quota are dropped from its largest queues`() throws {
+    @Test(.ci) func `undelivered events beyond the quota are dropped from its largest queues`()
+        throws
+    {
         try Self.run(buckets: ["flood", "quiet"]) { _, ben in
             try await Self.create("quiet", as: ben)
             try await ben.expect(200, "PUT /quiet/a")
@@ -83,7 +85,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [false, true])
+    @Test(.ci, arguments: [false, true])
     func `one site's empty uploads don't block a file request`(isIPv6: Bool) throws {
         try Self.run { ada, _ in
             try await ada.create("ada/in/a")
@@ -111,7 +113,7 @@ import Testing
         }
     }
 
-    @Test func `many addresses neither block a file request nor evict what was sent`() throws {
+    @Test(.ci) func `many addresses neither block a file request nor evict what was sent`() throws {
         try Self.run { ada, _ in
             try await ada.create("ada/in/a")
             let path = try await ada.link(ada.id("ada/in"), ["role": "uploader"]).string("path")
@@ -146,7 +148,7 @@ import Testing
         }
     }
 
-    @Test func `guesses don't delay a known address after a restart`() throws {
+    @Test(.ci) func `guesses don't delay a known address after a restart`() throws {
         try Self.run { ada, _ in
             func signIn(_ password: String, from host: Int, _ status: Int) async throws {
                 try await ada.anonymous.expect(

@@ -44,7 +44,7 @@ import Testing
         }
     }
 
-    @Test func `the last of hundreds of new shares are listed within a second`() throws {
+    @Test(.full) func `the last of hundreds of new shares are listed within a second`() throws {
         try Self.run { ada, ben, _ in
             for round in 0..<8 {
                 try await withThrowingTaskGroup(of: Void.self) { group in

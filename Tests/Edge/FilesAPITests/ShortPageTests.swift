@@ -3,7 +3,7 @@ import SimulatedAPI
 import TestSupport
 import Testing
 
-@Suite struct ShortPageTests {
+@Suite(.short) struct ShortPageTests {
     /// A path of 15 kB, so that a page has space for about 135 of its children.
     private static let deep =
         "ada" + String(repeating: "/" + String(repeating: "x", count: 255), count: 60)
@@ -19,7 +19,7 @@ import Testing
         }
     }
 
-    @Test func `large listings and searches come in short pages that miss nothing`() throws {
+    @Test(.full) func `large listings and searches come in short pages that miss nothing`() throws {
         try APIClient.run(withSlotsFor: ["crew"]) { ada, _ in
             try await ada.createTeam((ada, "editor"))
             // As the oldest result, it must not end a page on which the other drive fell short.
@@ -39,7 +39,7 @@ import Testing
         }
     }
 
-    @Test func `the grants in a deep folder are collected from several pages`() throws {
+    @Test(.full) func `the grants in a deep folder are collected from several pages`() throws {
         try APIClient.run { ada, _ in
             try await ada.create("\(Self.deep)/a")
             let folder = try await ada.id(Self.deep)

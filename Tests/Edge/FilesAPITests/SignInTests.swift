@@ -71,7 +71,9 @@ import Testing
         ("POST", "me/file-sessions"),
     ]
 
-    @Test func `sensitive actions need the password and the code again after ten minutes`() throws {
+    @Test(.full) func `sensitive actions need the password and the code again after ten minutes`()
+        throws
+    {
         try Self.run(hasAllSlots: true) { testbed in
             let root = try await Self.user("root", testbed)
             let other = try await Self.signIn("root", testbed)
@@ -133,7 +135,8 @@ import Testing
         expectEqual(outcome, "deleted")
     }
 
-    @Test func `sync clients and app passwords can use and share files, but not manage accounts`()
+    @Test(.ci)
+    func `sync clients and app passwords can use and share files, but not manage accounts`()
         throws
     {
         try Self.run(hasAllSlots: true) { testbed in

@@ -9,7 +9,7 @@ import TestSupport
 import Testing
 
 /// Which name a new account gets.
-@Suite struct SignOnAccountTests {
+@Suite(.short) struct SignOnAccountTests {
     private static func submit(_ command: some Command, _ testbed: Testbed) async throws {
         let slot = try #require(command.slot)
         let group = try #require(try testbed.node(0).cluster.group(owning: slot))

@@ -149,7 +149,7 @@ import Testing
         }
     }
 
-    @Test func `rights lapse if no sign-in confirms them`() throws {
+    @Test(.ci) func `rights lapse if no sign-in confirms them`() throws {
         try Self.run { ada, provider in
             try await provider.signIn(Self.zoe.with(["groups": ["leads", "cn=it,o=x"]]))
             try await Self.pass(hours: 5 * 24, ada)
@@ -161,7 +161,9 @@ import Testing
         }
     }
 
-    @Test func `a user who stays away is warned, and suspended until their next sign-in`() throws {
+    @Test(.ci) func `a user who stays away is warned, and suspended until their next sign-in`()
+        throws
+    {
         try Self.run { ada, provider in
             try await provider.attempt(["sub": "a"], as: ada)
             let zoe = try await provider.signIn(Self.zoe.with(["groups": ["leads"]]))
@@ -192,7 +194,9 @@ import Testing
         }
     }
 
-    @Test func `a sign-in of unknown age works, but doesn't postpone or end a suspension`() throws {
+    @Test(.ci) func `a sign-in of unknown age works, but doesn't postpone or end a suspension`()
+        throws
+    {
         try Self.run { ada, provider in
             let timeless = Self.zoe.with(["auth_time": .null])
             try await provider.signIn(Self.zoe)
@@ -211,7 +215,7 @@ import Testing
         }
     }
 
-    @Test func `the grace period stands still while no provider is set`() throws {
+    @Test(.full) func `the grace period stands still while no provider is set`() throws {
         try Self.run { ada, provider in
             try await provider.signIn(Self.zoe.with(["groups": ["leads"]]))
             try await Self.pass(hours: 7 * 24, ada)
@@ -244,7 +248,7 @@ import Testing
         }
     }
 
-    @Test func `an outage of the provider is a health check, and suspends nobody`() throws {
+    @Test(.full) func `an outage of the provider is a health check, and suspends nobody`() throws {
         try Self.run { ada, provider in
             let zoe = try await provider.signIn(Self.zoe.with(["groups": ["leads"]]))
             try await Self.pass(hours: 7 * 24, ada)

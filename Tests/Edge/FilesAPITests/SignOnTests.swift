@@ -19,7 +19,8 @@ import Testing
 @Suite struct SignOnTests {
     private static let zoe: JSONValue = ["sub": "z", "preferred_username": "Zoe"]
 
-    @Test func `a first sign-in creates an account, which only issuer and subject identify`() throws
+    @Test(.ci) func `a first sign-in creates an account, which only issuer and subject identify`()
+        throws
     {
         try APIClient.run(hasAllSlots: true) { ada, ben in
             let provider = try await ForgingProvider(ada, ["quota_gb": "2"])
@@ -50,7 +51,7 @@ import Testing
         }
     }
 
-    @Test func `a new account doesn't get the name of a bucket's owner`() throws {
+    @Test(.ci) func `a new account doesn't get the name of a bucket's owner`() throws {
         try APIClient.run(hasAllSlots: true) { ada, _ in
             let (bucket, owner) = (try #require(BucketName("dumps")), try #require(OwnerID("zoe")))
             _ = try await ada.testbed.retry {
@@ -196,7 +197,7 @@ import Testing
         }
     }
 
-    @Test func `a link that is refused stores no claim`() throws {
+    @Test(.full) func `a link that is refused stores no claim`() throws {
         try APIClient.run { ada, ben in
             let provider = try await ForgingProvider(ada)
             let name = try #require(UserName("ben"))
@@ -266,7 +267,8 @@ import Testing
         }
     }
 
-    @Test func `passwords stay off while the set that has the configuration is down`() throws {
+    @Test(.full) func `passwords stay off while the set that has the configuration is down`() throws
+    {
         let names = (0..<99).lazy.compactMap { BucketName("user\($0)") }
         let name = try #require(names.first { $0.slot.rawValue >= 1 << 15 })
         var settings = Testbed.splitting(nodes: 11)
@@ -321,7 +323,7 @@ import Testing
         }
     }
 
-    @Test func `apps sign in through a link on the page that warns their user`() throws {
+    @Test(.ci) func `apps sign in through a link on the page that warns their user`() throws {
         try APIClient.run(withSlotsFor: ["zoe"], hasAllSlots: true) { ada, _ in
             let (provider, app) = (try await ForgingProvider(ada), ada.anonymous)
             func approve(_ page: String) async throws -> APIResponse {

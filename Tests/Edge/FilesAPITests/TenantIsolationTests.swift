@@ -21,13 +21,13 @@ import Testing
 
     private typealias Users = Neighborhood<SimulatedCluster>
 
-    @Test(arguments: Row.allCases)
+    @Test(.short, arguments: Row.allCases)
     func `a victim is served beside a greedy tenant`(row: Row) throws {
         try Self.run(row) { expectTrue($0.sparesVictim() && $0.otherErrors.isEmpty, "\($0)") }
     }
 
     /// A quota is no queue, so it stays on.
-    @Test(arguments: Row.allCases.filter { $0 != .items })
+    @Test(.ci, arguments: Row.allCases.filter { $0 != .items })
     func `the victim suffers if tenants are ignored`(row: Row) throws {
         try SimulatedHooks(seed: 1, bug: .ignoreTenants).whileInstalled {
             try Self.run(row) { expectTrue(!$0.sparesVictim(), "\($0)") }

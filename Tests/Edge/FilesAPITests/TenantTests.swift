@@ -14,7 +14,9 @@ import TestSupport
 import Testing
 
 @Suite struct TenantTests {
-    @Test func `every credential is charged to its tenant, which only administrators see`() throws {
+    @Test(.full) func `every credential is charged to its tenant, which only administrators see`()
+        throws
+    {
         try APIClient.run(hasAllSlots: true) { ada, ben in
             try await ada.grant("manager", on: "ada:1", to: "ben")
             let account = try await RevocationAccount(ben, drive: "ada")
@@ -45,7 +47,7 @@ import Testing
         }
     }
 
-    @Test func `one tenant can't fill the tables of watches and audited reads`() throws {
+    @Test(.ci) func `one tenant can't fill the tables of watches and audited reads`() throws {
         let user = try #require(UserName("ben"))
         try APIClient.run { _, ben in
             try await ben.testbed.retry {

@@ -5,7 +5,7 @@ import Testing
 
 /// The simulated thumbnail process returns the last 100, 1,000 and 10,000 bytes of its input, and
 /// fails at random.
-@Suite struct ThumbnailTests {
+@Suite(.short) struct ThumbnailTests {
     private static let image = "GIF89a" + String(repeating: "x", count: 20_000)
 
     @Test func `each size is served through any edge, and an unknown size is refused`() throws {

@@ -38,7 +38,7 @@ extension APIClient {
 }
 
 /// What transfers cost in queries, calls to stores and hashing.
-@Suite struct TransferCostTests {
+@Suite(.short) struct TransferCostTests {
     private static let calls = "holdfast_access_store_calls_total"
     private static let queries = "holdfast_cluster_queries_total"
     private static let hashed = "holdfast_access_bytes_hashed_total"
@@ -81,7 +81,8 @@ extension APIClient {
         }
     }
 
-    @Test func `an upload is hashed once per algorithm, unless its client needs more`() throws {
+    @Test(.ci) func `an upload is hashed once per algorithm, unless its client needs more`() throws
+    {
         try APIClient.run(withSlotsFor: ["pail"]) { ada, _ in
             try await ada.expect(200, "PUT /pail")
             let content = [UInt8].large([UInt8].blockBytes + 300_000)

@@ -43,7 +43,7 @@ struct Upload: Sendable {
     }
 }
 
-@Suite struct UploadTests {
+@Suite(.short) struct UploadTests {
     private static let small = Array("three".utf8)
     private static let twoChunks = [UInt8].large([UInt8].blockBytes + 5)
 

@@ -25,7 +25,7 @@ import Testing
         expectEqual((try? CSVReader.rows(in: text, maxRows: 3))?.map(\.fields), rows)
     }
 
-    @Test func `a file from Excel creates its users once`() throws {
+    @Test(.ci) func `a file from Excel creates its users once`() throws {
         try APIClient.run(hasAllSlots: true) { ada, _ in
             let csv =
                 "\u{feff}Username;Display name;Email;quota_gb;administrator;\r\n"
@@ -67,7 +67,7 @@ import Testing
         }
     }
 
-    @Test func `one invalid row prevents all, and each says what is wrong`() throws {
+    @Test(.ci) func `one invalid row prevents all, and each says what is wrong`() throws {
         try APIClient.run(hasAllSlots: true) { ada, _ in
             try await ada.createTeam()
             try await ada.expect(204, "PATCH users/ben", ["email": "ben@example.org"])

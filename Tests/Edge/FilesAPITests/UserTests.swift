@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 @Suite struct UserTests {
-    @Test func `an invitation lets a new user choose a password once`() throws {
+    @Test(.ci) func `an invitation lets a new user choose a password once`() throws {
         try APIClient.run(hasAllSlots: true) { ada, _ in
             let created = try await ada.expect(
                 201, "POST users", ["username": "cleo", "email": "cleo@example.org"])

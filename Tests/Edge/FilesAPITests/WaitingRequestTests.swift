@@ -35,7 +35,7 @@ import Testing
 
     // MARK: Revocation
 
-    @Test(arguments: [RevocationTests.Revocation.revokeCredentials, .revokeShare, .leaveTeam])
+    @Test(.ci, arguments: [RevocationTests.Revocation.revokeCredentials, .revokeShare, .leaveTeam])
     func `a request that waited while its access was revoked neither reads nor writes`(
         revocation: RevocationTests.Revocation
     ) throws {
@@ -102,7 +102,7 @@ import Testing
         }
     }
 
-    @Test func `a link that was revoked during a cut doesn't serve the next version`() throws {
+    @Test(.ci) func `a link that was revoked during a cut doesn't serve the next version`() throws {
         try Self.run(hasAllSlots: true) { ada, ben in
             try await ada.call(
                 "POST", "/v1/files/ada:\(ItemNumber.root)/grants",
@@ -176,7 +176,7 @@ import Testing
             body: Array(text.utf8))
     }
 
-    @Test(arguments: [Duration.milliseconds(400), .milliseconds(1_300)])
+    @Test(.ci, arguments: [Duration.milliseconds(400), .milliseconds(1_300)])
     func `a write whose client has left doesn't replace a later one`(cut: Duration) throws {
         try Self.run { ada, _ in
             for path in ["/v1/content/ada/a", "/ada/b", "/dav/ada/c"] {

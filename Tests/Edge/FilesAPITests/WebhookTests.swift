@@ -84,7 +84,7 @@ extension FakeServer {
         }
     }
 
-    @Test(arguments: [1, 2] as [UInt64])
+    @Test(.ci, arguments: [1, 2] as [UInt64])
     func `every change is delivered, although leaders die and the slot moves`(seed: UInt64) throws {
         try APIClient.run(seed: seed) { _, ben in
             // It answers slowly, so that leaders die between sending and recording.
@@ -239,7 +239,8 @@ extension FakeServer {
         }
     }
 
-    @Test func `creating one needs a recent sign-in, and a user has at most twenty`() throws {
+    @Test(.full) func `creating one needs a recent sign-in, and a user has at most twenty`() throws
+    {
         try APIClient.run(nodeCount: 1) { ada, ben in
             try await ada.createTeam((ben, "viewer"))
             try await ada.grant("viewer", on: "ada:1", to: "ben")

@@ -11,7 +11,7 @@ import Testing
 import Wire
 
 /// A webhook's URL is a secret of its creator.
-@Suite struct WebhookURLTests {
+@Suite(.short) struct WebhookURLTests {
     private static let url = "https://hooks.example/hush"
 
     private static func isStoredInPlainText(_ testbed: Testbed) async throws -> Bool? {

@@ -159,7 +159,7 @@ import Testing
         }
     }
 
-    @Test func `every method stores a file with its hash, and logs it`() throws {
+    @Test(.full) func `every method stores a file with its hash, and logs it`() throws {
         try APIClient.run(hasAllSlots: true) { _, ben in
             try await Self.expectStored(by: Method.allCases, in: "ben", as: ben)
             let log = try await ben.auditLog("ben")
@@ -167,7 +167,7 @@ import Testing
         }
     }
 
-    @Test func `every method gets 507 from a full drive`() throws {
+    @Test(.ci) func `every method gets 507 from a full drive`() throws {
         try APIClient.run(hasAllSlots: true) { ada, ben in
             try await ada.expect(204, "PATCH users/ben", ["quota_bytes": 1_000])
             for method in Method.allCases {
@@ -184,7 +184,7 @@ import Testing
         }
     }
 
-    @Test func `an editor's own quota doesn't limit uploads to another drive`() throws {
+    @Test(.ci) func `an editor's own quota doesn't limit uploads to another drive`() throws {
         try APIClient.run(hasAllSlots: true) { ada, ben in
             try await ada.expect(204, "PATCH users/ben", ["quota_bytes": 1_000])
             try await ada.createTeam((ben, "editor"))
@@ -193,7 +193,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [256 << 10, 1_000_000])
+    @Test(.ci, arguments: [256 << 10, 1_000_000])
     func `small parts give a file the digests of a plain PUT`(partBytes: Int) throws {
         try APIClient.run { _, ben in
             let content = [UInt8].large([UInt8].blockBytes + 300_000)

@@ -27,6 +27,7 @@ import Testing
     }
 
     @Test(
+        .full,
         arguments: [(1, true), (3, false)],
         [
             (8, []), (400 * 24, ["the date jumped 400 days ahead"]),

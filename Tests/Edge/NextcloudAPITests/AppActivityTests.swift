@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// The activity of drives and files in Nextcloud's apps.
-@Suite struct AppActivityTests {
+@Suite(.short) struct AppActivityTests {
     private static let line = "GET /ocs/v2.php/apps/activity/api/v2/activity"
     private static let all = line + "?format=json"
     private static let ofFile = line + "/filter?format=json&object_type=files&object_id="

@@ -109,7 +109,9 @@ import Testing
         }
     }
 
-    @Test func `a session is named after its device, which the sign-in page doesn't show`() throws {
+    @Test(.ci) func `a session is named after its device, which the sign-in page doesn't show`()
+        throws
+    {
         try DAVClient.run(.nextcloud, hasAllSlots: true) { dora, _ in
             let browser = dora.anonymous
             let app = browser.with(agent: "android-lab (Desktop Client - Linux)")

@@ -82,7 +82,7 @@ import Testing
             status, "MOVE \(folder)/.file", to: path, headers: ["Overwrite": "T"])
     }
 
-    @Test(arguments: Place.allCases)
+    @Test(.ci, arguments: Place.allCases)
     func `a save replaces only the version that the Mac has transferred`(place: Place) throws {
         try Self.run(in: place) { mac, other in
             try await Self.edit(on: mac)
@@ -148,7 +148,7 @@ import Testing
         }
     }
 
-    @Test func `a save hours after the download replaces the file`() throws {
+    @Test(.ci) func `a save hours after the download replaces the file`() throws {
         try Self.run { mac, other in
             // A password's session has expired by then.
             let second = other.with(agent: Self.agent)
@@ -243,7 +243,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Place.allCases)
+    @Test(.ci, arguments: Place.allCases)
     func `a Mac moves and deletes what it has listed, without a sync run`(place: Place) throws {
         try Self.run(in: place) { mac, other in
             try await other.create("b", "f/", "f/g/", "f/g/listed", "f/closed/", "f/closed/c")

@@ -10,7 +10,8 @@ import Testing
     private static let poll = "POST /index.php/login/v2/poll"
     private static let warning = "different network address"
 
-    @Test func `an app signs in once, with each step at another edge and restarts in between`()
+    @Test(.full)
+    func `an app signs in once, with each step at another edge and restarts in between`()
         throws
     {
         try DAVClient.run(.nextcloud, hasAllSlots: true) { dora, _ in
@@ -43,7 +44,8 @@ import Testing
         }
     }
 
-    @Test func `the page warns of an app elsewhere, which can't hide that and still sign in`()
+    @Test(.full)
+    func `the page warns of an app elsewhere, which can't hide that and still sign in`()
         throws
     {
         try DAVClient.run(.nextcloud, hasAllSlots: true) { dora, _ in

@@ -26,7 +26,7 @@ import Testing
         return items.map(\.path)
     }
 
-    @Test(arguments: MobileApp.allCases)
+    @Test(.ci, arguments: MobileApp.allCases)
     func `the files screen lists, downloads, moves and copies`(app: MobileApp) throws {
         try app.run { phone in
             // The iOS app doesn't load the capabilities unless this succeeds.
@@ -153,7 +153,7 @@ import Testing
         }
     }
 
-    @Test(arguments: MobileApp.allCases)
+    @Test(.ci, arguments: MobileApp.allCases)
     func `the trash screen opens a deleted folder, restores and purges`(app: MobileApp) throws {
         try app.run { phone in
             let base = "/remote.php/dav/trashbin/dora"

@@ -59,7 +59,8 @@ import Testing
         }
     }
 
-    @Test func `a client is notified of changes in its drive and shares, and of no others`() throws
+    @Test(.ci) func `a client is notified of changes in its drive and shares, and of no others`()
+        throws
     {
         try DAVClient.run(.nextcloud) { dora, carl in
             try await carl.create("Plans/")

@@ -7,7 +7,7 @@ import Testing
 @Suite struct ShareDialogTests {
     private static let shares = SharingPlace.shares
 
-    @Test func `the desktop client finds its link again, protects it and removes it`() throws {
+    @Test(.ci) func `the desktop client finds its link again, protects it and removes it`() throws {
         try SharingPlace.run { dora, carl, place in
             let (desktop, path) = (dora.desktop, "\(place.path)/given/a.txt")
             try await desktop.capabilities().has(["files_sharing": ["default_permissions": 31]])
@@ -39,7 +39,7 @@ import Testing
         }
     }
 
-    @Test func `a role changes only as the dialog asks`() throws {
+    @Test(.ci) func `a role changes only as the dialog asks`() throws {
         try SharingPlace.run { dora, carl, place in
             let form = "path=\(place.path)/given&shareType=0&shareWith=carl"
             let id = try await dora.ocs("POST \(Self.shares)", form).string("id")
@@ -63,7 +63,9 @@ import Testing
         }
     }
 
-    @Test func `listings tell managers what is shared, and others only their permissions`() throws {
+    @Test(.ci) func `listings tell managers what is shared, and others only their permissions`()
+        throws
+    {
         try SharingPlace.run { dora, carl, place in
             try await place.give(to: carl, as: "viewer")
             try await dora.ocs("POST \(Self.shares)", "path=\(place.path)/given/a.txt&shareType=3")
@@ -84,7 +86,7 @@ import Testing
         }
     }
 
-    @Test func `leaving a share deletes nothing of its owner's`() throws {
+    @Test(.ci) func `leaving a share deletes nothing of its owner's`() throws {
         try SharingPlace.run { _, carl, place in
             try await place.give(to: carl, as: "editor")
             let menu = carl.desktop.with(headers: ["OCS-APIREQUEST": "true"])
@@ -112,7 +114,7 @@ import Testing
         }
     }
 
-    @Test func `an internal link leads to its item for everybody who has access`() throws {
+    @Test(.ci) func `an internal link leads to its item for everybody who has access`() throws {
         try SharingPlace.run { dora, carl, place in
             let file = try await place.files.item("given/a.txt", "oc:fileid oc:privatelink")
             let number = file.string("oc:fileid")

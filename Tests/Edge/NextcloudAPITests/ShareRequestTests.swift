@@ -73,7 +73,7 @@ import Testing
         }
     }
 
-    @Test func `a share with a user is created, listed, changed and deleted`() throws {
+    @Test(.ci) func `a share with a user is created, listed, changed and deleted`() throws {
         try SharingPlace.run { dora, carl, place in
             try await dora.ocs("GET \(Self.shares)?path=\(place.path)/given").has([])
             let form = "path=\(place.path)/given&shareType=0&permissions=1&shareWith="
@@ -110,7 +110,7 @@ import Testing
         }
     }
 
-    @Test func `a share link is created, changed, listed and deleted`() throws {
+    @Test(.ci) func `a share link is created, changed, listed and deleted`() throws {
         try SharingPlace.run { dora, carl, place in
             try await place.give(to: carl, as: "editor")
             let link = try await dora.ocs(
@@ -169,7 +169,8 @@ import Testing
         }
     }
 
-    @Test func `a share with a team reaches its members with the default permissions`() throws {
+    @Test(.ci) func `a share with a team reaches its members with the default permissions`() throws
+    {
         try SharingPlace.run { dora, carl, place in
             try await dora.api.eventually {
                 try await dora.ocs(Self.sharees + "band").list("exact.groups").map { $0["value"] }
@@ -187,7 +188,7 @@ import Testing
         }
     }
 
-    @Test func `a manager can reshare, and an editor can't`() throws {
+    @Test(.ci) func `a manager can reshare, and an editor can't`() throws {
         try SharingPlace.run { dora, carl, place in
             try await dora.capabilities().has(["files_sharing": ["resharing": true]])
             for (role, flags, status) in [("editor", "SGDNVCK", 403), ("manager", "SRGDNVCK", 200)]

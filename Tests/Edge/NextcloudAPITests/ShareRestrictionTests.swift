@@ -8,7 +8,7 @@ import Testing
     private static let shares = SharingPlace.shares
     private static let post = "POST \(SharingPlace.shares)"
 
-    @Test func `a share never allows more than was requested`() throws {
+    @Test(.ci) func `a share never allows more than was requested`() throws {
         try SharingPlace.run { dora, _, place in
             let user = "path=\(place.path)/given&shareType=0&shareWith=carl"
             let link = "path=\(place.path)/given&shareType=3"

@@ -116,7 +116,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [false, true])
+    @Test(.ci, arguments: [false, true])
     func `only the files that the device never had stay`(isShared: Bool) throws {
         try Self.run(isShared: isShared) { device in
             try await device.next.expect(201, "PUT \(device.top)f/a/b/sent", "sent")
@@ -140,7 +140,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [false, true])
+    @Test(.ci, arguments: [false, true])
     func `a new leader refuses the deletion once`(isShared: Bool) throws {
         try Self.run(isShared: isShared) { device in
             try await device.beginRun()
@@ -157,7 +157,7 @@ import Testing
         }
     }
 
-    @Test func `a node that leads again has dropped its notes`() throws {
+    @Test(.ci) func `a node that leads again has dropped its notes`() throws {
         try Self.run { device in
             let (network, first) = (device.testbed.simulator.network, try await device.leader())
             try await device.beginRun()
@@ -171,7 +171,7 @@ import Testing
         }
     }
 
-    @Test func `a group that owns the drive again has dropped its notes`() throws {
+    @Test(.ci) func `a group that owns the drive again has dropped its notes`() throws {
         try Self.run { device in
             let first = try device.group()
             try await device.beginRun()
@@ -205,7 +205,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [false, true])
+    @Test(.ci, arguments: [false, true])
     func `after a refusal every edge lists the same new ETag`(isShared: Bool) throws {
         try Self.run(isShared: isShared) { device in
             func etag() async throws -> String? {

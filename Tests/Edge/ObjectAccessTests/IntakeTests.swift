@@ -94,11 +94,13 @@ struct FairBudgetTests {
 struct ChunkDraftTests {
     private static let frame = SealedLayout.frameBytes
 
-    @Test(arguments: [
-        [1], [frame], [frame + 1], [3 * frame], [16 << 10, 48 << 10],
-        [16 << 10, 48 << 10, 100_000],
-        [16 << 10, 48 << 10, 4 * frame, 16 * frame, 5], [5, 10, 20, frame - 35, frame, 1],
-    ])
+    @Test(
+        .full,
+        arguments: [
+            [1], [frame], [frame + 1], [3 * frame], [16 << 10, 48 << 10],
+            [16 << 10, 48 << 10, 100_000],
+            [16 << 10, 48 << 10, 4 * frame, 16 * frame, 5], [5, 10, 20, frame - 35, frame, 1],
+        ])
     func `a draft that grew in steps seals like one that was filled at once`(
         steps: [Int]
     ) async throws {
@@ -180,7 +182,7 @@ struct SlowSenderTests {
         return tasks
     }
 
-    @Test func `many slow uploads use little memory and don't delay a fast one`() throws {
+    @Test(.ci) func `many slow uploads use little memory and don't delay a fast one`() throws {
         // 32 KiB for each of 300 slow clients, which leaves some for the fast one.
         let world = try AccessWorld(Self.settings(budgetBytes: 300 * (32 << 10)))
         world.run {

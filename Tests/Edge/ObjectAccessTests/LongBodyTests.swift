@@ -22,10 +22,12 @@ import Testing
         return try AccessWorld(settings)
     }
 
-    @Test(arguments: [
-        Self.rowBytes, Self.rowBytes + 1, Self.rowBytes + Self.chunkBytes, 2 * Self.rowBytes,
-        3 * Self.rowBytes - 1,
-    ])
+    @Test(
+        .ci,
+        arguments: [
+            Self.rowBytes, Self.rowBytes + 1, Self.rowBytes + Self.chunkBytes, 2 * Self.rowBytes,
+            3 * Self.rowBytes - 1,
+        ])
     func `a body with any number of chunks round-trips, in full and in ranges`(
         length: Int
     ) throws {

@@ -7,7 +7,7 @@ import SimulatedRuntime
 import TestSupport
 import Testing
 
-struct SealedChunkTests {
+@Suite(.ci) struct SealedChunkTests {
     private let name = ChunkName(high: 3, low: 4)
 
     private func key(_ byte: UInt8 = 1) throws -> SymmetricKey {
@@ -15,6 +15,7 @@ struct SealedChunkTests {
     }
 
     @Test(
+        .full,
         arguments: [1, 65_535, 65_536, 65_537, 131_072, 200_000],
         [(Bodies.random, false, true), (Bodies.text, true, true), (Bodies.text, false, false)])
     func `every run of frames decrypts to its plaintext`(

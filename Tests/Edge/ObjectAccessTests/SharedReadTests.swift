@@ -104,7 +104,9 @@ struct SharedReadTests {
         }
     }
 
-    @Test func `1,920 streams that never read delay nobody else, and end up with nothing`() throws {
+    @Test(.ci) func `1,920 streams that never read delay nobody else, and end up with nothing`()
+        throws
+    {
         let film = try RemoteFile(someBytes(6_400_000), chunkBytes: 100_000)
         let other = try RemoteFile(number: 2)
         Self.run(budgetBytes: 1 << 20) { world, blocks in

@@ -71,7 +71,7 @@ import Testing
         }
     }
 
-    @Test func `a part with more chunks than fit in a row is read like any other`() throws {
+    @Test(.ci) func `a part with more chunks than fit in a row is read like any other`() throws {
         let world = try LongBodyTests.world()
         world.run {
             let upload = try await Upload(world)

@@ -6,7 +6,7 @@ import Simulation
 import TestSupport
 import Testing
 
-@Suite struct AuditedReadTests {
+@Suite(.short) struct AuditedReadTests {
     @Test func `downloads and copies out of a drive are in its audit log`() throws {
         try S3Client.run { s3, _ in
             // The first access key belongs to `root`.

@@ -3,6 +3,7 @@ import Cryptography
 import Gateway
 import Primitives
 import S3API
+import TestSupport
 import Testing
 
 @Suite struct ChosenPartsTests {
@@ -76,7 +77,9 @@ import Testing
         } throws: { ($0 as? S3Refusal)?.code == "InvalidPart" }
     }
 
-    @Test func `the upload's algorithm and checksum type determine the object's checksum`() throws {
+    @Test(.ci) func `the upload's algorithm and checksum type determine the object's checksum`()
+        throws
+    {
         let bytes = [[UInt8](repeating: 7, count: Int(Self.least)), [1, 2, 3]]
         let stored = try bytes.enumerated().map { position, bytes in
             try Self.part(

@@ -134,7 +134,7 @@ extension FakeServer {
         }
     }
 
-    @Test func `a refused event is repeated while writes outrun the receiver`() throws {
+    @Test(.ci) func `a refused event is repeated while writes outrun the receiver`() throws {
         try S3Client.run { s3, _ in
             let app = try await s3.receiver { request in
                 if JSONValue(request.body)?["Key"]?.text == "photos/bad" { return .init(400) }

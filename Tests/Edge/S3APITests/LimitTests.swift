@@ -14,7 +14,7 @@ import Wire
 /// No limit of ours is below one that Amazon S3 documents: a client would find out at the end of an
 /// upload. The table in `ops/reference/s3-compatibility.md` has both, and these tests check it
 /// against the code.
-@Suite struct LimitTests {
+@Suite(.short) struct LimitTests {
     private static let here: [String: Int] = [
         "bytes of a bucket's name": CatalogLimits.bucketNameBytes.upperBound,
         "bytes of a key": CatalogLimits.objectKeyBytes.upperBound,

@@ -121,7 +121,7 @@ import Testing
         }
     }
 
-    @Test func `an uploader can add files to a folder but not read or list them`() throws {
+    @Test(.ci) func `an uploader can add files to a folder but not read or list them`() throws {
         try DAVClient.run(.plain) { dora, carl in
             try await carl.create("inbox/")
             let id = try await carl.share("inbox", with: dora, as: "uploader")

@@ -8,7 +8,7 @@ import TestSupport
 import Testing
 
 @Suite struct SmallUploadTests {
-    @Test(arguments: [DAVClient.Dialect.plain, .nextcloud])
+    @Test(.ci, arguments: [DAVClient.Dialect.plain, .nextcloud])
     func `a small PUT takes one command and no query, whoever holds locks`(
         dialect: DAVClient.Dialect
     ) throws {

@@ -16,7 +16,7 @@ import Testing
 import Wire
 
 /// Backups and restores of five nodes with 3+2.
-@Suite struct CodedBackupTests {
+@Suite(.ci) struct CodedBackupTests {
     private static let policy = CodingPolicy(
         code: .threePlusTwo, minAgeSeconds: 0, minFragmentBytes: 16 << 10)
     /// Two batches of a restore. The last object is too small for coding.
@@ -49,7 +49,7 @@ import Wire
         try await world.testbed.cluster.setCoding(Self.policy)
     }
 
-    @Test func `backups are complete throughout a conversion and the way back`() throws {
+    @Test(.full) func `backups are complete throughout a conversion and the way back`() throws {
         try BackupWorld.run(nodes: 5) { world in
             try await Self.fill(world, count: 4)
             var phases: Set<ChunkCoding.Phase?> = []
@@ -109,7 +109,7 @@ import Wire
         }
     }
 
-    @Test func `a restore fits disks that are too small for copies, and resumes`() throws {
+    @Test(.full) func `a restore fits disks that are too small for copies, and resumes`() throws {
         try Self.newCluster(diskBytes: Self.smallDisk) { world in
             let testbed = world.testbed
             var error = await #expect(throws: BackupError.self) { try await Self.restore(world) }

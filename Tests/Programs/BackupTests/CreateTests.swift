@@ -13,6 +13,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Telemetry
+import TestSupport
 import Testing
 import Wire
 
@@ -36,7 +37,7 @@ import Wire
     }
 
     /// Files of these sizes are inline, so nothing but rows changes, all over their pages.
-    @Test(arguments: [300, 3_000])
+    @Test(.full, arguments: [300, 3_000])
     func `after 1 % of the files have changed, a backup writes under 3 %`(sizeBytes: Int) throws {
         try BackupWorld.run { world in
             let count = 1_500
@@ -64,7 +65,9 @@ import Wire
         }
     }
 
-    @Test func `every backup keeps its rows while pages grow, shrink and gain layers`() throws {
+    @Test(.full) func `every backup keeps its rows while pages grow, shrink and gain layers`()
+        throws
+    {
         try BackupWorld.run { world in
             var generator = SeededGenerator(seed: 1)
             var history: [(name: String, rows: [KeyValue])] = []
@@ -87,7 +90,7 @@ import Wire
         }
     }
 
-    @Test func `files that are deleted during a long backup are in it, and freed afterwards`()
+    @Test(.ci) func `files that are deleted during a long backup are in it, and freed afterwards`()
         throws
     {
         try BackupWorld.run(nodes: 3) { world in
@@ -120,7 +123,7 @@ import Wire
         }
     }
 
-    @Test func `backups during slot moves have the slot exactly once`() throws {
+    @Test(.full) func `backups during slot moves have the slot exactly once`() throws {
         try BackupWorld.run(nodes: 3) { world in
             try await world.put("large", 300 << 10)
             let (cluster, slot) = (world.testbed.cluster, world.testbed.client.bucket.slot)
@@ -196,7 +199,9 @@ import Wire
         }
     }
 
-    @Test func `nodes that share a schedule and an S3 prefix back up once per interval`() throws {
+    @Test(.ci) func `nodes that share a schedule and an S3 prefix back up once per interval`()
+        throws
+    {
         try BackupWorld.run(nodes: 3) { world in
             let cluster = world.testbed.cluster
             let location = try RepositoryLocation(

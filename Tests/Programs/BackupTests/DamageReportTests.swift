@@ -11,6 +11,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import StoreNode
+import TestSupport
 import Testing
 
 @Suite struct DamageReportTests {
@@ -62,7 +63,9 @@ import Testing
         }
     }
 
-    @Test func `objects on silent stores are not lost, and only a later backup has them`() throws {
+    @Test(.ci) func `objects on silent stores are not lost, and only a later backup has them`()
+        throws
+    {
         try BackupWorld.run { world in
             let cluster = world.testbed.cluster
             let admin = cluster.makeOperator()

@@ -5,6 +5,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import TestSupport
 import Testing
 
 @Suite struct RepositoryTests {
@@ -87,7 +88,7 @@ import Testing
         }
     }
 
-    @Test func `a flipped bit in any file is found, and the next backup repairs it`() throws {
+    @Test(.ci) func `a flipped bit in any file is found, and the next backup repairs it`() throws {
         try BackupWorld.run { world in
             try await world.put("large", 100 << 10)
             try await world.create()

@@ -10,6 +10,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Synchronization
+import TestSupport
 import Testing
 
 struct SplitBackupTests {
@@ -17,7 +18,8 @@ struct SplitBackupTests {
         let world = Mutex<BackupWorld?>(nil)
     }
 
-    @Test func `without its founders, a cluster splits under faults, a rotation and a backup`()
+    @Test(.full)
+    func `without its founders, a cluster splits under faults, a rotation and a backup`()
         throws
     {
         let saved = Saved()
@@ -59,7 +61,8 @@ struct SplitBackupTests {
             expecting: [key("later"): bytes(60_000), key("filler/3"): bytes(4_000, 3)])
     }
 
-    @Test func `a restore refuses full metadata disks, and its groups spread while it runs`() throws
+    @Test(.full) func `a restore refuses full metadata disks, and its groups spread while it runs`()
+        throws
     {
         let saved = Saved()
         try BackupWorld.run { world in

@@ -9,6 +9,7 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Synchronization
+import TestSupport
 import Testing
 
 /// What keeps a long history cheap and intact.
@@ -38,7 +39,7 @@ import Testing
         }
     }
 
-    @Test func `successive backups verify every pack, and repair the older backups`() throws {
+    @Test(.ci) func `successive backups verify every pack, and repair the older backups`() throws {
         try BackupWorld.run { world in
             for round in 0..<6 {
                 try await world.put("file-\(round)", 50_000, seed: UInt64(round))

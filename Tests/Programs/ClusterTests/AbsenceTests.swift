@@ -2,10 +2,11 @@ import ChaosKit
 import FileClient
 import IORuntime
 import Primitives
+import TestSupport
 import Testing
 
 extension ClusterTests {
-    @Test func `a node that lags beyond the log retention gets a snapshot under load`()
+    @Test(.full) func `a node that lags beyond the log retention gets a snapshot under load`()
         async throws
     {
         try await withCluster(arguments: ["--raft-retention-mib", "1"]) { fixture in

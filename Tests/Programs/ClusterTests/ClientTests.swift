@@ -90,7 +90,7 @@ extension ClusterTests {
         return String(text[..<before]) + String(other) + String(text[last])
     }
 
-    @Test func `the command line uploads and downloads folders`() async throws {
+    @Test(.ci) func `the command line uploads and downloads folders`() async throws {
         let files = try RealFiles(limitBytes: 20 << 20, perSize: 6)
         try await withCluster { fixture in
             let source = fixture.directory + "/source"
@@ -133,7 +133,8 @@ extension ClusterTests {
         }
     }
 
-    @Test func `the scripts bring a cluster up, show it, kill a node, start it, and take it down`()
+    @Test(.full)
+    func `the scripts bring a cluster up, show it, kill a node, start it, and take it down`()
         async throws
     {
         try await withCluster { fixture in

@@ -4,6 +4,7 @@ import Foundation
 import Health
 import IORuntime
 import Primitives
+import TestSupport
 import Testing
 
 extension ClusterTests {
@@ -11,7 +12,7 @@ extension ClusterTests {
     /// repaired from the leader. A write-ahead log with a corrupt middle isn't opened. A truncated
     /// one loses entries silently, which another node must detect. Finally, three nodes,
     /// including those that recovered, have all acknowledged writes.
-    @Test func `nodes with damaged Raft logs recover, or refuse and say so`() async throws {
+    @Test(.full) func `nodes with damaged Raft logs recover, or refuse and say so`() async throws {
         try await withCluster { fixture in
             let damage = LogDamage(fixture)
             try await damage.objects.makeBuckets()

@@ -1,11 +1,12 @@
 import ChaosKit
 import Primitives
+import TestSupport
 import Testing
 
 extension ClusterTests {
     /// A short run of `chaos/run failover`. It doesn't check recovery times, because other tests
     /// share the processors and the disk.
-    @Test func `writes resume after a leader is killed or paused`()
+    @Test(.full) func `writes resume after a leader is killed or paused`()
         async throws
     {
         try await withCluster { fixture in

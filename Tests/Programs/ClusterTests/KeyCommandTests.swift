@@ -2,10 +2,11 @@ import ChaosKit
 import Foundation
 import IORuntime
 import Primitives
+import TestSupport
 import Testing
 
 extension ClusterTests {
-    @Test func `an access key opens only its owner's buckets, until it is revoked`()
+    @Test(.ci) func `an access key opens only its owner's buckets, until it is revoked`()
         async throws
     {
         try await withCluster { fixture in
@@ -41,7 +42,7 @@ extension ClusterTests {
         }
     }
 
-    @Test func `signed URLs can be shown and revoked, singly or with their signing key`()
+    @Test(.ci) func `signed URLs can be shown and revoked, singly or with their signing key`()
         async throws
     {
         try await withCluster { fixture in

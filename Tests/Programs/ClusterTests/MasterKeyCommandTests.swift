@@ -3,10 +3,11 @@ import FileClient
 import Foundation
 import IORuntime
 import Primitives
+import TestSupport
 import Testing
 
 extension ClusterTests {
-    @Test func `the master key can be rotated while the cluster runs`()
+    @Test(.full) func `the master key can be rotated while the cluster runs`()
         async throws
     {
         try await withCluster { fixture in

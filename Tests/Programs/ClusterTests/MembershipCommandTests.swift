@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 extension ClusterTests {
-    @Test func `a node that lost its disk is replaced while writes continue`()
+    @Test(.ci) func `a node that lost its disk is replaced while writes continue`()
         async throws
     {
         try await withCluster { fixture in

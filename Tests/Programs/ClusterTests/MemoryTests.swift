@@ -24,7 +24,7 @@ extension ClusterTests {
 
     /// A short run of `ops/bench/idle`. Five optimized nodes use about 6 % of a core just after
     /// starting. The bound leaves a margin for unoptimized builds, but catches a spinning loop.
-    @Test func `idle nodes use little memory and processor time`() async throws {
+    @Test(.full) func `idle nodes use little memory and processor time`() async throws {
         try await withCluster { fixture in
             let output = try await fixture.run(
                 "python3",

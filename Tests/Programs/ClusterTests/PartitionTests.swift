@@ -7,7 +7,7 @@ import Testing
 extension ClusterTests {
     /// A short run of `chaos/run partitions`. It doesn't check times, because other tests share
     /// the processors and the disk.
-    @Test func `a cut-off edge refuses, and a cut link leaves histories linearizable`()
+    @Test(.full) func `a cut-off edge refuses, and a cut link leaves histories linearizable`()
         async throws
     {
         try await withCluster(startsNodes: false) { fixture in
@@ -28,7 +28,7 @@ extension ClusterTests {
     }
 }
 
-@Suite struct ProxyNetworkTests {
+@Suite(.short) struct ProxyNetworkTests {
     @Test func `a one-way cut silently holds bytes and the end of the stream until it heals`()
         async throws
     {

@@ -5,12 +5,14 @@ import HTTPSyntax
 import HTTPTransport
 import IORuntime
 import Primitives
+import TestSupport
 import Testing
 
 extension ClusterTests {
     /// Measures how long signed URLs serve stale content: from a write's acknowledgement to the
     /// last request at any edge that still returned the old content.
-    @Test func `a change is shown by signed URLs at every edge within 150 ms`() async throws {
+    @Test(.full) func `a change is shown by signed URLs at every edge within 150 ms`() async throws
+    {
         try await withCluster { fixture in
             let object = RemotePath(bucket: "purged", key: "page.html")
             let edges = fixture.cluster.variables.edges

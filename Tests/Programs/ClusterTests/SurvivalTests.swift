@@ -3,10 +3,11 @@ import FileClient
 import Foundation
 import IORuntime
 import Primitives
+import TestSupport
 import Testing
 
 /// Tests with real processes, files and sockets. They run serially, because each starts five nodes.
-@Suite(.serialized, .timeLimit(.minutes(5))) struct ClusterTests {}
+@Suite(.short, .serialized, .timeLimit(.minutes(5))) struct ClusterTests {}
 
 extension ClusterTests {
     @Test func `files of every size survive the loss of two nodes`()
@@ -45,7 +46,7 @@ extension ClusterTests {
         }
     }
 
-    @Test func `a node finishes an upload in progress after SIGTERM`() async throws {
+    @Test(.ci) func `a node finishes an upload in progress after SIGTERM`() async throws {
         try await withCluster { fixture in
             let cluster = fixture.cluster
             // Below the multipart threshold, so that the upload is a single request.
@@ -74,7 +75,7 @@ extension ClusterTests {
         }
     }
 
-    @Test func `a node starts neither without its data nor with another's`() async throws {
+    @Test(.ci) func `a node starts neither without its data nor with another's`() async throws {
         try await withCluster { fixture in
             let cluster = fixture.cluster
             let (files, node, other) = (fixture.environment.files, NodeID(5), NodeID(4))

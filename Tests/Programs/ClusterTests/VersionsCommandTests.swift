@@ -1,8 +1,9 @@
 import FileClient
+import TestSupport
 import Testing
 
 extension ClusterTests {
-    @Test func `the command line lists, restores and deletes old versions`()
+    @Test(.ci) func `the command line lists, restores and deletes old versions`()
         async throws
     {
         try await withCluster { fixture in

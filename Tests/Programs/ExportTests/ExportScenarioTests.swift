@@ -126,7 +126,7 @@ extension Testbed {
 }
 
 struct ExportScenarioTests {
-    @Test(arguments: 0..<3)
+    @Test(.ci, arguments: 0..<3)
     func `any one of three nodes has the current files`(survivor: Int) throws {
         try APIClient.run { ada, _ in
             let testbed = ada.testbed
@@ -185,7 +185,7 @@ struct ExportScenarioTests {
         }
     }
 
-    @Test func `fragments are found by a state from before the conversion`() throws {
+    @Test(.ci) func `fragments are found by a state from before the conversion`() throws {
         try Testbed.run(nodes: 5) { testbed in
             try await testbed.store("coded", bytes(250_000))
             try await testbed.simulator.loop.sleep(for: .seconds(1))
@@ -200,7 +200,7 @@ struct ExportScenarioTests {
         }
     }
 
-    @Test func `verification names a corrupt fragment`() throws {
+    @Test(.ci) func `verification names a corrupt fragment`() throws {
         try Testbed.run(nodes: 5) { testbed in
             try await testbed.store("coded", bytes(250_000))
             try await testbed.convert()

@@ -15,7 +15,8 @@ struct EnrollmentScenarioTests {
         return ""
     }
 
-    @Test func `a token works once, for its own cluster, and fixes what the node gets`() throws {
+    @Test(.ci) func `a token works once, for its own cluster, and fixes what the node gets`() throws
+    {
         let cluster = try TLSCluster(nodeCount: 1)
         let (token, late) = try cluster.operate { _, authority in
             let token = try await authority.invite(roles: .store, lifetime: .seconds(900))
@@ -49,7 +50,8 @@ struct EnrollmentScenarioTests {
         #expect(SocketAddress(address) == nil)
     }
 
-    @Test func `certificates renew while nodes run, and after a year without power`() throws {
+    @Test(.full) func `certificates renew while nodes run, and after a year without power`() throws
+    {
         let cluster = try TLSCluster(nodeCount: 1)
         let invitations: [(NodeRoles, PublicURL?)] = [
             (.edge, nil), (.store, nil), (.cache, PublicURL("https://cache.example")),
@@ -81,7 +83,7 @@ struct EnrollmentScenarioTests {
         #expect(try !cluster.chain(3).validity.contains(cluster.now))
     }
 
-    @Test(arguments: [400, -400])
+    @Test(.full, arguments: [400, -400])
     func `certificates from a wrong clock are replaced once it is corrected`(days: Int) throws {
         let cluster = try TLSCluster(nodeCount: 3)
         cluster.pass(.seconds(20))
@@ -95,7 +97,7 @@ struct EnrollmentScenarioTests {
         #expect(areValid)
     }
 
-    @Test func `an intermediate from a clock that was ahead can be replaced`() throws {
+    @Test(.full) func `an intermediate from a clock that was ahead can be replaced`() throws {
         let cluster = try TLSCluster(nodeCount: 3)
         var starts: [Timestamp] = []
         for days in [400, -400] {
@@ -127,7 +129,7 @@ struct EnrollmentScenarioTests {
         #expect(haveConverged)
     }
 
-    @Test func `a new intermediate and master key reach a node that was down`() throws {
+    @Test(.full) func `a new intermediate and master key reach a node that was down`() throws {
         let cluster = try TLSCluster(nodeCount: 3)
         cluster.pass(.seconds(20))
         let stolen = try #require(try cluster.identity(3).intermediate)
@@ -158,7 +160,7 @@ struct EnrollmentScenarioTests {
         #expect(third.masterKeys?.ids == keys.keys.map(\.id))
     }
 
-    @Test func `master keys that were added on all nodes at once converge`() throws {
+    @Test(.full) func `master keys that were added on all nodes at once converge`() throws {
         let cluster = try TLSCluster(nodeCount: 3)
         cluster.pass(.seconds(5))
         var all: Set<MasterKeyID> = []
@@ -184,7 +186,8 @@ struct EnrollmentScenarioTests {
         #expect(counts.sorted() == [2, 3, 3])
     }
 
-    @Test func `the HTTPS certificate follows the host, unless it is the operator's`() throws {
+    @Test(.full) func `the HTTPS certificate follows the host, unless it is the operator's`() throws
+    {
         let cluster = try TLSCluster(nodeCount: 1)
         cluster.stop([1])
         try cluster.start([1], host: "files.example")

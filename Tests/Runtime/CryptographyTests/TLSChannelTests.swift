@@ -2,6 +2,7 @@ import Cryptography
 import IORuntime
 import MemoryIO
 import Primitives
+import TestSupport
 import Testing
 
 @Suite struct TLSChannelTests {
@@ -44,7 +45,7 @@ import Testing
         #expect(bindings[0] != bindings[2])
     }
 
-    @Test(arguments: [1_000, 7_777, 300_000])
+    @Test(.ci, arguments: [1_000, 7_777, 300_000])
     func `large transfers in both directions pass through a narrow pipe`(capacity: Int) throws {
         let handshake = self.handshake(capacity: capacity)
         let client = try handshake.client.get()
@@ -247,7 +248,7 @@ import Testing
         #expect(received.value == [7])
     }
 
-    @Test func `a flipped bit anywhere is an error, never wrong data or a trap`() throws {
+    @Test(.ci) func `a flipped bit anywhere is an error, never wrong data or a trap`() throws {
         var random = SeededGenerator(seed: 9)
         let message = Self.noise(40_000, seed: 10)
         for _ in 0..<150 {

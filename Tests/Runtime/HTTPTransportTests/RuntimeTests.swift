@@ -5,6 +5,7 @@ import IORuntime
 import Primitives
 import SimulatedRuntime
 import Synchronization
+import TestSupport
 import Testing
 
 /// 1.5 MB without a repeating pattern.
@@ -65,7 +66,7 @@ private final class Keeper: HTTPResponder {
     }
 }
 
-@Suite struct RuntimeTests {
+@Suite(.short) struct RuntimeTests {
     /// A machine that stalls for seconds must not look like a slow peer here.
     private static let timeout = Duration.seconds(300)
 
@@ -143,7 +144,7 @@ private final class Keeper: HTTPResponder {
         #expect(elsewhere.first?.contains("certificate rejected") == true)
     }
 
-    @Test(arguments: [UInt64(1), 2, 3], [nil, "s3.example"])
+    @Test(.ci, arguments: [UInt64(1), 2, 3], [nil, "s3.example"])
     func `requests go over the simulated network deterministically`(
         seed: UInt64, secureHost: String?
     ) throws {

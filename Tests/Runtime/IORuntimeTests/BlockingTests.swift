@@ -2,9 +2,10 @@ import Foundation
 import IORuntime
 import Primitives
 import Synchronization
+import TestSupport
 import Testing
 
-@Suite struct BlockingTests {
+@Suite(.short) struct BlockingTests {
     @Test(arguments: BlockingLane.allCases)
     func `blocking work returns its value to the caller's own loop`(
         lane: BlockingLane

@@ -2,6 +2,7 @@ import CLinux
 import Glibc
 import IORuntime
 import Primitives
+import TestSupport
 import Testing
 
 /// Uses the thread's processor for a while.
@@ -11,7 +12,7 @@ private func spin(milliseconds: UInt64) {
     while holdfast_processor_time(clock) < end {}
 }
 
-struct LoopAccountTests {
+@Suite(.short) struct LoopAccountTests {
     private let order = Shared<[String]>([])
 
     private func note(_ name: String) { self.order.change { $0.append(name) } }
@@ -86,7 +87,7 @@ struct LoopAccountTests {
         }
     }
 
-    @Test func `the watchdog blames nobody for a thread that doesn't run`() async throws {
+    @Test(.ci) func `the watchdog blames nobody for a thread that doesn't run`() async throws {
         try await withEnvironment { environment in
             environment.watchLoops { self.note($0.tenant.name) }
             // Blocks the thread beyond the limit, without using the processor.

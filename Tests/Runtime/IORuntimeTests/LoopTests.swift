@@ -1,9 +1,10 @@
 import IORuntime
 import Primitives
 import Synchronization
+import TestSupport
 import Testing
 
-@Suite struct LoopTests {
+@Suite(.short) struct LoopTests {
     @Test func `sleeps end in the order of their times`() async throws {
         try await withEnvironment { environment in
             let loop = environment.loops[0]

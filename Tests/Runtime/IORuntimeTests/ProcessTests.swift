@@ -1,9 +1,10 @@
 import IORuntime
 import Primitives
 import Synchronization
+import TestSupport
 import Testing
 
-@Suite(.serialized) struct ProcessTests {
+@Suite(.short, .serialized) struct ProcessTests {
     @Test func `a child's output, errors and status are known`() async throws {
         try await withEnvironment { environment in
             let child = try await environment.start(

@@ -2,9 +2,10 @@ import Foundation
 import IORuntime
 import Primitives
 import Synchronization
+import TestSupport
 import Testing
 
-@Suite struct StreamTests {
+@Suite(.short) struct StreamTests {
     @Test func `a host name that begins like a loopback address isn't one`() {
         #expect(SocketAddress(host: "127.0.0.2", port: 0).isLoopback)
         #expect(!SocketAddress(host: "127.0.0.1.example.com", port: 0).isLoopback)
@@ -282,7 +283,7 @@ import Testing
         }
     }
 
-    @Test func `a slow reader gets all of a large write, in order`() async throws {
+    @Test(.full) func `a slow reader gets all of a large write, in order`() async throws {
         try await withEnvironment { environment in
             let (client, server) = try await connectedPair(environment)
             // Several times what the two sockets' buffers hold.

@@ -3,10 +3,11 @@ import PeerTransport
 import Primitives
 import SimulatedRuntime
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite struct CallTests {
-    @Test(arguments: [UInt64(1), 2, 3])
+    @Test(.full, arguments: [UInt64(1), 2, 3])
     func `concurrent calls of all sizes each get their own response`(seed: UInt64) throws {
         let world = try PeerWorld(seed: seed)
         world.simulator.network.shortTransferProbability = 0.3

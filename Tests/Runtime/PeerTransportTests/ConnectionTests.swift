@@ -5,6 +5,7 @@ import Primitives
 import SimulatedRuntime
 import Synchronization
 import Telemetry
+import TestSupport
 import Testing
 import Wire
 
@@ -249,7 +250,7 @@ import Wire
 
     // MARK: Messages
 
-    @Test(arguments: [UInt64(1), 2])
+    @Test(.ci, arguments: [UInt64(1), 2])
     func `messages arrive in order, long and short, remote and local`(seed: UInt64) throws {
         let world = try PeerWorld(seed: seed)
         let received = [1, 2].map { _ in Journal() }

@@ -4,10 +4,11 @@ import PeerTransport
 import Primitives
 import SimulatedRuntime
 import Synchronization
+import TestSupport
 import Testing
 
 /// Tests of the transport over real loopback sockets.
-@Suite struct LoopbackTests {
+@Suite(.short) struct LoopbackTests {
     enum Security: CaseIterable {
         case clear, mutualTLS
     }
@@ -78,7 +79,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(5)), arguments: Security.allCases, [false, true])
+    @Test(.full, .timeLimit(.minutes(5)), arguments: Security.allCases, [false, true])
     func `calls of all sizes cross real sockets`(security: Security, isNew: Bool) async throws {
         let pair = try Pair(security)
         defer { pair.stop() }

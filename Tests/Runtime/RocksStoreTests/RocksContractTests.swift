@@ -1,10 +1,11 @@
 import OrderedStorage
 import RocksStore
 import StoreContract
+import TestSupport
 import Testing
 
 @Suite struct RocksContractTests {
-    @Test(arguments: OrderedStoreContract.Promise.allCases)
+    @Test(.ci, arguments: OrderedStoreContract.Promise.allCases)
     func `RocksDB keeps the promise that`(_ promise: OrderedStoreContract.Promise) throws {
         let directory = try TestDirectory()
         let contract = OrderedStoreContract(

@@ -2,6 +2,7 @@ import Foundation
 import OrderedStorage
 import Primitives
 import RocksStore
+import TestSupport
 import Testing
 
 @Suite struct RocksStoreTests {
@@ -102,7 +103,7 @@ import Testing
         }
     }
 
-    @Test func `reclaiming frees the disk space of deleted data`() throws {
+    @Test(.ci) func `reclaiming frees the disk space of deleted data`() throws {
         let path = self.directory.fresh()
         let store = try self.open(path, isLogged: true)
         defer { store.close() }

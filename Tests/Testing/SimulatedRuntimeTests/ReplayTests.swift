@@ -1,10 +1,11 @@
 import Foundation
 import Primitives
 import SimulatedRuntime
+import TestSupport
 import Testing
 
 struct ReplayTests {
-    @Test(arguments: 1...10 as ClosedRange<UInt64>)
+    @Test(.ci, arguments: 1...10 as ClosedRange<UInt64>)
     func `a whole run under faults replays line by line`(seed: UInt64) {
         let first = PingPong(seed: seed)
         let again = PingPong(seed: seed)

@@ -3,10 +3,11 @@ import OrderedStorage
 import SimulatedRuntime
 import StoreContract
 import Synchronization
+import TestSupport
 import Testing
 
 struct SimulatedStoreContractTests {
-    @Test(arguments: OrderedStoreContract.Promise.allCases, [UInt64(1), 2, 3])
+    @Test(.ci, arguments: OrderedStoreContract.Promise.allCases, [UInt64(1), 2, 3])
     func `the simulated store satisfies the contract`(
         _ promise: OrderedStoreContract.Promise, seed: UInt64
     ) throws {

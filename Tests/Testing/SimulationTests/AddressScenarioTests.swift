@@ -18,7 +18,7 @@ struct AddressScenarioTests {
         return try Testbed(seed: 71, settings)
     }
 
-    @Test func `a single node grows to five, and its files survive without it`() throws {
+    @Test(.full) func `a single node grows to five, and its files survive without it`() throws {
         try Self.testbed(nodeCount: 1).run(within: .seconds(900)) { testbed in
             let (cluster, first) = (testbed.cluster, testbed[0])
             let admin = cluster.makeOperator()
@@ -65,7 +65,8 @@ struct AddressScenarioTests {
         }
     }
 
-    @Test func `nodes that were all renamed in turn find each other after a power cut`() throws {
+    @Test(.ci) func `nodes that were all renamed in turn find each other after a power cut`() throws
+    {
         try Self.testbed(nodeCount: 3).run { testbed in
             let cluster = testbed.cluster
             for machine in cluster.machines {

@@ -14,7 +14,7 @@ struct AnswerCheckerTests {
     private static let scenarios: [SafetyScenario] = Tier.pick(
         SafetyScenario.allCases.filter { $0 != .nearlyFull }, long: SafetyScenario.allCases)
 
-    @Test(arguments: Self.scenarios, Self.seeds)
+    @Test(.ci, arguments: Self.scenarios, Self.seeds)
     func `the disks confirm every answer`(scenario: SafetyScenario, seed: UInt64) throws {
         let report = try SafetyRun(scenario, seed: seed).run()
         expectEqual(report.violations, [])
@@ -26,7 +26,7 @@ struct AnswerCheckerTests {
         expectEqual(Set(planned), Set(SafetyScenario.allCases))
     }
 
-    @Test func `only damage that the cluster can't know of excuses an answer`() throws {
+    @Test(.ci) func `only damage that the cluster can't know of excuses an answer`() throws {
         try Testbed(SimulatedClusterSettings()).run { testbed in
             let checker = AnswerChecker(testbed.cluster)
             let empty = testbed[4].snapshotDisk()

@@ -9,7 +9,7 @@ import TestSupport
 import Testing
 
 /// Plants bugs in `CopyObject`, which strike after the command has written its rows.
-struct BadCommandTests {
+@Suite(.short) struct BadCommandTests {
     private static func run(
         with bug: CommandBug, seed: UInt64 = 7,
         _ scenario: @escaping @Sendable (Testbed) async throws -> Void

@@ -8,7 +8,7 @@ import Simulation
 import TestSupport
 import Testing
 
-struct BasicScenarioTests {
+@Suite(.short) struct BasicScenarioTests {
     @Test func `acknowledged writes survive a leader crash and a power cut of all nodes`() throws {
         try Testbed().run { testbed in
             var objects: [ObjectKey: [UInt8]] = [:]

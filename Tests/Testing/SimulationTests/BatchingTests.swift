@@ -25,7 +25,7 @@ struct BatchingTests {
         }
     }
 
-    @Test func `entries of all groups share the syncs of a node`() throws {
+    @Test(.full) func `entries of all groups share the syncs of a node`() throws {
         // Otherwise the commands would share a few large entries.
         var settings = SimulatedClusterSettings()
         settings.log.minBatch = 1

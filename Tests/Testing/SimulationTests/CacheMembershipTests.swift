@@ -24,7 +24,7 @@ struct CacheMembershipTests {
         return true
     }
 
-    @Test func `a client is assigned the live cache node with the longest prefix`() throws {
+    @Test(.ci) func `a client is assigned the live cache node with the longest prefix`() throws {
         try APIClient.run { ada, ben in
             let (testbed, cluster) = (ada.testbed, ada.testbed.cluster)
             let wide = try await testbed.addCache(networks: ["10.0.0.0/8"])

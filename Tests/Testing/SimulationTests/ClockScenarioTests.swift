@@ -15,7 +15,7 @@ import Testing
 
 /// Tests wrong clocks (P8): one node is an hour ahead, one an hour behind, and the leader's clock
 /// jumps.
-struct ClockScenarioTests {
+@Suite(.short) struct ClockScenarioTests {
     @Test func `edges with wrong clocks reject signed requests, and nothing else is affected`()
         throws
     {

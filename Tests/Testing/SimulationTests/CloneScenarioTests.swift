@@ -27,7 +27,7 @@ struct CloneScenarioTests {
         "node 3 runs at 10.0.0.3:9200, and is refused at \(clone.host):9200"
     }
 
-    @Test func `a clone is named, and stays refused while its original restarts`() throws {
+    @Test(.full) func `a clone is named, and stays refused while its original restarts`() throws {
         try Self.testbed().run { testbed throws in
             try await expectEqual(Self.problems(testbed, after: 8), [])
             let clone = testbed.cluster.startClone(of: testbed[2])
@@ -43,7 +43,7 @@ struct CloneScenarioTests {
         }
     }
 
-    @Test func `a clone takes over once its original has been gone for a while`() throws {
+    @Test(.ci) func `a clone takes over once its original has been gone for a while`() throws {
         try Self.testbed().run { testbed throws in
             try await expectEqual(Self.problems(testbed, after: 8), [])
             let clone = testbed.cluster.startClone(of: testbed[2])

@@ -13,10 +13,10 @@ import Telemetry
 import TestSupport
 import Testing
 
-struct CodedReadTests {
+@Suite(.short) struct CodedReadTests {
     private static let pairs: [[Int]] = (0..<5).flatMap { last in (0..<last).map { [$0, last] } }
 
-    @Test func `a range read needs one store`() throws {
+    @Test(.ci) func `a range read needs one store`() throws {
         var settings = CodedObject.settings()
         settings.access.chunkBytes = 4 << 20
         try CodedObject.run(settings, body: bytes(3 << 20)) { object in
@@ -33,7 +33,7 @@ struct CodedReadTests {
         }
     }
 
-    @Test(arguments: Tier.pick([[0, 1], [2, 3]], long: Self.pairs))
+    @Test(.ci, arguments: Tier.pick([[0, 1], [2, 3]], long: Self.pairs))
     func `reads work without any two nodes`(pair: [Int]) throws {
         try CodedObject.run { object in
             for index in pair { try object.holder(index).powerCut() }
@@ -92,7 +92,9 @@ struct CodedReadTests {
         }
     }
 
-    @Test(arguments: [1, 2]) func `a read doesn't wait for holders whose disks hang`(count: Int)
+    @Test(.ci, arguments: [1, 2]) func `a read doesn't wait for holders whose disks hang`(
+        count: Int
+    )
         throws
     {
         var settings = CodedObject.settings()

@@ -17,8 +17,9 @@ import TestSupport
 import Testing
 
 /// Tests the way from copies to fragments and back. `DurabilityChecker` watches all of it.
-struct ConversionScenarioTests {
-    @Test func `the disks hold five thirds of a coded chunk, and three copies after the way back`()
+@Suite(.short) struct ConversionScenarioTests {
+    @Test(.ci)
+    func `the disks hold five thirds of a coded chunk, and three copies after the way back`()
         throws
     {
         try CodedObject.run(body: bytes(12 << 16)) { object in
@@ -41,9 +42,11 @@ struct ConversionScenarioTests {
         }
     }
 
-    @Test(arguments: [
-        PlantedBug.deleteCopiesEarly, .colocateFragments, .wrongParity, .trustLyingSource,
-    ])
+    @Test(
+        .ci,
+        arguments: [
+            PlantedBug.deleteCopiesEarly, .colocateFragments, .wrongParity, .trustLyingSource,
+        ])
     func `the disks reveal a planted bug`(bug: PlantedBug) throws {
         let testbed = try Testbed(CodedObject.settings())
         defer { testbed.simulator.discard() }
@@ -62,7 +65,8 @@ struct ConversionScenarioTests {
         #expect("\(outcome.ending)".contains("can't be read without nodes"))
     }
 
-    @Test(arguments: 0..<3) func `a forged copy never reaches the fragments`(copy: Int) throws {
+    @Test(.ci, arguments: 0..<3) func `a forged copy never reaches the fragments`(copy: Int) throws
+    {
         try CodedObject.run(isCoded: false) { object in
             let original = try #require(DurableRecords(object.copies[0].disk).read(object.chunk))
             try await StoredSegment.forge(on: object.copies[copy])
@@ -76,7 +80,7 @@ struct ConversionScenarioTests {
         }
     }
 
-    @Test func `a copy with forged checksums stops the conversion`() throws {
+    @Test(.ci) func `a copy with forged checksums stops the conversion`() throws {
         try CodedObject.run(isCoded: false) { object in
             try object.forge(object.chunk, on: object.copies[0])
             try await object.cluster.codeEverything()
@@ -94,7 +98,8 @@ struct ConversionScenarioTests {
         }
     }
 
-    @Test func `the copies stay if a fragment's disk is wiped after its confirmation`() throws {
+    @Test(.ci) func `the copies stay if a fragment's disk is wiped after its confirmation`() throws
+    {
         try CodedObject.run(isCoded: false) { object in
             let full = try await object.stallConversion()
             let spared = (object.copies + [full]).map(\.index)
@@ -115,7 +120,8 @@ struct ConversionScenarioTests {
         }
     }
 
-    @Test func `a stalled conversion keeps the copies, isn't a repair, and follows a new layout`()
+    @Test(.ci)
+    func `a stalled conversion keeps the copies, isn't a repair, and follows a new layout`()
         throws
     {
         try CodedObject.run(isCoded: false) { object in
@@ -136,7 +142,7 @@ struct ConversionScenarioTests {
         }
     }
 
-    @Test func `a full store doesn't stop the conversion of chunks with other homes`() throws {
+    @Test(.ci) func `a full store doesn't stop the conversion of chunks with other homes`() throws {
         var settings = CodedObject.settings()
         (settings.placement.maxConversions, settings.placement.conversionTimeout) = (2, .seconds(4))
         try CodedObject.run(settings, isCoded: false) { object in
@@ -156,7 +162,7 @@ struct ConversionScenarioTests {
         }
     }
 
-    @Test func `no conversion begins while a repair waits`() throws {
+    @Test(.ci) func `no conversion begins while a repair waits`() throws {
         try CodedObject.run(isCoded: false) { object in
             let full = try object.machineWithoutCopy()
             object.fill(full)
@@ -173,7 +179,7 @@ struct ConversionScenarioTests {
     }
 
     /// Objects live longer here than in `SimulationRun`, so each meets many changes.
-    @Test(arguments: Tier.pick(1...1, long: 1...24) as ClosedRange<UInt64>)
+    @Test(.ci, arguments: Tier.pick(1...1, long: 1...24) as ClosedRange<UInt64>)
     func `chunks survive a random sequence of conversions, drains and faults`(seed: UInt64) throws {
         var settings = CodedObject.settings(nodeCount: 5 + Int(seed % 2))
         (settings.placement.grace, settings.placement.repairPause) = (.zero, .milliseconds(200))
@@ -225,7 +231,7 @@ struct ConversionScenarioTests {
         }
     }
 
-    @Test(arguments: [false, true])
+    @Test(.ci, arguments: [false, true])
     func `a deleted chunk leaves no fragment, even on a node that was down`(isCoded: Bool) throws {
         try CodedObject.run(isCoded: isCoded) { object in
             if !isCoded { _ = try await object.stallConversion() }

@@ -10,7 +10,7 @@ import TestSupport
 import Testing
 
 /// Tests copying and moving folders to another drive.
-struct CopyScenarioTests {
+@Suite(.short) struct CopyScenarioTests {
     @Test func `nothing is left of a copy or a move that fails half-way`() throws {
         try self.run(quotaBytes: 50_000) { fixture in
             for isMove in [false, true] {

@@ -8,36 +8,36 @@ import Testing
 /// --every-step` covers all of them.
 ///
 /// Each scenario runs in its own process, because simulations leak memory.
-struct CrashTests {
+@Suite(.ci) struct CrashTests {
     @Test func `a crash during a put loses nothing that was acknowledged`() async {
         await #expect(processExitsWith: .success) { try Self.sweep(.put) }
     }
 
-    @Test func `a crash during an overwrite leaves the old object or the new one`() async {
+    @Test(.full) func `a crash during an overwrite leaves the old object or the new one`() async {
         await #expect(processExitsWith: .success) { try Self.sweep(.overwrite) }
     }
 
-    @Test func `a crash during a delete leaves the object or nothing`() async {
+    @Test(.full) func `a crash during a delete leaves the object or nothing`() async {
         await #expect(processExitsWith: .success) { try Self.sweep(.delete) }
     }
 
-    @Test func `a copy is atomic under crashes, and keeps its source`() async {
+    @Test(.full) func `a copy is atomic under crashes, and keeps its source`() async {
         await #expect(processExitsWith: .success) { try Self.sweep(.copy) }
     }
 
-    @Test func `a multipart upload is atomic under crashes`() async {
+    @Test(.full) func `a multipart upload is atomic under crashes`() async {
         await #expect(processExitsWith: .success) { try Self.sweep(.upload) }
     }
 
-    @Test func `a put of many chunks is atomic under crashes`() async {
+    @Test(.full) func `a put of many chunks is atomic under crashes`() async {
         await #expect(processExitsWith: .success) { try Self.sweep(.long) }
     }
 
-    @Test func `a crash during garbage collection neither leaks nor loses chunks`() async {
+    @Test(.full) func `a crash during garbage collection neither leaks nor loses chunks`() async {
         await #expect(processExitsWith: .success) { try Self.sweep(.reclaim) }
     }
 
-    @Test func `a replica catches up despite a crash during a snapshot transfer`() async {
+    @Test(.full) func `a replica catches up despite a crash during a snapshot transfer`() async {
         await #expect(processExitsWith: .success) { try Self.sweep(.snapshot) }
     }
 
@@ -45,7 +45,7 @@ struct CrashTests {
         await #expect(processExitsWith: .success) { try Self.sweep(.convert) }
     }
 
-    @Test func `runs with the same seed are identical up to the crash`() throws {
+    @Test(.full) func `runs with the same seed are identical up to the crash`() throws {
         let baseline = try CrashRun(.put, seed: 3, nil).run()
         expectEqual(baseline.violations, [])
         // A kind of step that isn't counted would never be a crash point.

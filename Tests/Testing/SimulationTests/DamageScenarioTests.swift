@@ -129,7 +129,7 @@ struct DamageScenarioTests {
         try #require(testbed.cluster.node(on: machine)?.meta).counters.damagedReplicas.value
     }
 
-    @Test func `a node with truncated logs recovers from its peers under load`() {
+    @Test(.ci) func `a node with truncated logs recovers from its peers under load`() {
         do {
             try Testbed(seed: 21).run { testbed in
                 let load = Load(testbed)
@@ -177,7 +177,7 @@ struct DamageScenarioTests {
         } catch { Issue.record(error) }
     }
 
-    @Test func `a node that lost all log entries recovers from a snapshot`() {
+    @Test(.ci) func `a node that lost all log entries recovers from a snapshot`() {
         do {
             var settings = SimulatedClusterSettings()
             settings.log.entriesKeptForSlow = 8
@@ -232,7 +232,7 @@ struct DamageScenarioTests {
     }
 
     /// This happens if the end of a log file is lost, which on disk looks like an unsynced write.
-    @Test func `a node whose log was rolled back recovers, or refuses to start`() {
+    @Test(.full) func `a node whose log was rolled back recovers, or refuses to start`() {
         do {
             try Testbed(seed: 33).run { testbed in
                 let load = Load(testbed)
@@ -282,7 +282,7 @@ struct DamageScenarioTests {
         }
     }
 
-    @Test(arguments: [0, 1, 2, 3, 5])
+    @Test(.full, arguments: [0, 1, 2, 3, 5])
     func `a node recovers from one failed sync, but not from a second`(after syncs: Int) {
         do {
             try Testbed(seed: 24 + UInt64(syncs)).run { testbed in

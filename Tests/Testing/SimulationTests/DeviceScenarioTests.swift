@@ -8,7 +8,7 @@ import TestSupport
 import Testing
 
 /// Tests the guarantees that sync clients and office programs rely on, while machines crash.
-struct DeviceScenarioTests {
+@Suite(.ci) struct DeviceScenarioTests {
     private static let notes = DeviceFixture.files + "/notes"
 
     @Test(arguments: Tier.sample([341, 342, 343] as [UInt64]))
@@ -32,7 +32,7 @@ struct DeviceScenarioTests {
         }
     }
 
-    @Test(arguments: Tier.sample([351, 352, 353] as [UInt64]))
+    @Test(.full, arguments: Tier.sample([351, 352, 353] as [UInt64]))
     func `a device that lists only folders with new ETags misses no change`(seed: UInt64) throws {
         try DeviceFixture.run(seed: seed) { devices in
             try await devices.whileMachinesCrash(devices: 1) { _ in
@@ -71,7 +71,7 @@ struct DeviceScenarioTests {
         }
     }
 
-    @Test(arguments: Tier.sample([361, 362] as [UInt64]))
+    @Test(.full, arguments: Tier.sample([361, 362] as [UInt64]))
     func `chunks uploaded through different edges assemble into the original file`(seed: UInt64)
         throws
     {
@@ -100,7 +100,7 @@ struct DeviceScenarioTests {
         }
     }
 
-    @Test func `a lock outlives the edge that granted it, and expires on time`() throws {
+    @Test(.full) func `a lock outlives the edge that granted it, and expires on time`() throws {
         try DeviceFixture.run(seed: 371) { devices in
             let machines = devices.testbed.cluster.machines
             func statusesOfWrites(_ headers: DeviceFixture.RequestHeaders = []) async throws -> Set<

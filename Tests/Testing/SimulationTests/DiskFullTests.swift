@@ -19,7 +19,7 @@ struct DiskFullTests {
         return true
     }
 
-    @Test func `full disks reject writes until deletes free space`() throws {
+    @Test(.full) func `full disks reject writes until deletes free space`() throws {
         var settings = SimulatedClusterSettings()
         settings.diskBytes = 5 << 20
         try Testbed(seed: 11, settings).run { testbed in

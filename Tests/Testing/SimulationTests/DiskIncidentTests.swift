@@ -68,6 +68,7 @@ struct DiskIncidentTests {
     }
 
     @Test(
+        .ci,
         arguments: Tier.pick([.fails, .hangs, .returnsStale], long: DiskIncident.allCases),
         Tier.pick([2], long: [1, 2]))
     func `no request fails and no leader changes when a leader's chunk disk`(
@@ -134,7 +135,7 @@ struct DiskIncidentTests {
         }
     }
 
-    @Test func `a leader whose metadata disk hangs is replaced and named`() throws {
+    @Test(.ci) func `a leader whose metadata disk hangs is replaced and named`() throws {
         try Self.testbed().run { testbed in
             var objects = Objects()
             try await Self.work(testbed, rounds: 3, &objects)
@@ -200,7 +201,7 @@ struct DiskIncidentTests {
         }
     }
 
-    @Test(arguments: Tier.pick([CrashKind.powerCut], long: [.killed, .powerCut]))
+    @Test(.ci, arguments: Tier.pick([CrashKind.powerCut], long: [.killed, .powerCut]))
     func `a drain loses nothing in a crash at any step`(kind: CrashKind) throws {
         try expectNil(Self.firstLoss(kind, within: Self.countSteps()))
     }

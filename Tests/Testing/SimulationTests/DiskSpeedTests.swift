@@ -58,7 +58,7 @@ import Testing
         return count.withLock { $0 }
     }
 
-    @Test func `six disks write five times as fast as one`() throws {
+    @Test(.short) func `six disks write five times as fast as one`() throws {
         let (one, six) = (try Self.writeRate(diskCount: 1), try Self.writeRate(diskCount: 6))
         print("one disk writes \(one) MiB/s, and six write \(six) MiB/s")
         #expect((150...191).contains(one))

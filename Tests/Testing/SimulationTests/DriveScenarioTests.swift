@@ -14,7 +14,7 @@ import Testing
 
 /// Tests drive operations while machines crash.
 struct DriveScenarioTests {
-    @Test(arguments: Tier.sample([301, 302, 303, 304] as [UInt64]))
+    @Test(.full, arguments: Tier.sample([301, 302, 303, 304] as [UInt64]))
     func `a drive matches the model while leaders crash`(seed: UInt64) throws {
         var settings = SimulatedClusterSettings()
         settings.buckets.append(try #require(UserName("ada")).drive)
@@ -44,7 +44,7 @@ struct DriveScenarioTests {
 
 /// Tests sharing while machines crash.
 struct SharingScenarioTests {
-    @Test(arguments: Tier.sample([311, 312] as [UInt64]))
+    @Test(.full, arguments: Tier.sample([311, 312] as [UInt64]))
     func `a guest reads only shared items while leaders crash`(
         seed: UInt64
     ) throws {
@@ -71,7 +71,7 @@ struct SharingScenarioTests {
 
 /// Tests chunked uploads while machines crash.
 struct UploadScenarioTests {
-    @Test(arguments: Tier.sample([321, 322, 323] as [UInt64]))
+    @Test(.full, arguments: Tier.sample([321, 322, 323] as [UInt64]))
     func `a chunked upload survives crashes and creates its file once`(
         seed: UInt64
     ) throws {
@@ -92,7 +92,7 @@ struct UploadScenarioTests {
 
 /// Tests batch uploads while machines crash.
 struct BatchScenarioTests {
-    @Test(arguments: Tier.sample([331, 332] as [UInt64]))
+    @Test(.ci, arguments: Tier.sample([331, 332] as [UInt64]))
     func `a batch stores files of all sizes while leaders crash`(seed: UInt64)
         throws
     {

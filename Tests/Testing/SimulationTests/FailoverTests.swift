@@ -4,11 +4,12 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Synchronization
+import TestSupport
 import Testing
 
 /// Tests how long writes stall after a leader fails (P4), in virtual time. `chaos/run failover`
 /// measures the same with real processes.
-struct FailoverTests {
+@Suite(.short) struct FailoverTests {
     private enum Fault {
         case killed, paused
     }

@@ -9,10 +9,11 @@ import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Telemetry
+import TestSupport
 import Testing
 
 /// Tests faults that the cluster hides from its clients.
-struct FaultMaskingTests {
+@Suite(.short) struct FaultMaskingTests {
     @Test func `a corrupt frame is rejected and read from another copy`() throws {
         try Testbed(seed: 12).run { testbed in
             let large = try key("large")

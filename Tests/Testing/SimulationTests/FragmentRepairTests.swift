@@ -15,7 +15,7 @@ import Telemetry
 import TestSupport
 import Testing
 
-struct FragmentRepairTests {
+@Suite(.ci) struct FragmentRepairTests {
     @Test func `a scrub finds damaged parity, which no read touches, and it is rebuilt`() throws {
         var settings = CodedObject.settings()
         settings.maintenance.scrubPeriod = .seconds(10)
@@ -85,7 +85,9 @@ struct FragmentRepairTests {
         }
     }
 
-    @Test(arguments: [5, 6]) func `a node that returns keeps its fragment`(nodeCount: Int) throws {
+    @Test(.full, arguments: [5, 6]) func `a node that returns keeps its fragment`(nodeCount: Int)
+        throws
+    {
         var settings = CodedObject.settings(nodeCount: nodeCount)
         settings.placement.storeTimeout = .seconds(12)
         try CodedObject.run(settings) { object in

@@ -14,7 +14,7 @@ import TestSupport
 import Testing
 
 /// Tests the edges' caches under concurrent writes, crashes and partitions.
-struct FreshnessScenarioTests {
+@Suite(.ci) struct FreshnessScenarioTests {
     /// Keeps so few invalidations that the edges' streams are sometimes reset.
     private static func settings() -> SimulatedClusterSettings {
         var settings = SimulatedClusterSettings()

@@ -14,7 +14,7 @@ import TestSupport
 import Testing
 
 /// Tests garbage collection from the client's request to the stores' disks, while machines crash.
-struct GarbageScenarioTests {
+@Suite(.short) struct GarbageScenarioTests {
     @Test(arguments: Tier.sample(1...3 as ClosedRange<UInt64>))
     func `overwritten and deleted chunks are collected, and live ones stay`(
         seed: UInt64
@@ -42,7 +42,7 @@ struct GarbageScenarioTests {
         }
     }
 
-    @Test(arguments: Tier.sample(1...2 as ClosedRange<UInt64>))
+    @Test(.ci, arguments: Tier.sample(1...2 as ClosedRange<UInt64>))
     func `expired versions are collected, and current ones stay`(
         seed: UInt64
     ) throws {
@@ -84,7 +84,7 @@ struct GarbageScenarioTests {
         }
     }
 
-    @Test(arguments: Tier.sample(1...2 as ClosedRange<UInt64>))
+    @Test(.ci, arguments: Tier.sample(1...2 as ClosedRange<UInt64>))
     func `the chunks of an upload whose edge crashed before the commit are collected`(seed: UInt64)
         throws
     {
@@ -108,7 +108,7 @@ struct GarbageScenarioTests {
         }
     }
 
-    @Test func `a scan that takes longer than the store's uptime still finishes`() throws {
+    @Test(.ci) func `a scan that takes longer than the store's uptime still finishes`() throws {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 1
         settings.maintenance.chunksPerStep = 1
@@ -131,7 +131,7 @@ struct GarbageScenarioTests {
         }
     }
 
-    @Test func `an upload that exceeds its lifetime is aborted`() throws {
+    @Test(.ci) func `an upload that exceeds its lifetime is aborted`() throws {
         try Testbed.withShortGracePeriods(seed: 72, orphanGrace: .seconds(3_600)).run { testbed in
             let result = testbed.put(try key("slow"), pausing: .seconds(31), through: testbed[2])
             try await testbed.wait("the response") { _ in result.value != nil }
@@ -143,7 +143,7 @@ struct GarbageScenarioTests {
         }
     }
 
-    @Test(arguments: Tier.sample(1...6 as ClosedRange<UInt64>))
+    @Test(.full, arguments: Tier.sample(1...6 as ClosedRange<UInt64>))
     func `stores hold exactly the live chunks after random crashes`(seed: UInt64) throws {
         try Testbed.withShortGracePeriods(seed: 80 + seed).run { testbed in
             var random = SeededGenerator(seed: seed)

@@ -28,7 +28,7 @@ struct HealthScenarioTests {
         try #require(HealthMonitor(try testbed.node(0).cluster).latest).problems.map(\.check)
     }
 
-    @Test(arguments: [CrashKind.killed, .powerCut])
+    @Test(.full, arguments: [CrashKind.killed, .powerCut])
     func `losing three of five nodes shows within seven seconds, and so does their return`(
         kind: CrashKind
     ) throws {
@@ -58,7 +58,7 @@ struct HealthScenarioTests {
         }
     }
 
-    @Test func `the status doubts a restored store until it has reported its loss`() throws {
+    @Test(.ci) func `the status doubts a restored store until it has reported its loss`() throws {
         var settings = Self.settings
         settings.maintenance.pullPeriod = .seconds(5)
         try Testbed(settings).run { testbed in
@@ -83,7 +83,8 @@ struct HealthScenarioTests {
         }
     }
 
-    @Test func `after writes while one of five nodes is down, another may still fail`() throws {
+    @Test(.ci) func `after writes while one of five nodes is down, another may still fail`() throws
+    {
         try Testbed(Self.settings).run { testbed in
             let ada = try await APIClient(testbed, "ada")
             testbed[4].crash()
@@ -98,7 +99,7 @@ struct HealthScenarioTests {
         }
     }
 
-    @Test func `missing copies remain a problem while a new leader counts them`() throws {
+    @Test(.ci) func `missing copies remain a problem while a new leader counts them`() throws {
         var settings = Self.settings
         // With three stores, none can take over the copies of one that is down.
         settings.nodeCount = 3
@@ -126,7 +127,7 @@ struct HealthScenarioTests {
         }
     }
 
-    @Test func `the API calls no group counted while a store checks its holdings`() throws {
+    @Test(.full) func `the API calls no group counted while a store checks its holdings`() throws {
         var settings = Self.settings
         settings.maintenance.pullPeriod = .seconds(5)
         try Testbed(settings).run { testbed in
@@ -140,7 +141,7 @@ struct HealthScenarioTests {
         }
     }
 
-    @Test func `the status is degraded for as long as a removed node is a voter`() throws {
+    @Test(.full) func `the status is degraded for as long as a removed node is a voter`() throws {
         try Testbed(SimulatedClusterSettings()).run { testbed in
             let (cluster, loop) = (testbed.cluster, testbed.simulator.loop)
             let lost = cluster.nodeID(of: testbed[4])

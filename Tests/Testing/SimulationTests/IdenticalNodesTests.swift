@@ -7,8 +7,10 @@ import Testing
 
 /// Tests nodes that start with empty volumes and the same settings. `ops/check --long founding`
 /// interrupts their founding at every step.
-struct IdenticalNodesTests {
-    @Test func `a founding ends although its first node is emptied, and repeats exactly`() throws {
+@Suite(.ci) struct IdenticalNodesTests {
+    @Test(.full) func `a founding ends although its first node is emptied, and repeats exactly`()
+        throws
+    {
         let scenario = FoundingScenario.foundingOfThree
         let baseline = scenario.run(seed: 1, at: nil)
         try #require(baseline.violations == [])

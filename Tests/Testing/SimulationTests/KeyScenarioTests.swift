@@ -27,7 +27,8 @@ struct KeyScenarioTests {
         11~vx3gM8MRfM_&Key-Pair-Id=K-PHOTOS&Hash-Algorithm=SHA256
         """
 
-    @Test func `a removed URL key stops working within a second, or 5 s on a partitioned edge`()
+    @Test(.ci)
+    func `a removed URL key stops working within a second, or 5 s on a partitioned edge`()
         throws
     {
         try Testbed(seed: 105).run { testbed in

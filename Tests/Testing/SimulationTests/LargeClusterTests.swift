@@ -16,7 +16,7 @@ import TestSupport
 import Testing
 
 /// Tests clusters with five meta nodes, and many nodes that are only stores and edges.
-struct LargeClusterTests {
+@Suite(.short) struct LargeClusterTests {
     /// Packets, bytes and simulator steps, which stand for the CPU's wakeups.
     private typealias Cost = SIMD3<Double>
 
@@ -91,14 +91,15 @@ struct LargeClusterTests {
         HealthMonitor(try testbed.node(index).cluster).latest?.problems.map(\.check)
     }
 
-    @Test func `an idle node and a write cost little more than in a cluster of five`() throws {
+    @Test(.full) func `an idle node and a write cost little more than in a cluster of five`() throws
+    {
         let large = try Self.measure(nodes: Tier.isLong ? 100 : 25)
         for (small, large) in zip(try Self.measure(nodes: 5), large) {
             #expect((large / small).max() <= 1.5, "\(large / small)")
         }
     }
 
-    @Test func `a client that floods all edges in turn gets about one rate`() throws {
+    @Test(.ci) func `a client that floods all edges in turn gets about one rate`() throws {
         var settings = Self.settings(nodes: 10)
         settings.edge.clientRequests = 10
         try Testbed(settings).run { testbed in
@@ -129,7 +130,7 @@ struct LargeClusterTests {
         }
     }
 
-    @Test func `a restart of all nodes connects each only to the voters`() throws {
+    @Test(.ci) func `a restart of all nodes connects each only to the voters`() throws {
         let nodes = Tier.isLong ? 100 : 15
         try Testbed(Self.settings(nodes: nodes)).run { testbed in
             let (cluster, loop) = (testbed.cluster, testbed.simulator.loop)
@@ -160,7 +161,8 @@ struct LargeClusterTests {
         }
     }
 
-    @Test func `a node that doesn't vote knows the problems, also without a quorum`() throws {
+    @Test(.full) func `a node that doesn't vote knows the problems, also without a quorum`() throws
+    {
         try Testbed(Self.settings(nodes: 12)).run { testbed in
             let (loop, client) = (testbed.simulator.loop, try testbed.node(11).cluster)
             func status() async throws -> ClusterStatus {

@@ -12,7 +12,7 @@ import TestSupport
 import Testing
 
 struct LiveSubjectTests {
-    @Test func `a long-running job sees changes to its user within a second`() throws {
+    @Test(.ci) func `a long-running job sees changes to its user within a second`() throws {
         let (bob, crew) = (try #require(UserName("bob")), try #require(UserName("crew")))
         var settings = SimulatedClusterSettings()
         settings.buckets.append(bob.drive)

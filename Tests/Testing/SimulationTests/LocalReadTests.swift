@@ -12,7 +12,7 @@ import TestSupport
 import Testing
 
 /// Reads through a follower that has none of its rows in memory.
-struct LocalReadTests {
+@Suite(.short) struct LocalReadTests {
     @Test func `a follower reads its own disk, except while that hangs`() throws {
         try Testbed(seed: 31).run { testbed in
             let edge = try await Self.coldFollower(testbed)

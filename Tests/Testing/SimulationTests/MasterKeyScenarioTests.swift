@@ -19,7 +19,7 @@ struct MasterKeyScenarioTests {
         MasterKey(try #require(SymmetricKey(bytes: [UInt8](repeating: byte, count: 32))))
     }
 
-    @Test(arguments: Tier.sample([1, 2, 3] as [UInt64]))
+    @Test(.ci, arguments: Tier.sample([1, 2, 3] as [UInt64]))
     func `a rotation activates the new key and retires the old one despite crashes`(
         seed: UInt64
     ) throws {

@@ -15,7 +15,7 @@ import TestSupport
 import Testing
 
 /// Tests adding, draining and removing nodes under client load.
-struct MembershipScenarioTests {
+@Suite(.ci) struct MembershipScenarioTests {
     @Test func `a lost machine is replaced under load`() throws {
         try Testbed(seed: 61).run(within: .seconds(900)) { testbed in
             let (cluster, loop) = (testbed.cluster, testbed.simulator.loop)
@@ -49,7 +49,7 @@ struct MembershipScenarioTests {
         }
     }
 
-    @Test func `a voter that stays down is replaced by a spare automatically`() throws {
+    @Test(.full) func `a voter that stays down is replaced by a spare automatically`() throws {
         try Testbed(seed: 64).run(within: .seconds(1_800)) { testbed in
             let cluster = testbed.cluster
             let admin = cluster.makeOperator()
@@ -94,7 +94,9 @@ struct MembershipScenarioTests {
         }
     }
 
-    @Test func `edges follow the current voters after all original ones are replaced`() throws {
+    @Test(.full) func `edges follow the current voters after all original ones are replaced`()
+        throws
+    {
         try Testbed(seed: 62).run(within: .seconds(1_800)) { testbed in
             let cluster = testbed.cluster
             let admin = cluster.makeOperator()
@@ -135,7 +137,7 @@ struct MembershipScenarioTests {
         }
     }
 
-    @Test func `a store gets more partitions when its disk grows`() throws {
+    @Test(.full) func `a store gets more partitions when its disk grows`() throws {
         try Testbed(seed: 66).run(within: .seconds(3_600)) { testbed in
             let cluster = testbed.cluster
             let name = try key("before")
@@ -159,7 +161,9 @@ struct MembershipScenarioTests {
         }
     }
 
-    @Test func `a drain that would leave two voters is refused until another is undone`() throws {
+    @Test(.full) func `a drain that would leave two voters is refused until another is undone`()
+        throws
+    {
         try Testbed(seed: 63).run(within: .seconds(900)) { testbed in
             let cluster = testbed.cluster
             let admin = cluster.makeOperator()

@@ -9,7 +9,7 @@ import TestSupport
 import Testing
 
 /// Tests nodes that dial each other by name, while the name server is slow, silent or wrong.
-struct NameScenarioTests {
+@Suite(.short) struct NameScenarioTests {
     private static func testbed() throws -> Testbed {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 3

@@ -40,7 +40,7 @@ struct NearlyFullTests {
         } catch { return "\(error)" }
     }
 
-    @Test(arguments: [true, false])
+    @Test(.full, arguments: [true, false])
     func `a stuck repair leaves space for uploads, and blocks no remedy`(addsNode: Bool) throws {
         // Placement is random. With a few seeds, these uploads alone use up one store's headroom.
         try Testbed(seed: 96, Self.settings()).run { testbed in
@@ -109,7 +109,7 @@ struct NearlyFullTests {
         }
     }
 
-    @Test func `of two drains that don't fit together, the second is refused`() throws {
+    @Test(.ci) func `of two drains that don't fit together, the second is refused`() throws {
         try Testbed(seed: 93, Self.settings(nodeCount: 5)).run { testbed in
             _ = try await testbed.putLarge(40)
             try await testbed.simulator.loop.sleep(for: .seconds(8))
@@ -119,7 +119,7 @@ struct NearlyFullTests {
         }
     }
 
-    @Test func `cancelling a stuck drain puts every chunk back where it was`() throws {
+    @Test(.full) func `cancelling a stuck drain puts every chunk back where it was`() throws {
         var settings = Self.settings()
         settings.maintenance.orphanGrace = .seconds(60)
         try Testbed(seed: 94, settings).run { testbed in

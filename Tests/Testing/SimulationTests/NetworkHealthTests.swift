@@ -14,7 +14,7 @@ import TestSupport
 import Testing
 
 /// Tests what a cluster does about lossy links, and what `holdfast status` says about broken ones.
-struct NetworkHealthTests {
+@Suite(.ci) struct NetworkHealthTests {
     private static let seeds: ClosedRange<UInt64> = Tier.pick(1...1, long: 1...4)
 
     @Test(arguments: Self.seeds)
@@ -61,7 +61,8 @@ struct NetworkHealthTests {
         }
     }
 
-    @Test func `a leader whose disk is slow hands over, and doesn't take over again`() throws {
+    @Test(.full) func `a leader whose disk is slow hands over, and doesn't take over again`() throws
+    {
         try Testbed().run { testbed in
             try await testbed.simulator.loop.sleep(for: .seconds(15))
             let slow = try await testbed.leader()
@@ -96,7 +97,7 @@ struct NetworkHealthTests {
         }
     }
 
-    @Test func `leaders stay while all disks are slow, until one hangs`() throws {
+    @Test(.full) func `leaders stay while all disks are slow, until one hangs`() throws {
         try Testbed().run { testbed in
             try await testbed.simulator.loop.sleep(for: .seconds(15))
             let machines = testbed.cluster.machines

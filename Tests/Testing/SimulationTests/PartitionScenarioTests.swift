@@ -28,7 +28,7 @@ struct PartitionScenarioTests {
         case alone, minority, cannotSend, cannotReceive
     }
 
-    @Test(arguments: Isolation.allCases)
+    @Test(.ci, arguments: Isolation.allCases)
     func `an edge that is cut off refuses within 5 s, then at once, and recovers`(
         _ isolation: Isolation
     ) throws {
@@ -145,7 +145,7 @@ struct PartitionScenarioTests {
         }
     }
 
-    @Test(arguments: [Cut.link, .ring])
+    @Test(.full, arguments: [Cut.link, .ring])
     func `every edge serves within 3 s through another voter, and directly after the heal`(
         _ cut: Cut
     ) throws {

@@ -39,7 +39,7 @@ struct RareEvent: Sendable, CustomTestStringConvertible {
 }
 
 struct RareEventTests {
-    @Test(arguments: RareEvent.all)
+    @Test(.full, arguments: RareEvent.all)
     func `each rare event increments its counter`(_ event: RareEvent) throws {
         try event.makeTestbed().run { testbed in
             expectEqual(

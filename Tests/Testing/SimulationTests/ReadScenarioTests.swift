@@ -12,8 +12,8 @@ import TestSupport
 import Testing
 
 /// Tests reads with corrupt copies, slow stores and slow clients.
-struct ReadScenarioTests {
-    @Test func `reads are correct and fast with one corrupt store and one slow store`()
+@Suite(.ci) struct ReadScenarioTests {
+    @Test(.full) func `reads are correct and fast with one corrupt store and one slow store`()
         throws
     {
         // A single run may learn which store is slow without hedging any read.

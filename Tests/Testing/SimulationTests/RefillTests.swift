@@ -6,9 +6,10 @@ import SimulatedRuntime
 import Simulation
 import StoreNode
 import Telemetry
+import TestSupport
 import Testing
 
-struct RefillTests {
+@Suite(.short) struct RefillTests {
     @Test func `small chunks share their syncs, and a corrupt source is passed over`() throws {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 3

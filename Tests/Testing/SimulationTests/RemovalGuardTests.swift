@@ -10,7 +10,7 @@ import Simulation
 import TestSupport
 import Testing
 
-@Suite struct RemovalGuardTests {
+@Suite(.short) struct RemovalGuardTests {
     @Test func `a single node is drained only once the new one has everything`() throws {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 1
@@ -54,7 +54,8 @@ import Testing
         }
     }
 
-    @Test func `removals count a coded chunk as lost only below k fragments, and only once`() throws
+    @Test(.ci) func `removals count a coded chunk as lost only below k fragments, and only once`()
+        throws
     {
         try Testbed(seed: 78, SimulatedClusterSettings()).run(within: .seconds(900)) { testbed in
             let (cluster, admin) = (testbed.cluster, testbed.cluster.makeOperator())
@@ -80,7 +81,7 @@ import Testing
         }
     }
 
-    @Test
+    @Test(.full)
     func `a running node cannot be removed as lost, and losing a last copy needs consent`()
         throws
     {

@@ -19,7 +19,7 @@ import Testing
 /// Tests automatic repair and rebalancing (P5), during which all acknowledged objects stay
 /// readable.
 struct RepairScenarioTests {
-    @Test func `a lost store's chunks are re-replicated, so that two more may fail`() throws {
+    @Test(.ci) func `a lost store's chunks are re-replicated, so that two more may fail`() throws {
         try Testbed(seed: 71).run(within: .seconds(900)) { testbed in
             let (cluster, admin) = (testbed.cluster, testbed.cluster.makeOperator())
             let objects = try await testbed.putLarge(12)
@@ -41,7 +41,7 @@ struct RepairScenarioTests {
         }
     }
 
-    @Test func `chunks are rebalanced onto a new store`() throws {
+    @Test(.ci) func `chunks are rebalanced onto a new store`() throws {
         try Testbed(seed: 72).run(within: .seconds(900)) { testbed in
             let cluster = testbed.cluster
             let objects = try await testbed.putLarge(20)
@@ -57,7 +57,7 @@ struct RepairScenarioTests {
         }
     }
 
-    @Test func `stand-in copies move to their home when it returns`() throws {
+    @Test(.ci) func `stand-in copies move to their home when it returns`() throws {
         try Testbed(seed: 73).run(within: .seconds(600)) { testbed in
             let away = testbed[3]
             away.crash()
@@ -71,7 +71,9 @@ struct RepairScenarioTests {
         }
     }
 
-    @Test func `a store that stays down leaves the layout, and rejoins when it returns`() throws {
+    @Test(.full) func `a store that stays down leaves the layout, and rejoins when it returns`()
+        throws
+    {
         try Testbed(seed: 74).run(within: .seconds(3_600)) { testbed in
             let objects = try await testbed.putLarge(6)
             let away = testbed[4]
@@ -112,7 +114,7 @@ struct RepairScenarioTests {
 }
 
 extension RepairScenarioTests {
-    @Test func `with three stores, copies stay pending until a lost one is replaced`() throws {
+    @Test(.ci) func `with three stores, copies stay pending until a lost one is replaced`() throws {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 3
         try Testbed(seed: 77, settings).run(within: .seconds(900)) { testbed in
@@ -138,7 +140,7 @@ extension RepairScenarioTests {
 
 /// Tests that one blocked repair doesn't delay others.
 extension RepairScenarioTests {
-    @Test func `chunks without any copy do not block the repair of others`() throws {
+    @Test(.full) func `chunks without any copy do not block the repair of others`() throws {
         var settings = SimulatedClusterSettings()
         settings.zones = ["a", "b", "c", "d", "e"]
         // A round has time for only one page, and the lost chunks fill one.
@@ -184,7 +186,7 @@ extension RepairScenarioTests {
         }
     }
 
-    @Test func `a full store fetches no copies until it has free space`() throws {
+    @Test(.full) func `a full store fetches no copies until it has free space`() throws {
         try Testbed(seed: 82).run(within: .seconds(600)) { testbed in
             let full = testbed[3]
             full.disk.capacityBytes = full.disk.usedBytes + 900 << 10
@@ -203,7 +205,7 @@ extension RepairScenarioTests {
         }
     }
 
-    @Test func `a surplus copy stays while a holder is unreachable`() throws {
+    @Test(.ci) func `a surplus copy stays while a holder is unreachable`() throws {
         try Testbed(seed: 83).run(within: .seconds(600)) { testbed in
             _ = try await testbed.putLarge(1)
             let held = try await testbed.inventories()

@@ -59,7 +59,7 @@ struct ReplacementScenarioTests {
         for group in status.groups { expectEqual(group.voters, nodes) }
     }
 
-    @Test func `two volumes that are lost at once are replaced`() throws {
+    @Test(.ci) func `two volumes that are lost at once are replaced`() throws {
         try Self.testbed().run { testbed in
             let objects = try await testbed.putLarge(4)
             for index in [4, 3] { testbed.cluster.lose(testbed[index]) }

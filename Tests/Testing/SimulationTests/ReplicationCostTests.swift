@@ -16,7 +16,7 @@ import Wire
 
 /// Counts the messages, syncs and calls of small writes on five nodes, and checks that batching
 /// keeps nobody waiting. Each rule must fail once its bug is planted.
-struct ReplicationCostTests {
+@Suite(.ci) struct ReplicationCostTests {
     private final class Box<Value: Sendable>: Sendable {
         let value: Mutex<Value>
 

@@ -12,7 +12,7 @@ import Telemetry
 import TestSupport
 import Testing
 
-@Suite struct ScrubScenarioTests {
+@Suite(.short) struct ScrubScenarioTests {
     private static func run(
         period: Duration = .seconds(86_400),
         _ test: @escaping @Sendable (Testbed) async throws -> Void
@@ -137,7 +137,7 @@ import Testing
         }
     }
 
-    @Test func `a scrub that was due while its node was down is caught up`() throws {
+    @Test(.ci) func `a scrub that was due while its node was down is caught up`() throws {
         try Self.run(period: .seconds(60)) { testbed in
             testbed[1].crash()
             try await testbed.simulator.loop.sleep(for: .seconds(60))
@@ -150,7 +150,9 @@ import Testing
         }
     }
 
-    @Test func `each disk is scrubbed at the full rate, which can change during a scrub`() throws {
+    @Test(.ci) func `each disk is scrubbed at the full rate, which can change during a scrub`()
+        throws
+    {
         var settings = SimulatedClusterSettings()
         (settings.nodeCount, settings.chunkDisks) = (1, [1 << 30, 1 << 30, 1 << 30])
         settings.maintenance.scrubBytesPerSecond = 100_000
@@ -175,7 +177,7 @@ import Testing
         }
     }
 
-    @Test func `a restart continues a scrub where it stopped`() throws {
+    @Test(.ci) func `a restart continues a scrub where it stopped`() throws {
         try Self.run(period: .seconds(40)) { testbed in
             try await testbed.wait("a scrub is under way") {
                 Self.status(1, $0)?.current?.checkedChunks == 2

@@ -3,9 +3,9 @@ import Simulation
 import TestSupport
 import Testing
 
-struct SeedTests {
+@Suite(.ci) struct SeedTests {
     /// The runs of `holdfast-simulate --workload objects`. `chaos/seeds` covers the others.
-    private static let seeds: ClosedRange<UInt64> = Tier.pick(1...3, long: 1...30)
+    private static let seeds: ClosedRange<UInt64> = Tier.pick(1...3, ci: 1...1, long: 1...30)
 
     @Test(arguments: Self.seeds)
     func `a seed passes every check`(seed: UInt64) throws {
@@ -17,7 +17,7 @@ struct SeedTests {
     }
 
     /// Each process has its own hash seed, which determines the order of sets and dictionaries.
-    @Test func `processes with different hash seeds produce the same run`() async throws {
+    @Test(.full) func `processes with different hash seeds produce the same run`() async throws {
         let first = try await Self.runInChild()
         let second = try await Self.runInChild()
         #expect(first.run.hasPrefix("seed 5: ok"))

@@ -11,7 +11,7 @@ import TestSupport
 import Testing
 
 /// Tests how quickly revoked URLs stop working.
-struct SignedURLScenarioTests {
+@Suite(.short) struct SignedURLScenarioTests {
     @Test func `a signed URL that is revoked at one edge is refused at all within a second`() throws
     {
         try Testbed(seed: 101).run { testbed in
@@ -51,7 +51,7 @@ struct SignedURLScenarioTests {
         }
     }
 
-    @Test func `an edge that is partitioned from metadata serves signed URLs for at most 5 s`()
+    @Test(.ci) func `an edge that is partitioned from metadata serves signed URLs for at most 5 s`()
         throws
     {
         try Testbed(seed: 103).run { testbed in

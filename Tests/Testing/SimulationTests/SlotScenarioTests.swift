@@ -15,7 +15,7 @@ import Testing
 
 /// Tests moving a busy bucket's slot between groups while clients put, get, delete, list and upload
 /// in parts.
-struct SlotScenarioTests {
+@Suite(.full) struct SlotScenarioTests {
     @Test(arguments: [1] as [UInt64])
     func `no request fails while its slot moves`(seed: UInt64) throws {
         try Testbed.withShortGracePeriods(seed: 200 + seed).run { testbed in

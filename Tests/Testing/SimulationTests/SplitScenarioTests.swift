@@ -18,7 +18,7 @@ import Testing
 
 /// Tests groups that are added, split and moved between sets without an operator.
 struct SplitScenarioTests {
-    @Test func `no request and no health check fails during a split`() throws {
+    @Test(.full) func `no request and no health check fails during a split`() throws {
         try Testbed(Testbed.splitting()).run { testbed in
             // The stores check their holdings after they start.
             try await testbed.simulator.loop.sleep(for: .seconds(8))
@@ -38,7 +38,7 @@ struct SplitScenarioTests {
         }
     }
 
-    @Test(arguments: 1...Tier.pick(UInt64(2), long: 24))
+    @Test(.full, arguments: 1...Tier.pick(UInt64(2), long: 24))
     func `a split finishes despite failures at each of its stages`(seed: UInt64) throws {
         var settings = Testbed.splitting()
         (settings.slotMoves.pieceBytes, settings.slotMoves.bytesPerSecond) = (4_000, 40_000)
@@ -69,7 +69,7 @@ struct SplitScenarioTests {
         }
     }
 
-    @Test func `late and restored founders do not found a group again`() throws {
+    @Test(.ci) func `late and restored founders do not found a group again`() throws {
         try Testbed(Testbed.splitting()).run { testbed in
             let objects = try await testbed.overfill()
             try await testbed.awaitTable("a group is founded") { $0.newGroup != nil }
@@ -99,7 +99,9 @@ struct SplitScenarioTests {
         }
     }
 
-    @Test func `a second set takes groups without a failed request, and rotates its keys`() throws {
+    @Test(.full) func `a second set takes groups without a failed request, and rotates its keys`()
+        throws
+    {
         var settings = Testbed.splitting(nodes: 11)
         settings.slotMoves.sizePeriod = .seconds(4)
         try Testbed(settings).run(within: .seconds(900)) { testbed in

@@ -16,7 +16,7 @@ import Testing
 import Wire
 
 /// Tests that nodes enforce `CallTable`, and that it allows each role what it needs.
-struct StolenIdentityTests {
+@Suite(.short) struct StolenIdentityTests {
     private static let forbidden = "holdfast_peer_calls_forbidden_total"
 
     /// Runs a scenario on three nodes with all roles, a store (4), an edge (5) and a meta node (6).
@@ -126,7 +126,7 @@ struct StolenIdentityTests {
         }
     }
 
-    @Test func `nodes with one role each take over from a node that has all`() throws {
+    @Test(.ci) func `nodes with one role each take over from a node that has all`() throws {
         try self.run { testbed in
             let (store, edge) = (testbed[3], testbed[4])
             let name = try key("a")

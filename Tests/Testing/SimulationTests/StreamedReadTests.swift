@@ -38,7 +38,8 @@ struct StreamedReadTests {
         return zip(totals(), before).map { $0 - $1 }
     }
 
-    @Test func `a local chunk takes one lookup, and then neither a call nor a thread`() throws {
+    @Test(.ci) func `a local chunk takes one lookup, and then neither a call nor a thread`() throws
+    {
         try Self.run { object in
             let edge = object.copies[0]
             expectEqual(try await Self.cost(object, through: edge), [1, 3, 0])
@@ -53,7 +54,7 @@ struct StreamedReadTests {
         }
     }
 
-    @Test func `a coded chunk takes one call for each block of each data fragment`() throws {
+    @Test(.ci) func `a coded chunk takes one call for each block of each data fragment`() throws {
         try Self.run(isCoded: true) { object in
             let edge = object.testbed[0]
             try await object.expectRead(through: edge)

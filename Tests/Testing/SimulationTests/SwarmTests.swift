@@ -75,7 +75,7 @@ struct SwarmTests {
             Kind(movesSlots: true, changesVoters: true),
         ])
 
-    @Test(arguments: Self.kinds)
+    @Test(.full, arguments: Self.kinds)
     func `slots and voters move under faults, and every check passes`(kind: Kind) throws {
         let settings = SimulationSettings()
         let seed = try #require(

@@ -11,7 +11,7 @@ import TestSupport
 import Testing
 
 /// Chunks whose good records aren't the ones that their rows list.
-struct UnlistedRecordTests {
+@Suite(.short) struct UnlistedRecordTests {
     @Test func `metadata from before erasure coding finds the fragments`() throws {
         try Self.restoreMetadata(isCoded: false) { try await $0.codeEverything() }
     }

@@ -20,7 +20,7 @@ struct UpgradeScenarioTests {
         return try Testbed(seed: 72, settings)
     }
 
-    @Test func `a cluster upgrades node by node, goes back, and upgrades again`() throws {
+    @Test(.ci) func `a cluster upgrades node by node, goes back, and upgrades again`() throws {
         try Self.testbed().run(within: .seconds(900)) { testbed in
             let (cluster, admin) = (testbed.cluster, testbed.cluster.makeOperator())
             var objects: [ObjectKey: [UInt8]] = [:]

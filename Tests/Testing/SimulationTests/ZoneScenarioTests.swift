@@ -12,7 +12,7 @@ import Simulation
 import TestSupport
 import Testing
 
-struct ZoneScenarioTests {
+@Suite(.ci) struct ZoneScenarioTests {
     @Test func `after the racks are named, the first may be lost`() throws {
         var settings = SimulatedClusterSettings()
         (settings.nodeCount, settings.hasSpareVoters, settings.zones) = (6, true, ["a"])
@@ -33,7 +33,7 @@ struct ZoneScenarioTests {
         }
     }
 
-    @Test(arguments: [true, false])
+    @Test(.full, arguments: [true, false])
     func `two sites and a witness survive the loss of each site`(isFrozen: Bool) throws {
         var settings = SimulatedClusterSettings()
         (settings.nodeCount, settings.zones) = (6, ["a", "a", "a", "b", "b", "b"])

@@ -1,6 +1,7 @@
 import Primitives
 import SimulatedRuntime
 import SyncAgent
+import TestSupport
 import Testing
 
 /// The agent on connections that break, vanish or crawl.
@@ -16,7 +17,7 @@ import Testing
         return words.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
     }
 
-    @Test(arguments: [(30, 40_000, 200_000), (1, 250_000, 80_000)])
+    @Test(.ci, arguments: [(30, 40_000, 200_000), (1, 250_000, 80_000)])
     func `files travel both ways although every connection is cut`(
         count: Int, sizeBytes: Int, cutBytes: Int
     ) throws {
@@ -49,7 +50,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Activity.allCases, [0, 100])
+    @Test(.full, arguments: Activity.allCases, [0, 100])
     func `sync continues within 10 s in a new network`(activity: Activity, offlineSeconds: Int)
         throws
     {
@@ -76,7 +77,9 @@ import Testing
         }
     }
 
-    @Test(arguments: [10, 600]) func `sync continues within 10 s after sleep`(seconds: Int) throws {
+    @Test(.full, arguments: [10, 600]) func `sync continues within 10 s after sleep`(seconds: Int)
+        throws
+    {
         try SyncStory.run { story in
             _ = story.startAgent()
             try await story.pause(.seconds(5))
@@ -119,7 +122,8 @@ import Testing
     }
 
     /// The upload fills the line's queue, which delays every other packet by up to 13 s.
-    @Test(arguments: [5_000, 20_000]) func `a congested line carries a file once`(rate: Int) throws
+    @Test(.ci, arguments: [5_000, 20_000]) func `a congested line carries a file once`(rate: Int)
+        throws
     {
         try SyncStory.run(allowsSlowUploads: true) { story in
             story.network.streamBufferBytes = 64 << 10

@@ -3,11 +3,12 @@ import Primitives
 import SimulatedRuntime
 import SyncAgent
 import Synchronization
+import TestSupport
 import Testing
 
 /// Files that programs write while the agent reads them.
 struct BusyFileTests {
-    @Test(arguments: [0, 300_000])
+    @Test(.full, arguments: [0, 300_000])
     func `an open log is sent and listed, even if it grows at every call`(sizeBytes: Int) throws {
         try SyncStory.run { story in
             try story.write("log", String(repeating: "x", count: sizeBytes))

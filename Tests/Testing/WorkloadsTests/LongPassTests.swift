@@ -13,7 +13,7 @@ import Workloads
 
 /// Passes of the change feed that another user prolongs.
 struct LongPassTests {
-    @Test func `a file is sent during a long pass, and its second edit afterwards`() throws {
+    @Test(.ci) func `a file is sent during a long pass, and its second edit afterwards`() throws {
         try SyncStory.run { story in
             for index in 0..<8 { try await story.put("outside/\(index)/file", "theirs") }
             try await story.put("shared/first", "first")
@@ -49,7 +49,8 @@ struct LongPassTests {
         }
     }
 
-    @Test func `a new agent syncs both ways while an editor keeps moving folders in`() throws {
+    @Test(.full) func `a new agent syncs both ways while an editor keeps moving folders in`() throws
+    {
         try SyncStory.run { story in
             try await story.put("shared/plan", "old")
             let ben = try await story.addEditor(of: "")
@@ -79,7 +80,9 @@ struct LongPassTests {
         }
     }
 
-    @Test func `a snapshot is one user's, outlasts another's flood, and ends with access`() throws {
+    @Test(.ci) func `a snapshot is one user's, outlasts another's flood, and ends with access`()
+        throws
+    {
         try SyncStory.run { story in
             try await story.put("shared/first", "")
             let ben = try await story.addEditor(of: "shared")

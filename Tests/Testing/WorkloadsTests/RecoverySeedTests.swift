@@ -3,8 +3,8 @@ import Testing
 import Workloads
 
 /// Replay a failure with `holdfast-simulate --fault NAME --seed N --trace`.
-struct RecoverySeedTests {
-    private static let seeds: ClosedRange<UInt64> = Tier.pick(1...4, long: 1...40)
+@Suite(.ci) struct RecoverySeedTests {
+    private static let seeds: ClosedRange<UInt64> = Tier.pick(1...4, ci: 1...1, long: 1...40)
 
     @Test(arguments: RecoveryRun.Fault.allCases, Self.seeds)
     func `snapshots, clones and wrong clocks do no harm`(
@@ -13,7 +13,7 @@ struct RecoverySeedTests {
         #expect(try RecoveryRun(fault, seed: seed).run().violations == [])
     }
 
-    @Test func `a seed reproduces its run`() throws {
+    @Test(.full) func `a seed reproduces its run`() throws {
         let line = try RecoveryRun(.restoreAll, seed: 1).run().line
         #expect(try RecoveryRun(.restoreAll, seed: 1).run().line == line)
     }

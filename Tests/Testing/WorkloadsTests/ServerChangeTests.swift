@@ -2,6 +2,7 @@ import IORuntime
 import Primitives
 import SimulatedRuntime
 import SyncAgent
+import TestSupport
 import Testing
 
 /// Changes from the server that must not go unnoticed.
@@ -14,10 +15,12 @@ struct ServerChangeTests {
         await story.sync()
     }
 
-    @Test(arguments: [
-        ("a", 9, 0, []), ("a", 10, 9, [10]), ("a", 10, 10, []), ("a", 100, 101, [100]),
-        (".git", 20, 1, [20]),
-    ])
+    @Test(
+        .ci,
+        arguments: [
+            ("a", 9, 0, []), ("a", 10, 9, [10]), ("a", 10, 10, []), ("a", 100, 101, [100]),
+            (".git", 20, 1, [20]),
+        ])
     func `a deletion is announced if it is large, or most of the folder`(
         folder: String, deleted: Int, kept: Int, announced: [Int]
     ) throws {
@@ -29,7 +32,7 @@ struct ServerChangeTests {
         }
     }
 
-    @Test(arguments: ["objects/ab/", "objects/pack/pack-ab", "refs/tags/"], [true, false])
+    @Test(.ci, arguments: ["objects/ab/", "objects/pack/pack-ab", "refs/tags/"], [true, false])
     func `only what git prunes is deleted unannounced`(prefix: String, isGits: Bool) throws {
         try SyncStory.run { story in
             let stem = isGits ? String(repeating: "0", count: 37) : "plan"
@@ -81,7 +84,7 @@ struct ServerChangeTests {
         }
     }
 
-    @Test(arguments: [false, true])
+    @Test(.ci, arguments: [false, true])
     func `undo reverts a burst across restarts, but no earlier or later edit`(inSubvolume: Bool)
         throws
     {

@@ -2,10 +2,11 @@ import IORuntime
 import SimulatedRuntime
 import SyncAgent
 import Synchronization
+import TestSupport
 import Testing
 
 /// Clones and crashes, which must not cause conflicts.
-struct SyncConflictTests {
+@Suite(.short) struct SyncConflictTests {
     @Test func `a clone and its original stop fencing each other`() throws {
         try SyncStory.run { story in
             let notices = Mutex<[String]>([])
@@ -84,7 +85,7 @@ struct SyncConflictTests {
         }
     }
 
-    @Test(arguments: ["edited", "deleted", "moved", "replaced"])
+    @Test(.ci, arguments: ["edited", "deleted", "moved", "replaced"])
     func `a download that a crash kept from being recorded is not an edit`(last: String) throws {
         try SyncStory.run { story in
             try await story.put("edited", "1")

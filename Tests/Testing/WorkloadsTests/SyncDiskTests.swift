@@ -2,6 +2,7 @@ import IORuntime
 import Primitives
 import SimulatedRuntime
 import SyncAgent
+import TestSupport
 import Testing
 
 /// Mounts, subvolumes, and inode numbers that change.
@@ -77,7 +78,8 @@ struct SyncDiskTests {
         }
     }
 
-    @Test func `a power cut at any step of a replacement in a subvolume leaves nothing behind`()
+    @Test(.full)
+    func `a power cut at any step of a replacement in a subvolume leaves nothing behind`()
         throws
     {
         try SyncStory.run { story in

@@ -70,7 +70,9 @@ struct SyncSafetyTests {
         }
     }
 
-    @Test(arguments: [(400, 0, 1), (400, 6, 1), (-400, 0, 1), (6, 400, 1), (7, 7, 0), (-400, 7, 0)])
+    @Test(
+        .ci,
+        arguments: [(400, 0, 1), (400, 6, 1), (-400, 0, 1), (6, 400, 1), (7, 7, 0), (-400, 7, 0)])
     func `the trash expires only if both the date and the uptime say so`(
         dateDays: Int, uptimeDays: Int, kept: Int
     ) throws {
@@ -125,7 +127,7 @@ struct SyncSafetyTests {
         try story.write("app/config/secret", "mine")
     }
 
-    @Test(arguments: Attack.allCases)
+    @Test(.ci, arguments: Attack.allCases)
     func `what another user stops ignoring waits for confirmation`(attack: Attack) throws {
         try SyncStory.run { story in
             try await Self.hideSecret(story)
@@ -188,7 +190,7 @@ struct SyncSafetyTests {
         }
     }
 
-    @Test(arguments: [CrashKind.killed, .powerCut])
+    @Test(.full, arguments: [CrashKind.killed, .powerCut])
     func `a crash at any step loses no trashed file and uploads no secret`(kind: CrashKind) throws {
         try SyncStory.run { story in
             for step in stride(from: 0, to: .max, by: Tier.pick(3, long: 1)) {

@@ -3,8 +3,8 @@ import Testing
 import Workloads
 
 /// Replay a failure with `holdfast-simulate --sync --seed N --trace`.
-struct SyncSeedTests {
-    private static let seeds: ClosedRange<UInt64> = Tier.pick(1...30, long: 1...300)
+@Suite(.ci) struct SyncSeedTests {
+    private static let seeds: ClosedRange<UInt64> = Tier.pick(1...30, ci: 1...4, long: 1...300)
 
     @Test(arguments: Self.seeds)
     func `devices converge and lose no edit`(seed: UInt64) throws {
@@ -12,7 +12,7 @@ struct SyncSeedTests {
     }
 
     /// Each dictionary has its own order, so this also finds code that depends on one.
-    @Test(arguments: Tier.sample(UInt64(1)...4))
+    @Test(.full, arguments: Tier.sample(UInt64(1)...4))
     func `a seed reproduces its run`(seed: UInt64) throws {
         let report = try SyncSimulation(seed: seed).run()
         #expect(report.editCount > 0)

@@ -1,9 +1,10 @@
 import IORuntime
 import SimulatedRuntime
+import TestSupport
 import Testing
 
 extension SyncShareTests {
-    @Test(arguments: [false, true])
+    @Test(.ci, arguments: [false, true])
     func `the removal of a revoked share is finished after a crash`(isSharedAgain: Bool) throws {
         try self.run { story, owner in
             await story.sync()

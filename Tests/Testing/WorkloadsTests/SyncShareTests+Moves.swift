@@ -3,10 +3,11 @@ import Formats
 import IORuntime
 import SimulatedRuntime
 import SyncAgent
+import TestSupport
 import Testing
 
 extension SyncShareTests {
-    @Test(arguments: [false, true])
+    @Test(.ci, arguments: [false, true])
     func `a file that moves out and back survives another device's move`(restarts: Bool) throws {
         try self.run { story, owner in
             let (inside, outside) = (Array("\(Self.share)/a".utf8), Array("a".utf8))
@@ -28,7 +29,7 @@ extension SyncShareTests {
         }
     }
 
-    @Test(arguments: [false, true])
+    @Test(.ci, arguments: [false, true])
     func `a folder that moves out and back between scans keeps its files`(isContinuous: Bool) throws
     {
         try self.run { story, owner in
@@ -61,7 +62,7 @@ extension SyncShareTests {
         }
     }
 
-    @Test(arguments: [false, true])
+    @Test(.ci, arguments: [false, true])
     func `a file can be deleted once its move is complete`(isContinuous: Bool) throws {
         try self.run { story, owner in
             await story.sync()

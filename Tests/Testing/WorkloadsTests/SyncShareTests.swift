@@ -7,6 +7,7 @@ import SimulatedRuntime
 import Simulation
 import SyncAgent
 import Synchronization
+import TestSupport
 import Testing
 import Workloads
 
@@ -93,6 +94,7 @@ struct SyncShareTests {
     }
 
     @Test(
+        .full,
         arguments: [
             [".holdfast-share", "a", "sub", ".holdfast"], ["a", "sub/b", "sub", ".holdfast"],
             [".holdfast", "a"],
@@ -117,7 +119,7 @@ struct SyncShareTests {
         }
     }
 
-    @Test(arguments: [true, false])
+    @Test(.ci, arguments: [true, false])
     func `deletions wait while ignored files are being removed`(removesShare: Bool) throws {
         try self.run { story, owner in
             await story.sync()
@@ -139,7 +141,7 @@ struct SyncShareTests {
         }
     }
 
-    @Test(arguments: [true, false])
+    @Test(.ci, arguments: [true, false])
     func `a folder that grows like a copy of a share waits for the marker`(isCopy: Bool) throws {
         try self.run { story, owner in
             let agent = story.startAgent()
@@ -173,7 +175,7 @@ struct SyncShareTests {
         }
     }
 
-    @Test(arguments: [true, false])
+    @Test(.ci, arguments: [true, false])
     func `a restored ignore file doesn't pass for the user's own edit`(isInShare: Bool) throws {
         try self.run { story, owner in
             let (local, remote) = isInShare ? ("\(Self.share)/", "ben/Plans") : ("", "ada")
@@ -260,7 +262,7 @@ struct SyncShareTests {
         }
     }
 
-    @Test(arguments: [0, 100])
+    @Test(.full, arguments: [0, 100])
     func `a moved file stays in its drive until the other one has it`(maxWatches: Int) throws {
         try self.run(as: "viewer") { story, owner in
             story.laptop.disk.folderConditions.maxWatches = maxWatches
@@ -281,7 +283,7 @@ struct SyncShareTests {
         }
     }
 
-    @Test(arguments: [false, true])
+    @Test(.ci, arguments: [false, true])
     func `a revoked share goes to the trash, and comes back if it is shared again`(hasEdit: Bool)
         throws
     {
@@ -304,7 +306,7 @@ struct SyncShareTests {
         }
     }
 
-    @Test(arguments: [(false, false), (true, false), (true, true)])
+    @Test(.full, arguments: [(false, false), (true, false), (true, true)])
     func `a revoked share's agent rests until it is shared again`(
         hasEdit: Bool, emptiesFolder: Bool
     ) throws {
@@ -357,7 +359,7 @@ struct SyncShareTests {
         }
     }
 
-    @Test func `a broken share delays other deletions only for a while`() throws {
+    @Test(.full) func `a broken share delays other deletions only for a while`() throws {
         try self.run { story, owner in
             try await story.put("own", "own")
             await story.sync()
@@ -373,7 +375,7 @@ struct SyncShareTests {
         }
     }
 
-    @Test(arguments: [true, false])
+    @Test(.full, arguments: [true, false])
     func `what a revocation has set aside is never uploaded`(losesState: Bool) throws {
         try self.run { story, owner in
             await story.sync()
@@ -395,7 +397,7 @@ struct SyncShareTests {
         }
     }
 
-    @Test func `a trashed file is never restored into another drive`() throws {
+    @Test(.ci) func `a trashed file is never restored into another drive`() throws {
         try self.run { story, owner in
             try await story.put("Mine/diary", "private")
             await story.sync()
@@ -408,7 +410,7 @@ struct SyncShareTests {
         }
     }
 
-    @Test func `a share that its owner deletes never silences an alert`() throws {
+    @Test(.ci) func `a share that its owner deletes never silences an alert`() throws {
         try self.run { story, owner in
             for number in 0..<10 { try await owner.send("PUT", "content/ben/Plans/\(number)") }
             let agent = story.startAgent()
@@ -435,7 +437,7 @@ struct SyncShareTests {
         }
     }
 
-    @Test func `a request for a share without an agent never reaches another drive`() throws {
+    @Test(.ci) func `a request for a share without an agent never reaches another drive`() throws {
         try self.run { story, _ in
             for number in 0..<10 { try await story.put("own/\(number)", "") }
             let agent = story.startAgent()
@@ -454,7 +456,7 @@ struct SyncShareTests {
         }
     }
 
-    @Test func `another user can't plant a marker`() throws {
+    @Test(.ci) func `another user can't plant a marker`() throws {
         try self.run { story, owner in
             for path in [".holdfast-share", "sub/.Holdfast-Share"] {
                 try await owner.send("PUT", "content/ben/Plans/\(path)", #""ada:1""#)
