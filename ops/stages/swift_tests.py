@@ -139,7 +139,7 @@ def ci_jobs(kind, logs, stage):
 def plain_job(events):
     """Returns the job that runs `swift test` as a newcomer does, and checks what CONTRIBUTING.md says of it."""
     def count_tests(_):
-        total = listing("release")[1].total()
+        total = listing("debug")[1].total()
         count = count_passed(events, "plain", total)
         if count < 0.75 * total:
             raise JobError(f"it ran only {count} of {total} tests")

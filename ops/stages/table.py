@@ -92,7 +92,7 @@ def stages_of(tier, logs):
         lambda: tour_jobs("debug", logs / "tour-debug"))
     add("clients-debug", "the full tier's client tests on the debug build", clock, [python, debug],
         lambda: client_jobs("debug", logs / "clients-debug", "full"))
-    add("swift-test", "plain swift test, in one process", clock, [debug, tests],
+    add("swift-test", "plain swift test, in one process", clock, [debug],
         lambda: [swift_tests.plain_job(logs / "swift-test.events")])
     add("chunk-disks", "failing disks, as root", clock, [program], run("holdfast-chaos chunk-disks"))
     add("coding", "erasure coding under kills", clock, [program], run("holdfast-chaos erasure-coding"))
