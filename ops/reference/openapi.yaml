@@ -29,7 +29,11 @@ info:
     that, and then return 409 `fingerprint-unverified` with `Retry-After`. During the upload, downloads and
     `/files/metadata` return 409 `incomplete`.
 
-    A request that creates a session, access key, grant or link returns 400 if its body has an unknown member.
+    Nothing in a request is silently ignored. An unknown field or query parameter gets 400, and the problem's `field`
+    names it, as in `base.file_id`. So do fields that exclude each other, such as `path` and `parent_id`, a body other
+    than `{}` where none is expected, and `If-Match`, `If-None-Match` or `If-Unmodified-Since` on a write that doesn't
+    support it. Only download URLs and the endpoints that an identity provider calls accept any parameter. In a query,
+    `+` is a space, and `%2B` is a plus sign.
 
     Responses honor `Accept-Encoding` with `zstd` or `gzip`, except for ranges and content that is compressed already.
     A compressed file's ETag ends in `-zstd` or `-gzip`, and works in conditions like the plain one, except with `Range`.
@@ -52,6 +56,10 @@ tags:
       query. Cookies and Basic authentication don't work: a bucket may be named `files`, `api` or `dropbox`, so a
       request without a token or a signature goes to the S3 API first. If that refuses it, the response is 401.
       S3's XML error remains for a form without the parameter `name`, and for a malformed ID.
+
+      Unknown fields get 400, as under `/v1`. The calls that upload accept and ignore these descriptive ones:
+      `uploadedBy`, `createdAt`, `updatedAt` and `lastModified`, and in a chunk `index`, `url` and `eTag`, and the `size`
+      of a reported chunk. `auth_token` is ignored if the request has a bearer token.
 security:
   - session: []
 paths:
@@ -1378,6 +1386,7 @@ paths:
           description: >-
             Include the first page of a folder's children, with at most this many entries
         - {$ref: "#/components/parameters/fields"}
+        - {$ref: "#/components/parameters/cursor"}
       responses:
         "200":
           description: The file or folder
@@ -1399,6 +1408,8 @@ paths:
       - {$ref: "#/components/parameters/id"}
     get:
       summary: Get a file or folder by ID
+      parameters:
+        - {$ref: "#/components/parameters/restore_generation"}
       responses:
         "200": {$ref: "#/components/responses/File"}
         default: {$ref: "#/components/responses/Problem"}
@@ -1649,6 +1660,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/id"}
         - {$ref: "#/components/parameters/prefer"}
+        - {$ref: "#/components/parameters/ifMatch"}
       requestBody: {$ref: "#/components/requestBodies/Target"}
       responses:
         "201": {$ref: "#/components/responses/File"}
@@ -1757,6 +1769,7 @@ paths:
       summary: List a file's old versions, newest first
       parameters:
         - {$ref: "#/components/parameters/id"}
+        - {$ref: "#/components/parameters/restore_generation"}
       responses:
         "200":
           description: The versions that are still kept
@@ -1802,6 +1815,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/id"}
         - {name: version, in: path, required: true, schema: {type: string}}
+        - {$ref: "#/components/parameters/ifMatch"}
       responses:
         "200": {$ref: "#/components/responses/File"}
         default: {$ref: "#/components/responses/Problem"}
@@ -2253,6 +2267,7 @@ paths:
       description: The first page has all answered shares, and each sender's newest 100 pending ones. Later pages have the rest.
       parameters:
         - {$ref: "#/components/parameters/cursor"}
+        - {name: limit, in: query, deprecated: true, schema: {type: integer}, description: Accepted because released clients send it. The server chooses the size of a page}
       responses:
         "200":
           description: The files and folders
@@ -2481,7 +2496,10 @@ paths:
   /v1/photos/months:
     get:
       summary: Count the photos and videos of each month, newest first
-      parameters: [{$ref: "#/components/parameters/utc_offset"}]
+      parameters:
+        - {$ref: "#/components/parameters/utc_offset"}
+        - {name: after, in: query, schema: {type: string}, description: As for `/v1/photos`}
+        - {name: before, in: query, schema: {type: string}, description: As for `/v1/photos`}
       responses:
         "200":
           description: The months that have any
@@ -2607,7 +2625,17 @@ paths:
   /v1/folders:
     post:
       summary: Create a folder
-      requestBody: {$ref: "#/components/requestBodies/Target"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                path: {type: string, nullable: true, description: The new folder}
+                parent_id: {type: string, nullable: true, description: "Its parent folder, instead of path"}
+                name: {type: string, nullable: true, description: The name in that folder}
+                parents: {type: boolean, nullable: true, description: Create missing parent folders}
       responses:
         "201": {$ref: "#/components/responses/File"}
         default: {$ref: "#/components/responses/Problem"}
@@ -2624,6 +2652,7 @@ paths:
       parameters:
         - {name: download, in: query, schema: {type: boolean}, description: Send the file as an attachment}
         - {name: version_id, in: query, schema: {type: string}, description: Defaults to the current version}
+        - {name: version, in: query, schema: {type: string}, description: Any value that makes the URL differ for caches. It selects nothing}
       responses:
         "200":
           description: The whole file
@@ -2639,6 +2668,10 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
     head:
       summary: Get a file's headers
+      parameters:
+        - {name: download, in: query, schema: {type: boolean}, description: As for GET}
+        - {name: version_id, in: query, schema: {type: string}, description: As for GET}
+        - {name: version, in: query, schema: {type: string}, description: As for GET}
       responses:
         "200": {description: The file exists}
         "304": {description: The cached copy is current}
@@ -2708,6 +2741,7 @@ paths:
       summary: Get an archive's headers
       parameters:
         - {name: format, in: query, schema: {type: string, enum: [zip, tar], default: zip}}
+        - {name: only, in: query, schema: {type: string}, description: As for GET}
       responses:
         "200": {description: The folder exists}
         default: {description: "An error, without a body"}
@@ -3227,9 +3261,12 @@ paths:
       summary: Upload a file in one request (compressible)
       description: >
         The name is the first of the parameter `name`, the form's `name`, and the `filename` of `Content-Disposition`.
-        Without any, the server generates one. An existing file gets a new version.
+        Without any, the server generates one, except for `application/json`: that gets 400, since it is probably meant
+        for `POST /files/presigned-url`. An existing file gets a new version.
       parameters:
         - {name: name, in: query, schema: {type: string}, example: docs/small.bin}
+        - {$ref: "#/components/parameters/ifMatch"}
+        - {$ref: "#/components/parameters/ifNoneMatch"}
       requestBody:
         content:
           application/octet-stream: {schema: {type: string, format: binary}}
@@ -3261,6 +3298,9 @@ paths:
         PUT each chunk that has a `url` to that URL, in any order. The file appears when the last one arrives, or at
         once if none is missing. To resume, repeat this request at any edge. A chunk has no `url` if the drive has it
         with the same boundaries in an identical file, the previous version or an interrupted upload of yours.
+      parameters:
+        - {$ref: "#/components/parameters/ifMatch"}
+        - {$ref: "#/components/parameters/ifNoneMatch"}
       requestBody:
         required: true
         content:
@@ -3299,6 +3339,9 @@ paths:
       description: >
         Cut the file into chunks of `chunk_size` bytes, and PUT each to its URL. The file appears when the last one
         arrives. The URLs are null if a verified file has the `fingerprint`.
+      parameters:
+        - {$ref: "#/components/parameters/ifMatch"}
+        - {$ref: "#/components/parameters/ifNoneMatch"}
       requestBody:
         required: true
         content:
@@ -3333,6 +3376,7 @@ paths:
       summary: Move a file or folder to the trash
       parameters:
         - {name: id, in: path, required: true, schema: {type: string}, example: "ada:7"}
+        - {$ref: "#/components/parameters/ifMatch"}
       responses:
         "200":
           description: The item is in the trash
@@ -3529,6 +3573,9 @@ paths:
       description: >
         The file consists of the listed parts, in the order of their numbers. The response is 409 with the type
         `incomplete` if one is missing or has another ETag. The request can be repeated.
+      parameters:
+        - {$ref: "#/components/parameters/ifMatch"}
+        - {$ref: "#/components/parameters/ifNoneMatch"}
       requestBody:
         required: true
         content:
@@ -3641,6 +3688,11 @@ components:
       in: header
       schema: {type: string}
       description: Fail with 412 unless the item has this ETag
+    ifNoneMatch:
+      name: If-None-Match
+      in: header
+      schema: {type: string, enum: ["*"]}
+      description: Fail with 412 if the file exists
   requestBodies:
     Target:
       required: true

@@ -7,12 +7,28 @@ public protocol JSONConvertible: Codable, Sendable {
     init?(json: JSONValue)
     var json: JSONValue { get }
 
+    /// Decodes a value in a request.
+    ///
+    /// - Throws: `RequestError`.
+    init(request json: JSONValue) throws
+    /// What a valid value is, such as `a string`.
+    static var expectation: String { get }
+
     // Only property wrappers implement these two.
     init?(member name: String, of object: JSONValue)
     func add(to members: inout [JSONValue.Member], as name: String)
 }
 
 extension JSONConvertible {
+    public static var expectation: String { "an object" }
+
+    public init(request json: JSONValue) throws {
+        guard let value = Self(json: json) else {
+            throw RequestError("must be \(Self.expectation)")
+        }
+        self = value
+    }
+
     public init?(member name: String, of object: JSONValue) {
         guard let json = object[name] else { return nil }
         self.init(json: json)
@@ -24,6 +40,7 @@ extension JSONConvertible {
 }
 
 extension String: JSONConvertible {
+    public static let expectation = "a string"
     public var json: JSONValue { .text(self) }
     public init?(json: JSONValue) {
         if case .text(let text) = json { self = text } else { return nil }
@@ -31,6 +48,7 @@ extension String: JSONConvertible {
 }
 
 extension Bool: JSONConvertible {
+    public static let expectation = "true or false"
     public var json: JSONValue { .bool(self) }
     public init?(json: JSONValue) {
         if case .bool(let flag) = json { self = flag } else { return nil }
@@ -53,6 +71,7 @@ extension Double: JSONConvertible {
 
 /// A size is sent as a string if JavaScript can't represent it exactly.
 extension UInt64: JSONConvertible {
+    public static let expectation = "a whole number"
     public var json: JSONValue { self <= 1 << 53 ? .number(String(self)) : .text(String(self)) }
     public init?(json: JSONValue) {
         if case .number(let digits) = json { self.init(digits) } else { self.init(json.text ?? "") }
@@ -60,6 +79,7 @@ extension UInt64: JSONConvertible {
 }
 
 extension Optional: JSONConvertible where Wrapped: JSONConvertible {
+    public static var expectation: String { Wrapped.expectation }
     public var json: JSONValue { self?.json ?? .null }
     public init?(json: JSONValue) {
         self = Wrapped(json: json)
@@ -73,6 +93,15 @@ extension Array: JSONConvertible where Element: JSONConvertible {
         guard case .array(let values) = json else { return nil }
         self = values.compactMap { Element(json: $0) }
         guard self.count == values.count else { return nil }
+    }
+
+    public init(request json: JSONValue) throws {
+        guard case .array(let values) = json else { throw RequestError("must be an array") }
+        self = try values.enumerated().map { index, value in
+            do { return try Element(request: value) } catch let error as RequestError {
+                throw error.within(entry: index)
+            }
+        }
     }
 }
 

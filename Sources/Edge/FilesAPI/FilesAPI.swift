@@ -68,7 +68,7 @@ package struct FilesAPI: EdgeAPI {
         {
             return
         }
-        let document = try await self.takeTokenFromBody(of: exchange)
+        let body = try await self.takeTokenFromBody(of: exchange)
         // A signed URL is the only credential of its request, so all its restrictions apply.
         let isSigned = isDownloadURL || SignedURL.isPresent(in: exchange.head.query)
         let signedURL = isSigned ? try await self.urls.authenticate(exchange) : nil
@@ -94,9 +94,10 @@ package struct FilesAPI: EdgeAPI {
         }
         var request = try FilesRequest(
             exchange, self.drives, self.users, self.urls, signedIn, signedURL, captures)
-        request.receivedDocument = document
+        request.receivedBody = body
         if route.acceptsCompressedBody { request.timedSince = exchange.loop.now }
         try await request.require(route.audience)
+        try request.requireDeclared(by: route)
         if let purpose = route.lookup { try await request.resolveFingerprint(for: purpose) }
         do { try await route.operation(request) } catch {
             // A leader refuses an administrator's old session like any other user's.
@@ -109,14 +110,21 @@ package struct FilesAPI: EdgeAPI {
 
     /// Authenticates a call of the presigned API by the `auth_token` in its body. Returns the body
     /// if it was read.
-    private func takeTokenFromBody(of exchange: APIExchange) async throws -> JSONBody? {
+    private func takeTokenFromBody(of exchange: APIExchange) async throws -> [UInt8]? {
         guard FilesRoute.mayHaveTokenInBody(exchange.head) else { return nil }
-        let document = try await FilesRequest.readDocument(
-            of: exchange, limitBytes: PresignedOperations.documentLimitBytes, self.drives.objects)
+        let body = try await FilesRequest.jsonBody(
+            of: exchange, maxBytes: PresignedOperations.maxBodyBytes)
+        let token = try await self.drives.environment.process(body) {
+            try JSONValue.object(FilesRequest.members(of: $0))["auth_token"]
+        }
         // Without a token, these calls must not fall back to a cookie.
-        guard let token = try document.text("auth_token") else { throw Refusal.notSignedIn }
+        guard let token, token != .null else { throw Refusal.notSignedIn }
+        try RequestField.checkLimits(of: token, named: "auth_token")
+        guard let token = token.text else {
+            throw Refusal.invalid("auth_token", "auth_token must be a string")
+        }
         exchange.addBearerToken(token)
-        return document
+        return body
     }
 
     private static let methods = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"]

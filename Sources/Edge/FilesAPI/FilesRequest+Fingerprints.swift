@@ -19,9 +19,9 @@ extension FilesRequest {
         text.utf8.count == 64 ? Hex.decode(text) : nil
     }
 
-    /// Returns the member `fingerprint` of a request that starts an upload.
-    func declaredFingerprint(in document: JSONBody) async throws -> DeclaredFingerprint? {
-        guard let text = try document.text("fingerprint") else { return nil }
+    /// Parses the field `fingerprint` of a request that starts an upload.
+    func declaredFingerprint(_ text: String?) async throws -> DeclaredFingerprint? {
+        guard let text else { return nil }
         guard let sha256 = Self.fingerprint(text) else {
             throw Refusal.invalid(
                 "fingerprint", "fingerprint must be the SHA-256 of the whole file, in hexadecimal")
@@ -55,11 +55,12 @@ extension FilesRequest {
     ///
     /// - Parameter drive: That of the earlier entries. A fingerprint is only looked up there.
     func content(
-        namedBy entry: JSONBody, in drive: BucketName?
+        id: String, version: String?, in drive: BucketName?
     ) async throws -> (FileReference, VersionID?) {
-        guard let sha256 = Self.fingerprint(try entry.requiredText("id")) else {
-            return (try entry.file("id"), try entry.text("version_id").map(VersionOperations.id))
+        guard let sha256 = Self.fingerprint(id) else {
+            return (try FileReference(id: id, field: "id"), try version.map(VersionOperations.id))
         }
+        try RequestField.refuse(version, "version_id", "with a fingerprint")
         return try await self.verifiedFile(sha256, in: drive)
     }
 

@@ -30,7 +30,7 @@ struct FilesRequest: DriveRequest {
     var matchedVersion: VersionID?
     let began: Instant
     /// The JSON body, if it was read before the operation began.
-    var receivedDocument: JSONBody?
+    var receivedBody: [UInt8]?
     /// When the operation began, if its response has a `Server-Timing` header.
     var timedSince: Instant?
     private let query: [String: String]
@@ -89,8 +89,12 @@ struct FilesRequest: DriveRequest {
     private static func parameters(_ query: ArraySlice<UInt8>?) throws -> [String: String] {
         var parameters: [String: String] = [:]
         for parameter in QueryParameter.split(query ?? []) {
-            guard let name = PercentCoding.decodeText(parameter.name),
-                let value = PercentCoding.decodeText(parameter.value ?? [])
+            guard
+                let name = PercentCoding.decodeForm(parameter.name).flatMap({ String(checking: $0) }
+                ),
+                let value = PercentCoding.decodeForm(parameter.value ?? []).flatMap({
+                    String(checking: $0)
+                })
             else { throw Refusal.invalid("query", "The URL's query is not percent-encoded UTF-8") }
             guard parameters.updateValue(value, forKey: name) == nil else {
                 throw Refusal.invalid(name, "The parameter \(name) appears more than once")
@@ -128,7 +132,10 @@ struct FilesRequest: DriveRequest {
     /// The parameter `version_id`, unless a fingerprint names the version.
     var version: VersionID? {
         get throws {
-            try self.matchedVersion ?? self.parameter("version_id").map(VersionOperations.id)
+            let text = self.parameter("version_id")
+            guard let matchedVersion else { return try text.map(VersionOperations.id) }
+            try RequestField.refuse(text, "version_id", "with a fingerprint")
+            return matchedVersion
         }
     }
 
@@ -186,6 +193,27 @@ struct FilesRequest: DriveRequest {
         RequestOrigin(address: self.address, label: self.signedIn?.session.label ?? "")
     }
 
+    /// Throws 400 if the request has a parameter or a condition that its route would ignore.
+    func requireDeclared(by route: FilesRoute) throws {
+        let signature =
+            self.signedURL == nil ? [] : [SignedURL.policyParameter, SignedURL.signatureParameter]
+        if let known = route.parameters,
+            let name = self.query.keys.filter({ !known.contains($0) && !signature.contains($0) })
+                .min()
+        {
+            throw Refusal.invalid(.unknown(name, "parameter", known: known))
+        }
+        let head = self.exchange.head
+        guard head.method != .get, head.method != .head, !route.isConditional else { return }
+        let conditions: [(StaticString, String)] = [
+            ("if-match", "If-Match"), ("if-none-match", "If-None-Match"),
+            ("if-unmodified-since", "If-Unmodified-Since"),
+        ]
+        for (header, name) in conditions where head.headers.contains(header) {
+            throw Refusal.invalid(name, "This request doesn't support \(name)")
+        }
+    }
+
     func parameter(_ name: String) -> String? { self.query[name] }
 
     func number(_ name: String, in range: ClosedRange<Int>, default defaultValue: Int)
@@ -215,7 +243,8 @@ struct FilesRequest: DriveRequest {
         guard let conditions = Conditions(self.exchange.head.headers) else {
             throw Refusal.invalid("If-Match", "The condition is malformed")
         }
-        guard conditions.unmodifiedSince == nil || conditions.match != nil else {
+        guard !self.exchange.head.headers.contains("if-unmodified-since") || conditions.match != nil
+        else {
             throw Refusal.invalid(
                 "If-Unmodified-Since", "Writes don't support this header. Use If-Match")
         }
@@ -237,60 +266,6 @@ struct FilesRequest: DriveRequest {
             // An ETag that this server didn't issue matches no change.
             return .change(FileETag.change(tags[0]) ?? VersionID(rawValue: 0))
         }
-    }
-
-    // MARK: Request body
-
-    private static let documentLimitBytes = 64 << 10
-
-    /// Reads a small JSON body.
-    func document() async throws -> JSONBody {
-        if let receivedDocument { return receivedDocument }
-        return try await Self.readDocument(
-            of: self.exchange, limitBytes: Self.documentLimitBytes, self.drives.objects)
-    }
-
-    /// Reads a small JSON body that may have only these members. See `JSONBody.allow(only:)`.
-    func document(allowing names: [String]) async throws -> JSONBody {
-        let document = try await self.document()
-        try document.allow(only: names)
-        return document
-    }
-
-    /// Reads a JSON body that may be large, within the edge's memory budgets.
-    ///
-    /// - Parameter bufferBytes: The memory that the operation needs besides the document.
-    func document(limitBytes: Int, bufferBytes: Int = 0) async throws -> JSONBody {
-        if let receivedDocument { return receivedDocument }
-        return try await Self.readDocument(
-            of: self.exchange, limitBytes: limitBytes, bufferBytes: bufferBytes, self.drives.objects
-        )
-    }
-
-    static func readDocument(
-        of exchange: APIExchange, limitBytes: Int, bufferBytes: Int = 0, _ objects: ObjectAccess
-    ) async throws -> JSONBody {
-        try self.checkIsJSON(exchange)
-        let bytes = try await exchange.collectBody(limitBytes: limitBytes)
-        try await exchange.memory.reserve(forDocumentOf: bytes.count, bufferBytes: bufferBytes)
-        return try await objects.environment.process(bytes) { try Self.parse($0) }
-    }
-
-    private static func checkIsJSON(_ exchange: APIExchange) throws {
-        // Cross-site requests can send other types without a preflight.
-        let type = exchange.head.headers.text("content-type")?.lowercased() ?? ""
-        guard type.isEmpty || type.hasPrefix("application/json") else {
-            throw Refusal(
-                .unsupportedMediaType, code: "wrong-type", "The body must be application/json",
-                field: "Content-Type")
-        }
-    }
-
-    private static func parse(_ bytes: [UInt8]) throws -> JSONBody {
-        guard let document = JSONBody(parsing: bytes) else {
-            throw Refusal.invalid("body", "The body must be a JSON object in \(OutsideText.rule)")
-        }
-        return document
     }
 
     // MARK: Response

@@ -1,9 +1,13 @@
+import APIDocuments
 import DriveAccess
 import Gateway
 import HTTPSyntax
 import Primitives
 
 /// An endpoint of the files API, and the function that serves it.
+///
+/// A route declares all that a client may say. Any other parameter, field, body or condition is
+/// refused before the function runs, so that none is silently ignored.
 package struct FilesRoute: Sendable {
     typealias Operation = @Sendable (FilesRequest) async throws -> Void
 
@@ -11,6 +15,10 @@ package struct FilesRoute: Sendable {
     /// The path after `/v1/`. `{}` matches one segment, and `{*}` all remaining ones.
     package let pattern: [Substring]
     let audience: Audience
+    /// The names of its query parameters, or `nil` if third parties may add their own.
+    package let parameters: [String]?
+    /// Whether it is a write that honors `FilesRequest.precondition`.
+    package let isConditional: Bool
     /// Whether the body may be compressed with zstd or gzip.
     let acceptsCompressedBody: Bool
     /// Whether users may call it before they have set up two-factor authentication, if that is
@@ -35,8 +43,12 @@ package struct FilesRoute: Sendable {
         case administrators
     }
 
+    /// Creates a route that takes no body, unless its function reads that itself.
+    ///
+    /// - Parameter query: The names of its parameters, separated by spaces.
     init(
         _ method: Method, _ pattern: String, for audience: Audience = .sessions,
+        query: String? = "", conditional isConditional: Bool = false, readsBody: Bool = false,
         compressed acceptsCompressedBody: Bool = false, setup isForSetup: Bool = false,
         lookup: Fingerprints.Purpose? = nil, _ operation: @escaping Operation
     ) {
@@ -46,7 +58,25 @@ package struct FilesRoute: Sendable {
         self.acceptsCompressedBody = acceptsCompressedBody
         self.isForSetup = isForSetup || audience == .anyone
         self.lookup = lookup
-        self.operation = operation
+        self.parameters = query?.splitBytes(separator: " ").map(String.init)
+        self.isConditional = isConditional
+        self.operation = { request in
+            if !readsBody { try await request.requireNoBody() }
+            try await operation(request)
+        }
+    }
+
+    /// Creates a route whose function gets the decoded JSON body.
+    init<Body: RequestDocument>(
+        _ method: Method, _ pattern: String, for audience: Audience = .sessions,
+        conditional isConditional: Bool = false, maxBytes: Int = FilesRequest.defaultMaxBodyBytes,
+        setup isForSetup: Bool = false, lookup: Fingerprints.Purpose? = nil,
+        _ operation: @escaping @Sendable (FilesRequest, Body) async throws -> Void
+    ) {
+        self.init(
+            method, pattern, for: audience, conditional: isConditional, readsBody: true,
+            setup: isForSetup, lookup: lookup
+        ) { try await operation($0, $0.document(maxBytes: maxBytes)) }
     }
 
     /// Returns the segments that match `{}` and `{*}`, or `nil` if the path doesn't match.

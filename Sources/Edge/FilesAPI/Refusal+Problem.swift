@@ -22,6 +22,8 @@ extension Refusal {
         Refusal(.badRequest, code: "invalid", message, field: field)
     }
 
+    static func invalid(_ error: RequestError) -> Refusal { .invalid(error.field, error.message) }
+
     static func missing(_ field: String) -> Refusal { .invalid(field, "\(field) is missing") }
 
     static func invalidCursor(_ field: String = "cursor") -> Refusal {

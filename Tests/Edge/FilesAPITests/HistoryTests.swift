@@ -107,9 +107,10 @@ extension APIClient {
                 let change: JSONValue = [
                     "action": .text(way), "id": .text(source), "path": "ben/doc", "replace": true,
                 ]
+                let target: JSONValue = ["path": "ben/doc", "replace": true]
                 switch way {
-                case "PATCH": try await ben.call(way, "/v1/files/\(source)", change)
-                case "POST": try await ben.call(way, "/v1/files/\(source)/copy", change)
+                case "PATCH": try await ben.call(way, "/v1/files/\(source)", target)
+                case "POST": try await ben.call(way, "/v1/files/\(source)/copy", target)
                 case "move", "copy": try await ben.call("POST", "/v1/batch", ["changes": [change]])
                 default:
                     try await ben.send(way, "/dav/ben/\(number)", [("Destination", "/dav/ben/doc")])

@@ -45,7 +45,7 @@ import Testing
             for (target, document) in requests {
                 let response = try await ada.send("POST", target, json: document)
                 expectEqual(response.status, .badRequest, "\(target)")
-                expectEqual(response.document?["detail"]?.text?.hasPrefix("Unknown member"), true)
+                expectEqual(response.document?["detail"]?.text?.contains("is not a field"), true)
             }
 
             let target = "/v1/files/\(id)"

@@ -208,7 +208,7 @@ import Testing
             try await ben.call(
                 "PUT", "/v1/me/two-factor",
                 [
-                    "current_password": password, "secret": .text(Base32.encode(secret)),
+                    "secret": .text(Base32.encode(secret)),
                     "code": .text(TOTP(secret: secret).code(of: step)),
                 ])
         case .revokeCredentials: try await Self.revokeEachCredential(of: account)

@@ -76,7 +76,7 @@ enum RoleTable {
         Row("PATCH me", #"{"display_name": "Name"}"#, unscoped),
         Row("PUT me/password", #"{"password": "long enough"}"#, unscoped, 400),
         Row("GET me/mail", unscoped),
-        Row("PATCH me/mail", "{}", unscoped),
+        Row("PATCH me/mail", #"{"to": []}"#, unscoped),
         Row("POST me/email-confirmation", unscoped, 409),
         Row("PUT me/email-confirmation", #"{"token": "x"}"#, unscoped, 410),
         Row("POST password-reset", #"{"username": "guest"}"#, everyone, 409),

@@ -95,7 +95,10 @@ import Testing
         ]
         try RoleFixture.run { fixture in
             for (action, item, statuses) in actions {
-                let change = #""id": "<\#(item)>", "parent_id": "<root>", "name": "<new>""#
+                var change = #""id": "<\#(item)>""#
+                if ["move", "copy"].contains(action) {
+                    change += #", "parent_id": "<root>", "name": "<new>""#
+                }
                 let row = RoleTable.Row(
                     "POST batch", #"{"changes": [{"action": "\#(action)", \#(change)}]}"#, statuses)
                 for actor in RoleTable.Actor.allCases.dropFirst() {

@@ -47,10 +47,9 @@ import Testing
     @Test func `users edit their profile, but not their privileges`() throws {
         try APIClient.run { _, ben in
             try await ben.expect(200, "PATCH me", ["email": "ben@example.org"])
-            try await ben.expect(
-                200, "PATCH me", ["display_name": "Ben Hur", "administrator": true]
-            )
-            .has(["display_name": "Ben Hur"])
+            try await ben.expect(400, "PATCH me", ["administrator": true])
+            try await ben.expect(200, "PATCH me", ["display_name": "Ben Hur"])
+                .has(["display_name": "Ben Hur"])
             try await ben.get("me").has([
                 "display_name": "Ben Hur", "email": "ben@example.org", "administrator": false,
             ])

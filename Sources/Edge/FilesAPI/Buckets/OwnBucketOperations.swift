@@ -53,9 +53,10 @@ enum OwnBucketOperations {
             lastExpiredAt: usage.lastExpired.map { ISOTime.text($0) })
     }
 
-    static func create(_ request: FilesRequest) async throws {
-        let document = try await request.document(allowing: ["name"])
-        let (name, principal) = (try document.bucket("name"), Principal(of: try request.caller))
+    static func create(_ request: FilesRequest, _ body: Requests.NewBucket) async throws {
+        let (name, principal) = (
+            try RequestField.bucket(body.name, "name"), Principal(of: try request.caller)
+        )
         let (authorizer, deadline) = (BucketAuthorizer(request.drives.objects), request.deadline)
         try await authorizer.authorizeCreation(of: name, by: principal, deadline: deadline)
         let drive = try await authorizer.drive(
@@ -70,20 +71,18 @@ enum OwnBucketOperations {
         await request.respond(.noContent)
     }
 
-    static func setAccess(_ request: FilesRequest) async throws {
-        let document = try await request.document(allowing: ["public"])
-        guard let isPublic = try document.choice("public") else { throw Refusal.missing("public") }
+    static func setAccess(_ request: FilesRequest, _ body: Requests.BucketAccess) async throws {
         // No policy can deny the owner PutBucketPolicy.
         try await self.change(request, .putBucketPublicAccessBlock) {
-            try isPublic ? PublicAccess($0).changesToPublic() : PublicAccess($0).changesToPrivate()
+            try body.public
+                ? PublicAccess($0).changesToPublic() : PublicAccess($0).changesToPrivate()
         }
     }
 
-    static func setExpiry(_ request: FilesRequest) async throws {
-        let document = try await request.document(allowing: ["prefix", "days"])
-        let prefix = Array(try document.keyPrefix().utf8)
-        let days = try document.number("days").map { Int(clamping: $0) }
-        guard document.has("days"), (1...LifecycleRule.maxDays).contains(days ?? 1) else {
+    static func setExpiry(_ request: FilesRequest, _ body: Requests.BucketExpiry) async throws {
+        let prefix = Array(try RequestField.keyPrefix(body.prefix).utf8)
+        let days = (body.days ?? nil).map { Int(clamping: $0) }
+        guard body.days != nil, (1...LifecycleRule.maxDays).contains(days ?? 1) else {
             throw Refusal.invalid("days", "Enter 1 to \(LifecycleRule.maxDays) days")
         }
         try await self.change(request, .putLifecycleConfiguration) {

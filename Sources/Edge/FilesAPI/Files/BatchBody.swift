@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -13,14 +14,14 @@ struct BatchBody {
     private static let documentLimitBytes = 4 << 20
     private static let contentLimitBytes = 8 << 20
 
-    let document: JSONBody
+    let document: Requests.Batch
     private let content: ArraySlice<UInt8>
 
     /// Reads the whole body, and only then parses it, since the parsed form is much larger.
     init(of request: FilesRequest) async throws {
         let type = request.exchange.head.headers.text("content-type")?.lowercased()
         guard type == "application/octet-stream" else {
-            self.document = try await request.document(limitBytes: Self.documentLimitBytes)
+            self.document = try await request.document(maxBytes: Self.documentLimitBytes)
             self.content = []
             return
         }
@@ -30,13 +31,9 @@ struct BatchBody {
         self.content = bytes.dropFirst(line.count + 1)
         guard line.count <= Self.documentLimitBytes else { throw Refusal(.bodyTooLarge) }
         try await request.exchange.memory.reserve(forDocumentOf: line.count)
-        let document = try await request.drives.environment.process(Array(line)) {
-            JSONBody(parsing: $0)
+        self.document = try await request.drives.environment.process(Array(line)) {
+            try FilesRequest.decode(FilesRequest.members(of: $0))
         }
-        guard let document else {
-            throw Refusal.invalid("body", "The body must begin with a JSON object on one line")
-        }
-        self.document = document
     }
 
     /// Returns the rest of the body, which must consist of files with these sizes.

@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import DriveAccess
 import Formats
@@ -16,6 +17,20 @@ struct BatchChange: Sendable {
         case delete
         case restore
         case purge = "delete-permanently"
+
+        /// The fields that have an effect, besides `action` and the conditions.
+        var fields: [String] {
+            let place = ["path", "parent_id", "name"]
+            let attributes = ["modified_at", "executable", "owner_only", "symlink"]
+            return switch self {
+            case .put: ["id", "size"] + place + attributes
+            case .createFolder: place
+            case .setAttributes: ["id"] + attributes
+            case .move: ["id", "target_id", "replace"] + place
+            case .copy: ["id", "target_id", "replace", "version_id"] + place + attributes
+            case .delete, .restore, .purge: ["id"]
+            }
+        }
     }
 
     let verb: Verb
@@ -35,61 +50,66 @@ struct BatchChange: Sendable {
     var content: [UInt8] = []
 
     /// - Throws: 400 if the change is malformed.
-    init(_ document: JSONBody) throws {
-        guard let verb = Verb(rawValue: try document.requiredText("action")) else {
+    init(_ change: Requests.Change) throws {
+        guard let verb = Verb(rawValue: change.action) else {
             let verbs = Verb.allCases.map(\.rawValue).joined(separator: ", ")
             throw Refusal.invalid("action", "action must be one of \(verbs)")
         }
+        let fields = verb.fields
+        for name in change.json.names ?? []
+        where name != "action" && !name.hasBytePrefix("if_") && !fields.contains(name) {
+            throw Refusal.invalid(name, "\(verb.rawValue) doesn't support \(name)")
+        }
         let file =
             switch verb {
-            case .put: try FileReference(target: document, orID: "id")
-            case .createFolder: try FileReference(target: document)
+            case .put: try FileReference(target: change, orID: change.id, field: "id")
+            case .createFolder: try FileReference(target: change)
             case .setAttributes, .move, .copy, .delete, .restore, .purge:
-                try document.file("id")
+                try FileReference(id: change.id, field: "id")
             }
         (self.verb, self.drive, self.path) = (verb, file.drive, file.path)
-        self.details = try Self.details(in: document)
-        self.replaces = try document.flag("replace")
-        self.precondition = try self.precondition(in: document)
+        self.details = try Self.details(in: change)
+        self.replaces = change.replace == true
+        self.precondition = try self.precondition(in: change)
         if verb == .setAttributes, self.details == nil {
             throw Refusal.invalid("changes", "Specify modified_at, executable or owner_only")
         }
         guard verb == .move || verb == .copy else { return }
-        let target = try FileReference(target: document, orID: "target_id")
+        let target = try FileReference(target: change, orID: change.targetID, field: "target_id")
         guard target.drive == file.drive else {
             throw Refusal.invalid(
                 "parent_id", "A batch can't move or copy to another drive. Send a separate request")
         }
         self.target = target.path
-        self.version = try document.text("version_id").map(VersionOperations.id)
+        self.version = try change.versionID.map(VersionOperations.id)
     }
 
-    private static func details(in document: JSONBody) throws -> FileDetails? {
-        guard ["modified_at", "executable", "owner_only", "symlink"].contains(where: document.has)
-        else {
-            return nil
-        }
+    private static func details(in change: Requests.Change) throws -> FileDetails? {
+        guard
+            change.modifiedAt != nil
+                || change.executable ?? change.ownerOnly ?? change.symlink != nil
+        else { return nil }
         var details = FileDetails()
-        details.modifiedNanoseconds = try document.time("modified_at")
-        details.isExecutable = try document.choice("executable")
-        details.isOwnerOnly = try document.choice("owner_only")
-        details.isSymbolicLink = try document.flag("symlink")
+        details.modifiedNanoseconds = try RequestField.time(change.modifiedAt, "modified_at")
+        details.isExecutable = change.executable
+        details.isOwnerOnly = change.ownerOnly
+        details.isSymbolicLink = change.symlink == true
         return details
     }
 
-    private func precondition(in document: JSONBody) throws -> ItemPrecondition {
+    private func precondition(in change: Requests.Change) throws -> ItemPrecondition {
         var conditions: [ItemPrecondition] = []
-        if try document.flag("if_absent") {
+        if change.ifAbsent == true {
             guard [.put, .copy, .createFolder].contains(self.verb) else {
                 throw Refusal.invalid(
                     "if_absent", "\(self.verb.rawValue) doesn't support if_absent")
             }
             conditions.append(.absent)
         }
-        if let version = try document.text("if_version") {
+        if let version = change.ifVersion {
             conditions.append(.version(try VersionOperations.id(version)))
         }
-        if let text = try document.text("if_change") {
+        if let text = change.ifChange {
             guard let change = UInt128(text) else {
                 throw Refusal.invalid("if_change", "if_change must be a whole number")
             }
@@ -99,13 +119,14 @@ struct BatchChange: Sendable {
             throw Refusal.invalid("changes", "Use only one of if_absent, if_version and if_change")
         }
         var precondition = conditions.first ?? .none
-        if let place = try document.document("if_at") {
-            let at = try FileReference(target: place)
-            guard at.drive == self.drive, at.path.names.count == 1 else {
+        if let place = change.ifAt {
+            let folder = try FileReference(id: place.parentID, field: "parent_id")
+            guard folder.drive == self.drive else {
                 throw Refusal.invalid(
                     "if_at", "if_at must have a parent_id in the same drive, and a name")
             }
-            precondition = .at(at.path.start, at.path.names[0], and: precondition)
+            precondition = try .at(
+                folder.path.start, ItemName(place.name, field: "name"), and: precondition)
         }
         // A condition must never be dropped silently.
         guard

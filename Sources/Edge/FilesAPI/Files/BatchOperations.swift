@@ -10,7 +10,6 @@ import Primitives
 
 /// Applies many changes in one request, to save round trips and commits.
 struct BatchOperations: Sendable {
-    private static let maxChanges = 1_000
     /// More changes are parsed on a compute thread, since folding their names can take seconds.
     private static let maxChangesOnLoop = 4
     /// The timeout for all changes once the body has arrived.
@@ -50,11 +49,7 @@ struct BatchOperations: Sendable {
         of request: FilesRequest
     ) async throws -> [Result<BatchChange, any Error>] {
         let body = try await BatchBody(of: request)
-        let document = body.document
-        guard let members = try document.documents("changes", limit: Self.maxChanges) else {
-            throw Refusal.missing("changes")
-        }
-        let restoreGeneration = try document.text("restore_generation")
+        let (members, restoreGeneration) = (body.document.changes, body.document.restoreGeneration)
         let parse: @Sendable () -> [Result<BatchChange, any Error>] = {
             members.map { member in Result { try BatchChange(member) } }
         }
@@ -74,9 +69,11 @@ struct BatchOperations: Sendable {
                 checkedDrive = change.drive
                 changes.append(.success(change))
             } catch {
-                guard let field = Refusal(of: error).field, ["name", "path"].contains(field),
-                    try member.text(field) != nil
-                else { throw error }
+                // A missing name, or one beside a path, is the client's mistake and not a user's.
+                let field = Refusal(of: error).field
+                let isName = field == "name" && member.name != nil && member.path == nil
+                let isPath = field == "path" && member.path != nil
+                guard isName || isPath else { throw error }
                 changes.append(.failure(error))
             }
         }
@@ -89,9 +86,9 @@ struct BatchOperations: Sendable {
         }
     }
 
-    private static func contentSize(of change: JSONBody) throws -> Int {
-        guard try change.text("action") == BatchChange.Verb.put.rawValue else { return 0 }
-        guard let size = try change.number("size"), size <= FileBatch.largestFileBytes else {
+    private static func contentSize(of change: Requests.Change) throws -> Int {
+        guard change.action == BatchChange.Verb.put.rawValue else { return 0 }
+        guard let size = change.size, size <= FileBatch.largestFileBytes else {
             throw Refusal.invalid(
                 "size", "size must be a number from 0 to \(FileBatch.largestFileBytes)")
         }

@@ -56,13 +56,8 @@ enum ContentOperations {
         upload.createsParents = try request.flag("parents")
         upload.details.isExecutable = try request.choice("executable")
         upload.details.isOwnerOnly = try request.choice("owner_only")
-        if let time = request.parameter("modified_at") {
-            guard let nanoseconds = ISOTime.nanoseconds(of: time) else {
-                throw Refusal.invalid(
-                    "modified_at", "modified_at must be a time such as 2026-11-20T09:00:00Z")
-            }
-            upload.details.modifiedNanoseconds = nanoseconds
-        }
+        upload.details.modifiedNanoseconds = try RequestField.time(
+            request.parameter("modified_at"), "modified_at")
         let stored = try await request.perform(as: .editor, on: file) {
             try await request.store(ExchangeBody(request.exchange), upload)
         }

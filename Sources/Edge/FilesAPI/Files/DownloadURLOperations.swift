@@ -15,8 +15,6 @@ import Signing
 /// They are all that a client sends to a cache node. The path is the same for every user, so a
 /// cache node that has a small file can say so before it knows whether the URL is valid.
 enum DownloadURLOperations {
-    private static let maxFiles = 1_000
-    private static let documentLimitBytes = 1 << 20
     private static let maxConcurrentLookups = 16
     private static let lifetimeSeconds: ClosedRange<UInt64> = 1...604_800
     /// A URL without `expires_in` ends with the window after the current one. Asking again in one
@@ -39,16 +37,12 @@ enum DownloadURLOperations {
     // MARK: Creating
 
     /// `POST /v1/download-urls`.
-    static func create(_ request: FilesRequest) async throws {
-        let document = try await request.document(limitBytes: Self.documentLimitBytes)
-        try document.allow(only: [
-            "files", "restore_generation", "expires_in", "network", "bind_session",
-        ])
+    static func create(_ request: FilesRequest, _ body: Requests.DownloadURLs) async throws {
         let rules = try await request.drives.objects.linkRules(deadline: request.deadline)
         let options = try self.options(
-            in: document, at: request.drives.environment.wallClock, rules)
-        let (wanted, drive) = try await self.files(in: document, request)
-        try await request.checkRestoreGeneration(try document.text("restore_generation"), of: drive)
+            in: body, at: request.drives.environment.wallClock, rules)
+        let (wanted, drive) = try await self.files(in: body, request)
+        try await request.checkRestoreGeneration(body.restoreGeneration, of: drive)
         let (drives, subject, deadline) = (request.drives, try request.subject, request.deadline)
         let results = await wanted.concurrentResults(limit: Self.maxConcurrentLookups) {
             wanted in
@@ -80,48 +74,51 @@ enum DownloadURLOperations {
             ?? request.exchange.origin
     }
 
-    private static func options(in document: JSONBody, at now: Timestamp, _ rules: LinkRules) throws
+    private static func options(
+        in body: Requests.DownloadURLs, at now: Timestamp, _ rules: LinkRules
+    ) throws
         -> DriveURLs.Options
     {
         let isRestricted = rules.violation(hasPassword: false) != nil
         let window = isRestricted ? Self.transferWindowSeconds : Self.windowSeconds
         var expiry = (now.seconds / window + 2) * window
-        if let seconds = try document.number("expires_in") {
+        if let seconds = body.expiresIn {
             guard Self.lifetimeSeconds.contains(seconds) else {
                 throw Refusal.invalid("expires_in", "expires_in must be from 1 to 604800 seconds")
             }
             expiry = now.seconds + Int64(seconds)
         }
         var options = DriveURLs.Options(.read, expirySeconds: expiry)
-        if let text = try document.text("network") {
+        if let text = body.network {
             guard let network = IPNetwork(text) else {
                 throw Refusal.invalid("network", "network must be an IP address or a CIDR range")
             }
             options.network = network
         }
-        options.isBoundToSession = try document.choice("bind_session") ?? true
+        options.isBoundToSession = body.bindSession ?? true
         return options
     }
 
     private static func files(
-        in document: JSONBody, _ request: FilesRequest
+        in body: Requests.DownloadURLs, _ request: FilesRequest
     ) async throws -> ([Wanted], BucketName) {
         var files: [Wanted] = []
-        for value in try document.list("files", limit: Self.maxFiles) ?? [] {
-            let member = JSONBody(value)
+        for entry in body.files {
             let file: FileReference
             let version: VersionID?
-            if let path = try member.text("path", limitBytes: 1 << 14) {
+            if let path = entry.path {
+                try RequestField.refuse(entry.id, "id", "together with path")
                 file = try FileReference(path: path, field: "path")
-                version = try member.text("version_id").map(VersionOperations.id)
+                version = try entry.versionID.map(VersionOperations.id)
             } else {
                 (file, version) = try await request.content(
-                    namedBy: member, in: files.first?.file.drive)
+                    id: RequestField.required(entry.id, "id"), version: entry.versionID,
+                    in: files.first?.file.drive)
             }
             files.append(
                 Wanted(
                     file: file, version: version,
-                    thumbnail: try member.text("thumbnail").map { name in
+                    thumbnail: try entry.thumbnail.map { name in
                         try ThumbnailOperations.size(named: name, field: "thumbnail")
                     }))
         }

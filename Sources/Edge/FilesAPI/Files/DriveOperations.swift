@@ -61,13 +61,11 @@ enum DriveOperations {
     }
 
     /// Sets a drive's quota.
-    static func change(_ request: FilesRequest) async throws {
+    static func change(_ request: FilesRequest, _ body: Requests.DriveChange) async throws {
         guard let drive = BucketName(request.captures[0]) else {
             throw Refusal(.notFound, code: "no-such-drive", "Invalid drive name")
         }
-        let document = try await request.document()
-        guard document.has("quota_bytes") else { throw Refusal.missing("quota_bytes") }
-        let quota = try document.number("quota_bytes")
+        let quota = try RequestField.required(body.quotaBytes, "quota_bytes")
         try await request.accounts.setQuota(quota, of: drive)
         await request.respond(.noContent)
     }

@@ -9,7 +9,6 @@ import Primitives
 /// Downloads many files, or byte ranges of them, in one request. The response has a line of JSON
 /// for each file, followed by its bytes.
 enum FetchOperations {
-    private static let maxFiles = 1_000
     /// The maximum number of ranges in a request. Each may cost a read from a store.
     private static let maxRanges = 4_096
     private static let documentLimitBytes = 512 << 10
@@ -19,10 +18,10 @@ enum FetchOperations {
     private static let bufferBytes = 4 << 20
 
     static func run(_ request: FilesRequest) async throws {
-        let document = try await request.document(
-            limitBytes: Self.documentLimitBytes, bufferBytes: Self.bufferBytes)
-        let (files, drive) = try await self.files(in: document, request)
-        try await request.checkRestoreGeneration(try document.text("restore_generation"), of: drive)
+        let body: Requests.Fetch = try await request.document(
+            maxBytes: Self.documentLimitBytes, bufferBytes: Self.bufferBytes)
+        let (files, drive) = try await self.files(in: body, request)
+        try await request.checkRestoreGeneration(body.restoreGeneration, of: drive)
         let fetch = FileFetch(
             files, in: drive, for: try request.subject, request.drives, on: request.exchange.loop)
         var large: ArraySlice<UInt8>?
@@ -52,20 +51,24 @@ enum FetchOperations {
     }
 
     private static func files(
-        in document: JSONBody, _ request: FilesRequest
+        in body: Requests.Fetch, _ request: FilesRequest
     ) async throws -> ([FileFetch.File], BucketName) {
         var files: [FileFetch.File] = []
         var drive: BucketName?
         var rangesLeft = Self.maxRanges
-        for value in try document.list("files", limit: Self.maxFiles) ?? [] {
-            let member = JSONBody(value)
-            let (file, version) = try await request.content(namedBy: member, in: drive)
+        for entry in body.files {
+            let (file, version) = try await request.content(
+                id: entry.id, version: entry.versionID, in: drive)
             guard file.drive == drive ?? file.drive else {
                 throw Refusal.invalid("id", "All files must be in the same drive")
             }
             drive = file.drive
-            let ranges = try member.list("ranges", limit: rangesLeft).map(self.ranges)
+            let ranges = try entry.ranges.map(self.ranges)
             rangesLeft -= ranges?.count ?? 0
+            guard rangesLeft >= 0 else {
+                throw Refusal.invalid(
+                    "ranges", "A request can have at most \(Self.maxRanges) ranges")
+            }
             files.append(
                 FileFetch.File(
                     ContentsQuery.File(file.path.start, version: version),
@@ -77,12 +80,11 @@ enum FetchOperations {
         return (files, drive)
     }
 
-    private static func ranges(_ values: [JSONValue]) throws -> [Range<UInt64>] {
+    private static func ranges(_ pairs: [[UInt64]]) throws -> [Range<UInt64>] {
         var ranges: [Range<UInt64>] = []
-        for value in values {
-            guard case .array(let pair) = value, pair.count == 2,
-                let offset = pair[0].integer(as: UInt64.self),
-                let length = pair[1].integer(as: UInt64.self), length <= UInt64.max - offset,
+        for pair in pairs {
+            guard pair.count == 2, case let (offset, length) = (pair[0], pair[1]),
+                length <= UInt64.max - offset,
                 offset >= ranges.last?.upperBound ?? 0
             else {
                 throw Refusal.invalid(

@@ -22,6 +22,9 @@ enum FileOperations {
             file = try FileReference(path: path, field: "path")
         }
         guard request.parameter("children") != nil else {
+            for name in ["cursor", "fields"] {
+                try RequestField.refuse(request.parameter(name), name, "without children")
+            }
             return try await self.respond(with: file, request)
         }
         // Include the first page of children with the folder.
@@ -33,6 +36,8 @@ enum FileOperations {
 
     static func get(_ request: FilesRequest) async throws {
         let file = try request.file
+        try await request.checkRestoreGeneration(
+            request.parameter("restore_generation"), of: file.drive)
         if request.matchedUpload == nil {
             do { return try await self.respond(with: file, request) } catch {
                 guard Refusal(of: error).status == .notFound else { throw error }
@@ -114,35 +119,33 @@ enum FileOperations {
             files: children, nextCursor: next, change: String(page.folder.item.change.rawValue))
     }
 
-    static func createFolder(_ request: FilesRequest) async throws {
-        let document = try await request.document()
-        let target = try FileReference(target: document)
+    static func createFolder(_ request: FilesRequest, _ body: Requests.NewFolder) async throws {
+        let target = try FileReference(target: body)
         let folder = try await request.perform(as: .editor, on: target) {
             try await request.drive(target.drive).createFolder(
-                target.path, createsParents: try document.flag("parents"))
+                target.path, createsParents: body.parents == true)
         }
         await self.respond(.created, folder, in: target.drive, request)
     }
 
     /// Renames or moves an item.
-    static func move(_ request: FilesRequest) async throws {
+    static func move(_ request: FilesRequest, _ body: Requests.MoveOrCopy) async throws {
         let source = try request.file
-        let document = try await request.document()
         let item = try await request.findPresent(source).item
         let target: FileReference
-        if try document.text("path") == nil, try document.text("parent_id") == nil {
-            let name = try ItemName(try document.requiredText("name"), field: "name")
+        if body.path == nil, body.parentID == nil {
+            let name = try ItemName(RequestField.required(body.name, "name"), field: "name")
             target = FileReference(source.drive, ItemPath(from: .none, [name]))
         } else {
-            target = try FileReference(target: document, defaultName: item.name)
+            target = try FileReference(target: body, defaultName: item.name)
         }
         guard target.drive == source.drive else {
-            return try await self.move(source, item, to: target, document, request)
+            return try await self.move(source, item, to: target, body, request)
         }
         let moved = try await request.perform(as: .editor, on: source, target) {
             try await request.drive(source.drive).move(
-                source.path, to: target.path, createsParents: try document.flag("parents"),
-                replaces: try document.flag("replace"), precondition: try request.precondition())
+                source.path, to: target.path, createsParents: body.parents == true,
+                replaces: body.replace == true, precondition: try request.precondition())
         }
         await self.respond(.ok, moved, in: source.drive, request)
     }
@@ -150,7 +153,7 @@ enum FileOperations {
     /// Moves an item to another drive by copying it, then moving the source to the trash.
     private static func move(
         _ source: FileReference, _ item: Item, to target: FileReference,
-        _ document: JSONBody, _ request: FilesRequest
+        _ body: Requests.MoveOrCopy, _ request: FilesRequest
     ) async throws {
         // Without this check, a user who can't remove the source would end up with a copy.
         let folder = FileReference(source.drive, ItemPath(from: item.folder))
@@ -161,12 +164,12 @@ enum FileOperations {
             } catch DriveRefusal.noSuchItem { throw DriveRefusal.forbidden }
         }
         guard try request.precondition().holds(for: item) else { throw DriveRefusal.changed }
-        if JobOperations.isWanted(request), !(try document.flag("replace")) {
+        if JobOperations.isWanted(request), body.replace != true {
             let located = try await request.findPresent(source)
             return try await JobOperations.start(
-                located, in: source.drive, to: target, isMove: true, document, request)
+                located, in: source.drive, to: target, isMove: true, body, request)
         }
-        let wanted = try self.copy(source, to: target, document, replacing: .none, request)
+        let wanted = try self.copy(source, to: target, body, replacing: .none, request)
         let moved: LocatedItem
         do {
             moved = try await request.drives.move(wanted, on: request.exchange.loop)
@@ -182,17 +185,20 @@ enum FileOperations {
     }
 
     /// Copies a file, or a folder recursively, within a drive or to another one.
-    static func copy(_ request: FilesRequest) async throws {
+    static func copy(_ request: FilesRequest, _ body: Requests.MoveOrCopy) async throws {
         let source = try request.file
-        let document = try await request.document()
-        let target = try FileReference(target: document)
-        if JobOperations.isWanted(request), !(try document.flag("replace")) {
+        let target = try FileReference(target: body)
+        let precondition = try request.precondition()
+        guard body.replace == true || [.none, .absent].contains(precondition) else {
+            throw Refusal.invalid("If-Match", "If-Match applies to the replaced file. Set replace")
+        }
+        if JobOperations.isWanted(request), body.replace != true {
             let item = try await request.findPresent(source)
             return try await JobOperations.start(
-                item, in: source.drive, to: target, isMove: false, document, request)
+                item, in: source.drive, to: target, isMove: false, body, request)
         }
         let wanted = try self.copy(
-            source, to: target, document, replacing: try request.precondition(), request)
+            source, to: target, body, replacing: precondition, request)
         let copy = try await request.perform(as: .editor, on: target) {
             do {
                 return try await request.drives.copy(wanted, on: request.exchange.loop)
@@ -205,14 +211,14 @@ enum FileOperations {
 
     /// - Parameter replaced: The precondition on a file that the copy replaces.
     private static func copy(
-        _ source: FileReference, to target: FileReference, _ document: JSONBody,
+        _ source: FileReference, to target: FileReference, _ body: Requests.MoveOrCopy,
         replacing replaced: ItemPrecondition, _ request: FilesRequest
     ) throws -> DriveAccess.Copy {
         var copy = DriveAccess.Copy(
             source.path, in: source.drive, to: target.path, in: target.drive,
             by: try request.subject)
-        copy.createsParents = try document.flag("parents")
-        copy.precondition = try document.flag("replace") ? replaced : .absent
+        copy.createsParents = body.parents == true
+        copy.precondition = body.replace == true ? replaced : .absent
         return copy
     }
 

@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import Compression
 import Gateway
@@ -14,7 +15,8 @@ import Primitives
     var start: DriveItem { DriveItem(self.path.start, in: self.drive) }
 
     /// - Parameter field: The parameter or member that the ID came from, for error messages.
-    init(id: String, field: String) throws {
+    init(id: String?, field: String) throws {
+        let id = try RequestField.required(id, field)
         guard let item = DriveItem(id: id) else {
             guard FilesRequest.fingerprint(id) == nil else {
                 throw Refusal.invalid(
@@ -46,13 +48,15 @@ import Primitives
     /// Reads a destination from a body's `path`, or its `parent_id` and `name`.
     ///
     /// - Parameter defaultName: The name to use if the body gives only a folder.
-    init(target document: JSONBody, defaultName: ItemName? = nil) throws {
-        if let path = try document.text("path", limitBytes: 1 << 14) {
+    init(target body: some DestinationRequest, defaultName: ItemName? = nil) throws {
+        if let path = body.path {
+            try RequestField.refuse(body.parentID, "parent_id", "together with path")
+            try RequestField.refuse(body.name, "name", "together with path")
             try self.init(path: path, field: "path")
             return
         }
-        let folder = try document.file("parent_id")
-        let given = try document.text("name").map { try ItemName($0, field: "name") }
+        let folder = try Self(id: body.parentID, field: "parent_id")
+        let given = try body.name.map { try ItemName($0, field: "name") }
         guard let name = given ?? defaultName else {
             throw Refusal.invalid("name", ItemName.error(in: ""))
         }
@@ -60,8 +64,11 @@ import Primitives
     }
 
     /// Reads a destination that may also be an existing file, whose ID is in `field`.
-    init(target document: JSONBody, orID field: String) throws {
-        self = try document.text(field) == nil ? Self(target: document) : document.file(field)
+    init(target body: some DestinationRequest, orID id: String?, field: String) throws {
+        if body.path ?? body.parentID ?? body.name != nil {
+            try RequestField.refuse(id, field, "together with path, parent_id or name")
+        }
+        self = try id == nil ? Self(target: body) : Self(id: id, field: field)
     }
 }
 

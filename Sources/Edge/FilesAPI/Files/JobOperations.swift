@@ -23,13 +23,12 @@ enum JobOperations {
 
     static func start(
         _ source: LocatedItem, in drive: BucketName, to target: FileReference, isMove: Bool,
-        _ document: JSONBody, _ request: FilesRequest
+        _ body: Requests.MoveOrCopy, _ request: FilesRequest
     ) async throws {
         let jobs = try self.jobs(request)
-        let createsParents = try document.flag("parents")
         let job = try await jobs.start(
             source, in: drive, to: target.path, in: target.drive, isMove: isMove,
-            createsParents: createsParents)
+            createsParents: body.parents == true)
         await self.respond(started: job, request)
     }
 

@@ -72,15 +72,14 @@ enum PhotoOperations {
     }
 
     /// Stores the choice. Access is checked whenever it is used.
-    static func setFolders(_ request: FilesRequest) async throws {
-        let document = try await request.document(allowing: ["included", "excluded"])
-        func items(_ name: String) throws -> [DriveItem] {
-            try (document.list(name, limit: PhotoFolders.maxCount) ?? []).map {
-                let folder = try FileReference(id: $0.text ?? "", field: name)
-                return folder.start
-            }
-        }
-        let folders = try PhotoFolders(included: items("included"), excluded: items("excluded"))
+    static func setFolders(_ request: FilesRequest, _ body: Requests.PhotoFolders) async throws {
+        let folders = try PhotoFolders(
+            included: (body.included ?? []).map {
+                try FileReference(id: $0, field: "included").start
+            },
+            excluded: (body.excluded ?? []).map {
+                try FileReference(id: $0, field: "excluded").start
+            })
         try await UserFavorites(try request.userDrives).set(folders)
         await request.respond(.noContent)
     }

@@ -56,9 +56,8 @@ enum RewindOperations {
         await request.respond(.ok, document)
     }
 
-    static func start(_ request: FilesRequest) async throws {
-        let time = try await request.document().text("to")
-        let preview = try await self.preview(to: time, request)
+    static func start(_ request: FilesRequest, _ body: Requests.Rewind) async throws {
+        let preview = try await self.preview(to: body.to, request)
         let (jobs, drive) = (try JobOperations.jobs(request), try request.file.drive)
         let job = try await jobs.start(preview, in: drive)
         await JobOperations.respond(started: job, request)

@@ -87,10 +87,8 @@ enum SearchOperations {
     }
 
     private static func time(_ name: String, of request: FilesRequest) throws -> Timestamp? {
-        guard let text = request.parameter(name) else { return nil }
-        guard let nanoseconds = ISOTime.nanoseconds(of: text) else {
-            throw Refusal.invalid(name, "\(name) must be a time such as 2026-12-24T18:00:00Z")
+        try RequestField.time(request.parameter(name), name).map {
+            Timestamp(milliseconds: $0 / 1_000_000)
         }
-        return Timestamp(milliseconds: nanoseconds / 1_000_000)
     }
 }

@@ -20,6 +20,9 @@ enum SumOperations {
         let offset = try self.blocks("offset", in: 0...Int.max / Self.blockBytes / 2, request)
         let length = try self.blocks("length", in: 1...FileBlocks.maxReadBlocks, request)
         let pieceBytes = try self.pieceBytes(request)
+        if pieceBytes == nil {
+            try RequestField.refuse(request.parameter("length"), "length", "without piece_size")
+        }
         let found = try await request.find(file, version: version, withBytes: true)
         guard found.located.isPresent else { throw DriveRefusal.noSuchItem }
         guard let object = found.object else { throw DriveRefusal.wrongKind }

@@ -38,18 +38,13 @@ enum TrashOperations {
 
     /// Restores an item to its former folder, or to the nearest remaining ancestor. The body may
     /// give a new name.
-    static func restore(_ request: FilesRequest) async throws {
+    static func restore(_ request: FilesRequest, _ body: Requests.Restore) async throws {
         let file = try request.file
         let found = try await request.find(file)
         guard !found.located.isPresent else {
             throw Refusal(.conflict, code: "not-deleted", "The file is not in the trash")
         }
-        var name = found.item.name
-        if request.exchange.head.contentLength != 0,
-            let text = try await request.document().text("name")
-        {
-            name = try ItemName(text, field: "name")
-        }
+        let name = try body.name.map { try ItemName($0, field: "name") } ?? found.item.name
         let restored = try await request.perform(as: .editor, on: file) {
             try await request.drive(file.drive).restore(found.located, as: name)
         }

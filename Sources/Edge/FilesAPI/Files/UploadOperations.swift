@@ -13,7 +13,7 @@ import Signing
 /// Resumable uploads, whose chunks a client may send to any edge, in parallel and in any order.
 enum UploadOperations {
     /// Enough for `FileBlocks.maxBlocks` hashes in Base64, and the other members.
-    private static let documentLimitBytes = 3 << 20
+    static let maxBodyBytes = 3 << 20
     /// The shortest range of a chunk except its last, and the largest chunk that may have ranges.
     private static let rangeBytes = 16 << 10...32 << 20
     /// The memory for one chunk of a response, with its URL and its JSON.
@@ -23,10 +23,9 @@ enum UploadOperations {
 
     // MARK: Starting
 
-    static func create(_ request: FilesRequest) async throws {
-        let document = try await request.document(limitBytes: Self.documentLimitBytes)
-        var wanted = try UploadRequest(document, request)
-        wanted.plan.details.fingerprint = try await request.declaredFingerprint(in: document)
+    static func create(_ request: FilesRequest, _ body: Requests.NewUpload) async throws {
+        var wanted = try UploadRequest(body, request)
+        wanted.plan.details.fingerprint = try await request.declaredFingerprint(body.fingerprint)
         let (target, subject) = (wanted.target, try request.subject)
         try await request.checkRestoreGeneration(wanted.restoreGeneration, of: target.drive)
         let (uploads, loop) = (request.uploads, request.exchange.loop)
@@ -49,8 +48,7 @@ enum UploadOperations {
     /// Returns the file size that a client declares in `size`.
     ///
     /// - Parameter field: The member's name in error messages.
-    static func size(_ document: JSONBody, field: String) throws -> UInt64 {
-        guard let size = try document.number("size") else { throw Refusal.missing(field) }
+    static func size(_ size: UInt64, field: String) throws -> UInt64 {
         guard size <= FileUploads.maxBytes else {
             throw Refusal.invalid(field, "A file can have at most \(FileUploads.maxBytes) bytes")
         }
@@ -170,7 +168,6 @@ enum UploadOperations {
         guard let number = Int(request.captures[1]).flatMap({ PartNumber($0) }) else {
             throw Refusal.invalid("chunk", "The chunk number must be from 1 to 10,000")
         }
-        _ = try request.precondition()
         let upload = try await self.upload(name, request)
         guard let chunkBytes = upload.plan.size(of: number) else {
             throw Refusal.invalid("chunk", "The upload has no chunk \(number)")
@@ -248,7 +245,7 @@ enum UploadOperations {
 
     /// Completes an upload whose chunks have all arrived. This is needed only if its folder was
     /// deleted, or the file that it replaces has changed.
-    static func complete(_ request: FilesRequest) async throws {
+    static func complete(_ request: FilesRequest, _ body: Requests.UploadCompletion) async throws {
         let (name, subject) = (try self.name(request), try request.subject)
         let upload = try await self.upload(name, request)
         guard upload.isComplete else {
@@ -258,15 +255,12 @@ enum UploadOperations {
                 "\(missing) of \(upload.plan.chunkCount) chunks are missing")
         }
         var path: ItemPath?
-        if request.exchange.head.contentLength != 0 {
-            let document = try await request.document()
-            if document.has("path") || document.has("parent_id") {
-                let target = try FileReference(target: document, defaultName: upload.name)
-                guard target.drive == name.bucket else {
-                    throw Refusal.invalid("path", "The upload belongs to the drive \(name.bucket)")
-                }
-                path = target.path
+        if body.path ?? body.parentID ?? body.name != nil {
+            let target = try FileReference(target: body, defaultName: upload.name)
+            guard target.drive == name.bucket else {
+                throw Refusal.invalid("path", "The upload belongs to the drive \(name.bucket)")
             }
+            path = target.path
         }
         let file = try await request.uploads.complete(
             upload, name, to: path, by: subject, on: request.exchange.loop,

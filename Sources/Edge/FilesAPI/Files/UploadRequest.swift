@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import Cryptography
 import DriveAccess
@@ -19,28 +20,28 @@ struct UploadRequest {
     let includesURLs: Bool
 
     /// - Throws: 400 if a member is invalid.
-    init(_ document: JSONBody, _ request: FilesRequest) throws {
-        self.target = try FileReference(target: document, orID: "file_id")
-        self.chunkHashes = try Self.chunkHashes(in: document)
-        var plan = try Self.plan(document, chunkCount: self.chunkHashes?.count)
-        plan.precondition = try Self.precondition(document, request)
-        self.blockHashes = try Self.blockHashes(in: document, sizeBytes: plan.sizeBytes)
+    init(_ body: Requests.NewUpload, _ request: FilesRequest) throws {
+        self.target = try FileReference(target: body, orID: body.fileID, field: "file_id")
+        self.chunkHashes = try Self.chunkHashes(in: body)
+        var plan = try Self.plan(body, chunkCount: self.chunkHashes?.count)
+        plan.precondition = try Self.precondition(body, request)
+        self.blockHashes = try Self.blockHashes(in: body, sizeBytes: plan.sizeBytes)
         plan.details.contentHash =
-            try Self.contentHash(in: document)
+            try Self.contentHash(in: body)
             ?? self.blockHashes.map { SHA256.hash($0.flatMap { $0 }) }
         plan.fingerprint =
             plan.details.contentHash ?? self.chunkHashes.map { SHA256.hash($0.flatMap { $0 }) }
         plan.namesChunks = self.chunkHashes != nil
         self.plan = plan
-        self.base = try Self.base(in: document, drive: self.target.drive)
-        self.restoreGeneration = try document.text("restore_generation")
-        self.createsParents = try document.flag("parents")
-        self.includesURLs = try document.choice("signed_urls") ?? true
+        self.base = try Self.base(in: body, drive: self.target.drive)
+        self.restoreGeneration = body.restoreGeneration
+        self.createsParents = body.parents == true
+        self.includesURLs = body.signedURLs ?? true
     }
 
-    private static func chunkHashes(in document: JSONBody) throws -> [[UInt8]]? {
-        try document.list("chunks", limit: Int(CatalogLimits.partsPerUpload))?.map { value in
-            guard let hash = value.text.flatMap({ Hex.decode($0) }), hash.count == 32 else {
+    private static func chunkHashes(in body: Requests.NewUpload) throws -> [[UInt8]]? {
+        try body.chunks?.map { value in
+            guard let hash = Hex.decode(value), hash.count == 32 else {
                 throw Refusal.invalid(
                     "chunks", "chunks must be the SHA-256 of each chunk, in hexadecimal")
             }
@@ -48,16 +49,16 @@ struct UploadRequest {
         }
     }
 
-    private static func plan(_ document: JSONBody, chunkCount: Int?) throws -> FileUpload.Plan {
-        let size = try UploadOperations.size(document, field: "size")
-        let chunkBytes =
-            try document.number("chunk_size") ?? FileUploads.chunkBytes(for: size)
+    private static func plan(_ body: Requests.NewUpload, chunkCount: Int?) throws -> FileUpload.Plan
+    {
+        let size = try UploadOperations.size(body.size, field: "size")
+        let chunkBytes = body.chunkSize ?? FileUploads.chunkBytes(for: size)
         guard (FileUploads.minChunkBytes...FileUploads.maxBytes).contains(chunkBytes) else {
             throw Refusal.invalid(
                 "chunk_size", "chunk_size must be from 256 KiB to \(FileUploads.maxBytes) bytes")
         }
         // Verifying a content hash means reading every block that spans chunks.
-        let hasContentHash = document.has("content_hash") || document.has("blocks")
+        let hasContentHash = body.contentHash != nil || body.blocks != nil
         guard
             !hasContentHash || chunkBytes.isMultiple(of: CatalogLimits.blockBytes)
                 || size <= UInt64(SpanningBlocks.maxCount) * CatalogLimits.blockBytes
@@ -74,20 +75,20 @@ struct UploadRequest {
         guard chunkCount ?? plan.chunkCount == plan.chunkCount else {
             throw Refusal.invalid("chunks", "A file of this size has \(plan.chunkCount) chunks")
         }
-        plan.attributes.contentType = try document.mediaType("mime_type")
-        plan.details.isExecutable = try document.choice("executable")
-        plan.details.isOwnerOnly = try document.choice("owner_only")
-        plan.details.modifiedNanoseconds = try document.time("modified_at")
-        plan.keepsBoth = try document.flag("keep_both")
+        plan.attributes.contentType = try RequestField.mediaType(body.mimeType, "mime_type")
+        plan.details.isExecutable = body.executable
+        plan.details.isOwnerOnly = body.ownerOnly
+        plan.details.modifiedNanoseconds = try RequestField.time(body.modifiedAt, "modified_at")
+        plan.keepsBoth = body.keepBoth == true
         return plan
     }
 
     private static func precondition(
-        _ document: JSONBody, _ request: FilesRequest
+        _ body: Requests.NewUpload, _ request: FilesRequest
     ) throws -> ItemPrecondition {
         var conditions = [try request.precondition()].filter { $0 != .none }
-        if try document.flag("if_absent") { conditions.append(.absent) }
-        if let version = try document.text("if_version") {
+        if body.ifAbsent == true { conditions.append(.absent) }
+        if let version = body.ifVersion {
             conditions.append(.version(try VersionOperations.id(version)))
         }
         guard conditions.count <= 1 else {
@@ -96,16 +97,18 @@ struct UploadRequest {
         return conditions.first ?? .none
     }
 
-    private static func contentHash(in document: JSONBody) throws -> [UInt8]? {
-        guard let text = try document.text("content_hash") else { return nil }
+    private static func contentHash(in body: Requests.NewUpload) throws -> [UInt8]? {
+        guard let text = body.contentHash else { return nil }
         guard let hash = Hex.decode(text), hash.count == 32 else {
             throw Refusal.invalid("content_hash", "content_hash must be a SHA-256 in hexadecimal")
         }
         return hash
     }
 
-    private static func blockHashes(in document: JSONBody, sizeBytes: UInt64) throws -> [[UInt8]]? {
-        guard let text = try document.text("blocks", limitBytes: .max) else { return nil }
+    private static func blockHashes(in body: Requests.NewUpload, sizeBytes: UInt64) throws
+        -> [[UInt8]]?
+    {
+        guard let text = body.blocks else { return nil }
         let count = Int((sizeBytes + CatalogLimits.blockBytes - 1) / CatalogLimits.blockBytes)
         guard count <= FileBlocks.maxBlocks, let bytes = Base64.decode(text),
             bytes.count == 32 * count
@@ -118,13 +121,15 @@ struct UploadRequest {
         return bytes.batches(of: 32)
     }
 
-    private static func base(in document: JSONBody, drive: BucketName) throws -> FileUpload.Base? {
-        guard let base = try document.document("base") else { return nil }
-        let file = try FileReference(id: try base.requiredText("file_id"), field: "base")
+    private static func base(in body: Requests.NewUpload, drive: BucketName) throws -> FileUpload
+        .Base?
+    {
+        guard let base = body.base else { return nil }
+        let file = try FileReference(id: base.fileID, field: "base")
         guard file.drive == drive else {
             throw Refusal.invalid("base", "The base must be in the same drive as the upload")
         }
-        let version = try VersionOperations.id(try base.requiredText("version_id"))
+        let version = try VersionOperations.id(base.versionID)
         return FileUpload.Base(file.path.start, version: version)
     }
 }

@@ -10,6 +10,8 @@ import Primitives
 enum VersionOperations {
     static func list(_ request: FilesRequest) async throws {
         let file = try request.file
+        try await request.checkRestoreGeneration(
+            request.parameter("restore_generation"), of: file.drive)
         let versions = try await request.drive(file.drive).versions(of: file.path)
         await request.respond(.ok, DocumentList(versions.map(Self.describe)))
     }

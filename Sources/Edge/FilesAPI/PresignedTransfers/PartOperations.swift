@@ -11,8 +11,7 @@ import Primitives
 /// The presigned API's multipart uploads, whose part sizes only the client knows. They are
 /// open-ended `FileUpload`s, labeled with the name of their file.
 enum PartOperations {
-    private static func file(_ document: JSONBody) throws -> (name: String, path: ItemPath) {
-        let name = try document.requiredText("fileName")
+    private static func file(_ name: String) throws -> (name: String, path: ItemPath) {
         guard let key = ObjectKey(name), let path = ItemPath(key: key), !name.hasByteSuffix("/")
         else {
             throw Refusal.invalid("fileName", "fileName must be the path of a file")
@@ -20,16 +19,16 @@ enum PartOperations {
         return (name, path)
     }
 
-    private static func id(_ document: JSONBody) throws -> UploadID {
-        guard let id = UInt128(try document.requiredText("uploadId"), radix: 16) else {
+    private static func id(_ text: String) throws -> UploadID {
+        guard let id = UInt128(text, radix: 16) else {
             throw DriveRefusal.noSuchUpload
         }
         return UploadID(rawValue: id)
     }
 
     /// `POST /api/initiate-upload {fileName}`.
-    static func begin(_ request: FilesRequest) async throws {
-        let (user, file) = (try request.user, try self.file(try await request.document()))
+    static func begin(_ request: FilesRequest, _ body: Requests.NewMultipartUpload) async throws {
+        let (user, file) = (try request.user, try self.file(body.fileName))
         // An upload that is opened on the file that it replaces may use that file's quota.
         let query = ItemQuery(file.path, in: user.drive, for: try request.subject)
         let old = try await request.drives.objects.metadata.query(query, deadline: request.deadline)
@@ -42,12 +41,11 @@ enum PartOperations {
     }
 
     /// `POST /api/get-presigned-url {fileName, uploadId, partNumber}`.
-    static func sign(_ request: FilesRequest) async throws {
-        let document = try await request.document()
-        let (file, id) = (try self.file(document), try self.id(document))
-        guard let number = try document.number("partNumber"),
-            let part = PartNumber(Int(clamping: number))
-        else { throw Refusal.invalid("partNumber", "partNumber must be from 1 to 10,000") }
+    static func sign(_ request: FilesRequest, _ body: Requests.PartURL) async throws {
+        let (file, id) = (try self.file(body.fileName), try self.id(body.uploadId))
+        guard let part = PartNumber(Int(clamping: body.partNumber)) else {
+            throw Refusal.invalid("partNumber", "partNumber must be from 1 to 10,000")
+        }
         let name = String(repairing: PercentCoding.encode(Array(file.name.utf8)))
         // The name needn't be signed, since the upload accepts only its own.
         let target = try await request.sign(
@@ -72,11 +70,12 @@ enum PartOperations {
     }
 
     /// `POST /api/complete-upload {fileName, uploadId, parts: [{PartNumber, ETag}]}`.
-    static func complete(_ request: FilesRequest) async throws {
+    static func complete(_ request: FilesRequest, _ body: Requests.MultipartCompletion) async throws
+    {
         let user = try request.user
-        let document = try await request.document(limitBytes: 1 << 20)
-        let (file, id) = (try self.file(document), try self.id(document))
-        let wanted = try self.parts(document)
+        let (file, id) = (try self.file(body.fileName), try self.id(body.uploadId))
+        let wanted = try self.parts(body.parts)
+        let precondition = try request.precondition()
         let (uploads, name) = (request.uploads, UploadName(bucket: user.drive, id: id))
         if var parts = try await uploads.parts(of: name, deadline: request.deadline) {
             _ = try await uploads.upload(
@@ -85,6 +84,7 @@ enum PartOperations {
             parts.keep(only: wanted.map(\.number))
             var target = DriveAccess.Upload(to: file.path, in: user.drive, by: try request.subject)
             target.createsParents = true
+            target.precondition = precondition
             _ = try await uploads.complete(parts, as: target, on: request.exchange.loop)
         }
         // The recorded result also answers a client that repeats the call.
@@ -101,14 +101,12 @@ enum PartOperations {
         let etag: String
     }
 
-    private static func parts(_ document: JSONBody) throws -> [Part] {
-        let limit = Int(CatalogLimits.partsPerUpload)
-        var parts = try (document.documents("parts", limit: limit) ?? []).map { part in
-            guard let number = PartNumber(Int(clamping: try part.number("PartNumber") ?? 0)) else {
+    private static func parts(_ listed: [Requests.MultipartCompletion.Part]) throws -> [Part] {
+        var parts = try listed.map { part in
+            guard let number = PartNumber(Int(clamping: part.number)) else {
                 throw Refusal.invalid("parts", "PartNumber must be from 1 to 10,000")
             }
-            let quoted = try part.requiredText("ETag", limitBytes: 128)
-            let etag = String(repairing: quoted.utf8.filter { $0 != UInt8(ascii: "\"") })
+            let etag = String(repairing: part.etag.utf8.filter { $0 != UInt8(ascii: "\"") })
             return Part(number: number, etag: etag)
         }
         guard !parts.isEmpty else { throw Refusal.missing("parts") }

@@ -19,7 +19,7 @@ enum PresignedOperations {
 
     // MARK: Storing
 
-    static let documentLimitBytes = 2 << 20
+    static let maxBodyBytes = 2 << 20
 
     /// Starts or resumes an upload, and responds with the URLs of its missing chunks.
     ///
@@ -28,6 +28,8 @@ enum PresignedOperations {
         _ plan: FileUpload.Plan, named path: String, hashes: [[UInt8]]?, _ request: FilesRequest
     ) async throws {
         let target = try self.place(path, request)
+        var plan = plan
+        plan.precondition = try request.precondition()
         let upload = try await request.uploads.open(
             plan, chunkHashes: hashes, to: target.path, in: target.drive, by: request.subject,
             createsParents: true, on: request.exchange.loop
@@ -63,24 +65,23 @@ enum PresignedOperations {
     }
 
     /// `POST /files/upload {metadata: {name, size, type, fingerprint}}`.
-    static func beginUpload(_ request: FilesRequest) async throws {
-        guard let metadata = try await request.document().document("metadata") else {
-            throw Refusal.missing("metadata")
-        }
-        let size = try UploadOperations.size(metadata, field: "metadata.size")
+    static func beginUpload(_ request: FilesRequest, _ body: Requests.PresignedUpload) async throws
+    {
+        let metadata = body.metadata
+        let size = try UploadOperations.size(metadata.size, field: "metadata.size")
         var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: FileUploads.chunkBytes(for: size))
-        let name = try metadata.requiredText("name")
-        plan.attributes.contentType = try metadata.mediaType("type")
-        plan.details.fingerprint = try await request.declaredFingerprint(in: metadata)
-        try await self.open(plan, named: name, hashes: nil, request)
+        plan.attributes.contentType = try RequestField.mediaType(metadata.type, "type")
+        plan.details.fingerprint = try await request.declaredFingerprint(metadata.fingerprint)
+        try await self.open(plan, named: metadata.name, hashes: nil, request)
     }
 
     /// `POST /files/presigned-url {name, size, mimeType, fingerprint, chunks: [{id, size}]}`, where
     /// an ID is the chunk's SHA-256. Repeating the call returns the same unfinished upload.
-    static func beginUploadByHashes(_ request: FilesRequest) async throws {
-        let document = try await request.document(limitBytes: self.documentLimitBytes)
-        let size = try UploadOperations.size(document, field: "size")
-        var declared = try self.chunks(in: document)
+    static func beginUploadByHashes(_ request: FilesRequest, _ body: Requests.ChunkedUpload)
+        async throws
+    {
+        let size = try UploadOperations.size(body.size, field: "size")
+        var declared = try self.chunks(body.chunks ?? [])
         let hashes = declared.map(\.hash)
         // Cutting an empty file yields no chunks, but an upload has at least one.
         if size == 0, declared.isEmpty { declared = [(SHA256.hash([UInt8]()), 0)] }
@@ -104,31 +105,29 @@ enum PresignedOperations {
         plan.fingerprint = SHA256.hash(declared.flatMap(\.hash))
         // If the chunks are blocks, this is the hash by which the drive finds content that it has.
         if first.size == CatalogLimits.blockBytes { plan.details.contentHash = plan.fingerprint }
-        let name = try document.requiredText("name")
-        plan.attributes.contentType = try document.mediaType("mimeType")
-        plan.details.fingerprint = try await request.declaredFingerprint(in: document)
-        try await self.open(plan, named: name, hashes: hashes, request)
+        plan.attributes.contentType = try RequestField.mediaType(body.mimeType, "mimeType")
+        plan.details.fingerprint = try await request.declaredFingerprint(body.fingerprint)
+        try await self.open(plan, named: body.name, hashes: hashes, request)
     }
 
-    private static func chunks(in document: JSONBody) throws -> [(hash: [UInt8], size: UInt64)] {
-        let limit = Int(CatalogLimits.partsPerUpload)
-        return try (document.documents("chunks", limit: limit) ?? []).map { chunk in
-            guard let hash = Hex.decode(try chunk.requiredText("id")), hash.count == 32,
-                let size = try chunk.number("size")
-            else {
-                throw Refusal.invalid(
-                    "chunks", "Each chunk needs its SHA-256 in hexadecimal as id, and its size")
-            }
-            return (hash, size)
+    private static func chunks(
+        _ chunks: [Requests.ChunkedUpload.Chunk]
+    ) throws -> [(hash: [UInt8], size: UInt64)] {
+        try chunks.map { (try self.hash(ofChunk: $0.id), $0.size) }
+    }
+
+    private static func hash(ofChunk id: String) throws -> [UInt8] {
+        guard let hash = Hex.decode(id), hash.count == 32 else {
+            throw Refusal.invalid("chunks", "Each chunk needs its SHA-256 in hexadecimal as id")
         }
+        return hash
     }
 
     /// `PATCH /files/{id}/chunks {chunks: [{id, status}]}` verifies that the chunks which are
     /// reported as uploaded are stored. Programs call it after each chunk, so it lists none.
-    static func checkChunks(_ request: FilesRequest) async throws {
+    static func checkChunks(_ request: FilesRequest, _ body: Requests.ChunkReport) async throws {
         let file = try request.file
-        let reported = try self.uploadedHashes(
-            in: try await request.document(limitBytes: self.documentLimitBytes))
+        let reported = try self.uploadedHashes(in: body)
         if let found = try await UploadOperations.unfinishedUpload(of: file, request),
             let hashes = try await request.uploads.hashes(
                 of: UploadName(bucket: file.drive, id: found.upload.id), deadline: request.deadline)
@@ -177,43 +176,54 @@ enum PresignedOperations {
     private static let chunkStatuses = ["not-uploaded", "uploading", "uploaded"]
 
     /// Returns the IDs of the chunks with the status `uploaded`, which are SHA-256s.
-    private static func uploadedHashes(in document: JSONBody) throws -> [[UInt8]] {
-        let limit = Int(CatalogLimits.partsPerUpload)
-        guard let values = try document.list("chunks", limit: limit), !values.isEmpty else {
-            throw Refusal.invalid("chunks", "chunks is missing, or empty")
-        }
-        return try values.compactMap { value -> [UInt8]? in
-            guard let hash = value["id"]?.text.flatMap({ Hex.decode($0) }), hash.count == 32 else {
-                throw Refusal.invalid("chunks", "Each chunk needs its SHA-256 in hexadecimal as id")
-            }
-            guard let status = value["status"]?.text, self.chunkStatuses.contains(status) else {
+    private static func uploadedHashes(in body: Requests.ChunkReport) throws -> [[UInt8]] {
+        guard !body.chunks.isEmpty else { throw Refusal.invalid("chunks", "chunks is empty") }
+        return try body.chunks.compactMap { chunk -> [UInt8]? in
+            let hash = try self.hash(ofChunk: chunk.id)
+            guard self.chunkStatuses.contains(chunk.status) else {
                 throw Refusal.invalid(
                     "chunks",
                     "Each chunk needs a status: \(self.chunkStatuses.joined(separator: ", "))")
             }
-            return status == "uploaded" ? hash : nil
+            return chunk.status == "uploaded" ? hash : nil
         }
     }
 
     /// `POST /files` with a small file, as the body or in a form. The name comes from the query, a
     /// form field before the file, or the `filename` parameter.
     static func store(_ request: FilesRequest) async throws {
+        let head = request.exchange.head
+        try RequestField.refuse(head.headers.text("content-range"), "Content-Range", "here")
         let body: any BodySource
+        var declared = DeclaredBody()
         var names = [request.parameter("name")]
         if let form = FormFiles(request.exchange) {
             let given = try await form.nextFile()
             guard let given else { throw Refusal.invalid("file", "The form has no file") }
+            let known = ["name", "auth_token"] + Requests.descriptiveNames.map { $0.lowercased() }
+            if let name = form.fields.keys.filter({ !known.contains($0) }).min() {
+                throw Refusal.invalid(.unknown(name, "field", known: ["name"]))
+            }
             names += [form.fields["name"], given]
             body = form
         } else {
-            let disposition = request.exchange.head.headers.text("content-disposition")
+            let disposition = head.headers.text("content-disposition")
             names.append(disposition.flatMap { HeaderParameters($0)["filename"] })
-            body = ExchangeBody(request.exchange)
+            (body, declared) = (ExchangeBody(request.exchange), try PutOptions(head).declared)
         }
-        let name = names.compactMap(\.self).first { !$0.isEmpty } ?? self.generatedName(request)
-        let target = try self.place(name, request)
+        let name = names.compactMap(\.self).first { !$0.isEmpty }
+        // JSON without a name most likely describes a file, and its sender expects a URL.
+        guard name != nil || !head.isJSON else {
+            throw Refusal.invalid(
+                "name",
+                "The body of this call is the file itself. To describe a file and get URLs for it, "
+                    + "use POST /files/presigned-url. To store this JSON, add ?name=NAME.json")
+        }
+        let target = try self.place(name ?? self.generatedName(request), request)
         var upload = DriveAccess.Upload(to: target.path, in: target.drive, by: try request.subject)
         upload.createsParents = true
+        upload.declared = declared
+        upload.precondition = try request.precondition()
         let item = try await request.store(body, upload).item
         let response: JSONValue = [
             "file_id": .text(FileDocument.id(item.number, in: target.drive)),
@@ -275,7 +285,7 @@ enum PresignedOperations {
 
     static func delete(_ request: FilesRequest) async throws {
         let file = try request.file
-        try await request.drive(file.drive).delete(file.path)
+        try await request.drive(file.drive).delete(file.path, precondition: request.precondition())
         await request.respond(.ok, ["status": "deleted"])
     }
 
@@ -283,20 +293,18 @@ enum PresignedOperations {
 
     /// `POST /files/share {file_id, shared_with | users, permissions}`. The default permission is
     /// `read`.
-    static func share(_ request: FilesRequest) async throws {
-        let document = try await request.document()
-        let file = try document.file("file_id")
-        try document.allow(only: ["file_id", "shared_with", "users", "permissions", "auth_token"])
-        let role = try self.role(document)
+    static func share(_ request: FilesRequest, _ body: Requests.PresignedShare) async throws {
+        let file = try FileReference(id: body.fileID, field: "file_id")
+        let role = try self.role(body.permissions ?? "read")
         let drive = try request.drive(file.drive)
-        for name in try await self.users(document, toShare: file, request) {
+        for name in try await self.users(body, toShare: file, request) {
             try await drive.setRole(role, of: name, on: file.path)
         }
         await request.respond(.created, ["share_id": .text(file.start.fileID), "status": "shared"])
     }
 
-    private static func role(_ document: JSONBody) throws -> DriveRole {
-        switch try document.text("permissions") ?? "read" {
+    private static func role(_ permissions: String) throws -> DriveRole {
+        switch permissions {
         case "read": return .viewer
         case "write": return .editor
         case let word:
@@ -310,13 +318,13 @@ enum PresignedOperations {
     /// Returns the recipients. All names are validated before any grant, so that an invalid request
     /// changes nothing.
     private static func users(
-        _ document: JSONBody, toShare file: FileReference, _ request: FilesRequest
+        _ body: Requests.PresignedShare, toShare file: FileReference, _ request: FilesRequest
     ) async throws -> [UserName] {
         let owner = try await request.find(file).located.owner
         var users: [UserName] = []
-        for field in ["shared_with", "users"] {
-            for value in try document.members(field, limit: CatalogLimits.grantsPerItem) {
-                guard let name = value.text.flatMap({ UserName($0) }) else {
+        for (field, list) in [("shared_with", body.sharedWith), ("users", body.users)] {
+            for value in list?.values ?? [] {
+                guard let name = UserName(value) else {
                     throw Refusal.invalid(field, "\(field) must be a username, or a list of them")
                 }
                 guard name.owner != owner else {

@@ -9,22 +9,32 @@ import Signing
 /// Each call is a thin adapter over `/v1`. Names are paths in the user's own drive.
 extension FilesRoute {
     package static let presigned: [FilesRoute] = [
-        .init(.post, "files", compressed: true, PresignedOperations.store),
-        .init(.post, "files/upload", PresignedOperations.beginUpload),
-        .init(.post, "files/presigned-url", PresignedOperations.beginUploadByHashes),
+        .init(
+            .post, "files", query: "name", conditional: true, readsBody: true, compressed: true,
+            PresignedOperations.store),
+        .init(.post, "files/upload", conditional: true, PresignedOperations.beginUpload),
+        .init(
+            .post, "files/presigned-url", conditional: true,
+            maxBytes: PresignedOperations.maxBodyBytes, PresignedOperations.beginUploadByHashes),
         .init(.post, "files/share", PresignedOperations.share),
         .init(.get, "files/metadata/{}", lookup: .metadata, PresignedOperations.metadata),
         .init(.get, "files/download/{}", lookup: .content, PresignedOperations.download),
         .init(.get, "files/{}", lookup: .metadata, FileOperations.get),
-        .init(.delete, "files/{}", PresignedOperations.delete),
+        .init(.delete, "files/{}", conditional: true, PresignedOperations.delete),
         .init(.get, "files/{}/presigned-url", lookup: .content, PresignedOperations.download),
-        .init(.patch, "files/{}/chunks", lookup: .chunks, PresignedOperations.checkChunks),
+        .init(
+            .patch, "files/{}/chunks", maxBytes: PresignedOperations.maxBodyBytes, lookup: .chunks,
+            PresignedOperations.checkChunks),
         // A multipart upload can write anywhere in the user's drive, so scoped sessions can't use
         // it.
         .init(.post, "api/initiate-upload", for: .allFiles, PartOperations.begin),
         .init(.post, "api/get-presigned-url", for: .allFiles, PartOperations.sign),
-        .init(.put, "api/parts/{}/{}", for: .allFiles, compressed: true, PartOperations.put),
-        .init(.post, "api/complete-upload", for: .allFiles, PartOperations.complete),
+        .init(
+            .put, "api/parts/{}/{}", for: .allFiles, query: "fileName", readsBody: true,
+            compressed: true, PartOperations.put),
+        .init(
+            .post, "api/complete-upload", for: .allFiles, conditional: true, maxBytes: 1 << 20,
+            PartOperations.complete),
     ]
 
     private static let presignedPrefixes = ["/files/", "/dropbox/v1/files/", "/api/"]
@@ -62,7 +72,7 @@ extension FilesRoute {
     static func mayHaveTokenInBody(_ head: RequestHead) -> Bool {
         head.method != .put && head.contentLength != 0 && self.isTargetForTokenInBody(head)
             && !head.headers.contains("authorization")
-            && head.headers.text("content-type")?.lowercased().hasPrefix("application/json") == true
+            && head.isJSON
     }
 
     private static func isTargetForTokenInBody(_ head: RequestHead) -> Bool {

@@ -60,12 +60,11 @@ enum GrantOperations {
     }
 
     /// Grants a role, or changes an existing one.
-    static func set(_ request: FilesRequest) async throws {
+    static func set(_ request: FilesRequest, _ body: Requests.Grant) async throws {
         let file = try request.file
-        let document = try await request.document(allowing: ["username", "role", "expires_at"])
-        let recipient = try await DirectoryOperations.recipient(in: document, request)
-        guard let role = try document.role("role") else { throw Refusal.missing("role") }
-        let expires = try document.time("expires_at").map {
+        let recipient = try await DirectoryOperations.recipient(body.username, request)
+        let role = try RequestField.role(body.role)
+        let expires = try RequestField.time(body.expiresAt ?? nil, "expires_at").map {
             Timestamp(milliseconds: $0 / 1_000_000)
         }
         if let expires, expires <= request.drives.clusterTime {
@@ -76,7 +75,7 @@ enum GrantOperations {
         let item = try await request.perform(as: .manager, on: file) {
             try await request.drive(file.drive).setRole(
                 role, of: recipient, on: file.path,
-                expires: document.has("expires_at") ? NewSetting(expires) : nil)
+                expires: body.expiresAt != nil ? NewSetting(expires) : nil)
         }
         await FileOperations.respond(.created, item, in: file.drive, request)
     }

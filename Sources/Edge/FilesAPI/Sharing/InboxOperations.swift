@@ -30,10 +30,9 @@ enum InboxOperations {
             })
     }
 
-    static func markRead(_ request: FilesRequest) async throws {
-        let values = try await request.document().list("ids", limit: Inbox.maxEntries)
-        let ids = (values ?? []).compactMap { $0.text.flatMap { UInt128($0) } }
-        guard ids.count == values?.count else {
+    static func markRead(_ request: FilesRequest, _ body: Requests.ReadNotifications) async throws {
+        let ids = body.ids.compactMap { UInt128($0) }
+        guard ids.count == body.ids.count else {
             throw Refusal.invalid("ids", "ids must be a list of notification IDs")
         }
         let mark = MarkNotificationsRead(

@@ -11,10 +11,6 @@ import Primitives
 /// Share links, which give anyone who has the URL access to a file or folder.
 enum ShareLinkOperations {
     private static let maxLifetimeSeconds: UInt64 = 10 * 365 * 86_400
-    private static let settings = [
-        "label", "password", "lifetime_seconds", "role", "max_downloads",
-        "public_cache_seconds",
-    ]
 
     static func list(_ request: FilesRequest) async throws {
         let links = try await self.links(request, to: try request.file)
@@ -99,17 +95,16 @@ enum ShareLinkOperations {
     }
 
     /// Creates a link, and responds with its URL.
-    static func create(_ request: FilesRequest) async throws {
+    static func create(_ request: FilesRequest, _ body: Requests.ShareLink) async throws {
         let file = try request.file
-        let document = try await request.document(allowing: Self.settings)
         var link = DriveAccess.NewShareLink()
-        link.label = try self.text("label", document) ?? ""
-        link.password = try self.password(document)
-        link.lifetimeSeconds = try self.lifetimeSeconds(document)
-        link.options.role = try self.role(document) ?? link.options.role
-        link.options.maxDownloads = try self.maxDownloads(document)
+        link.label = (body.label ?? nil) ?? ""
+        link.password = try self.password(body)
+        link.lifetimeSeconds = try self.lifetimeSeconds(body)
+        link.options.role = try self.role(body) ?? link.options.role
+        link.options.maxDownloads = try self.maxDownloads(body)
         link.options.publicCacheSeconds = try self.publicCacheSeconds(
-            document, isPublic: link.options.isPublic(hasPassword: link.password != nil), request)
+            body, isPublic: link.options.isPublic(hasPassword: link.password != nil), request)
         let secret = try await request.perform(as: .manager, on: file) {
             try await request.drive(file.drive).createLink(link, to: file.path)
         }
@@ -127,19 +122,16 @@ enum ShareLinkOperations {
     }
 
     /// Sends a link by email. That hands out its secret, so it is audited.
-    static func mail(_ request: FilesRequest) async throws {
+    static func mail(_ request: FilesRequest, _ body: Requests.LinkMail) async throws {
         let file = try request.file
         let listed = try await self.find(request, of: file)
         if let reason = self.describe(listed).detail {
             throw Refusal(.conflict, code: "link-inactive", "The link doesn't work: \(reason)")
         }
-        let document = try await request.document(allowing: ["to"])
-        let emails = try document.members("to", limit: QueueMail.maxRecipients).map {
-            $0.text ?? ""
-        }
         let (item, subject) = (try await request.find(file).item, try request.subject)
         let title = item.number == .root ? file.drive.text : item.name.description
-        try await request.accounts.send(listed.link, titled: title, from: subject.user, to: emails)
+        try await request.accounts.send(
+            listed.link, titled: title, from: subject.user, to: body.to.values)
         await request.respond(.noContent)
     }
 
@@ -150,28 +142,27 @@ enum ShareLinkOperations {
     }
 
     /// Changes the settings that the body names, and responds with the link.
-    static func change(_ request: FilesRequest) async throws {
+    static func change(_ request: FilesRequest, _ body: Requests.ShareLink) async throws {
         let file = try request.file
-        let document = try await request.document(allowing: Self.settings)
         var changes = ShareLinkChanges()
-        if document.has("label") { changes.label = try self.text("label", document) ?? "" }
-        changes.role = try self.role(document)
-        if document.has("lifetime_seconds") {
-            changes.lifetimeSeconds = NewSetting(try self.lifetimeSeconds(document))
+        changes.label = body.label.map { $0 ?? "" }
+        changes.role = try self.role(body)
+        if body.lifetimeSeconds != nil {
+            changes.lifetimeSeconds = NewSetting(try self.lifetimeSeconds(body))
         }
-        if document.has("max_downloads") {
-            changes.maxDownloads = NewSetting(try self.maxDownloads(document))
+        if body.maxDownloads != nil {
+            changes.maxDownloads = NewSetting(try self.maxDownloads(body))
         }
-        let password = try self.password(document)
-        let newPassword = document.has("password") ? NewSetting(password) : nil
+        let password = try self.password(body)
+        let newPassword = body.password != nil ? NewSetting(password) : nil
         let link = try await self.find(request, of: file).link
-        if document.has("public_cache_seconds") {
+        if body.publicCacheSeconds != nil {
             let isPublic = ShareLinkOptions(
                 role: changes.role ?? link.options.role,
                 maxDownloads: (changes.maxDownloads ?? NewSetting(link.options.maxDownloads)).value
             ).isPublic(hasPassword: newPassword == nil ? link.password != nil : password != nil)
             changes.publicCacheSeconds = NewSetting(
-                try self.publicCacheSeconds(document, isPublic: isPublic, request))
+                try self.publicCacheSeconds(body, isPublic: isPublic, request))
         }
         try await request.perform(as: .manager, on: file) {
             try await request.drive(link.item.drive).change(link, changes, password: newPassword)
@@ -206,12 +197,8 @@ enum ShareLinkOperations {
 
     // MARK: Link settings
 
-    private static func text(_ name: String, _ document: JSONBody) throws -> String? {
-        try document.text(name, limitBytes: CatalogLimits.userLabelBytes)
-    }
-
-    private static func password(_ document: JSONBody) throws -> String? {
-        let password = try document.text("password", limitBytes: 1_024)
+    private static func password(_ body: Requests.ShareLink) throws -> String? {
+        let password = body.password ?? nil
         // An empty password is ambiguous: it could admit everyone or no one.
         guard password != "" else {
             throw Refusal.invalid(
@@ -220,8 +207,8 @@ enum ShareLinkOperations {
         return password
     }
 
-    private static func lifetimeSeconds(_ document: JSONBody) throws -> UInt32? {
-        guard let seconds = try document.number("lifetime_seconds") else { return nil }
+    private static func lifetimeSeconds(_ body: Requests.ShareLink) throws -> UInt32? {
+        guard let seconds = body.lifetimeSeconds ?? nil else { return nil }
         guard (1...Self.maxLifetimeSeconds).contains(seconds) else {
             throw Refusal.invalid(
                 "lifetime_seconds", "lifetime_seconds must be between 1 second and 10 years")
@@ -229,8 +216,8 @@ enum ShareLinkOperations {
         return UInt32(seconds)
     }
 
-    private static func role(_ document: JSONBody) throws -> DriveRole? {
-        let role = try document.role("role")
+    private static func role(_ body: Requests.ShareLink) throws -> DriveRole? {
+        let role = try body.role.map(RequestField.role)
         guard role != .manager else {
             throw Refusal.invalid("role", "A link's role must be viewer, uploader or editor")
         }
@@ -238,10 +225,10 @@ enum ShareLinkOperations {
     }
 
     private static func publicCacheSeconds(
-        _ document: JSONBody, isPublic: Bool, _ request: FilesRequest
+        _ body: Requests.ShareLink, isPublic: Bool, _ request: FilesRequest
     ) throws -> UInt32? {
         let (name, limit) = ("public_cache_seconds", request.urls.maxPublicCacheSeconds)
-        guard let seconds = try document.number(name) else { return nil }
+        guard let seconds = body.publicCacheSeconds ?? nil else { return nil }
         guard isPublic else {
             throw Refusal.invalid(
                 name, "Public caching needs a view-only link without a password or download limit")
@@ -253,8 +240,8 @@ enum ShareLinkOperations {
         return UInt32(seconds)
     }
 
-    private static func maxDownloads(_ document: JSONBody) throws -> UInt32? {
-        guard let limit = try document.number("max_downloads") else { return nil }
+    private static func maxDownloads(_ body: Requests.ShareLink) throws -> UInt32? {
+        guard let limit = body.maxDownloads ?? nil else { return nil }
         guard (1...UInt64(CatalogLimits.downloadsPerLink)).contains(limit) else {
             throw Refusal.invalid(
                 "max_downloads",

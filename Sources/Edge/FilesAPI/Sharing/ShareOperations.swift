@@ -60,9 +60,9 @@ enum ShareOperations {
     }
 
     /// Accepts or declines a share.
-    static func answer(_ request: FilesRequest) async throws {
+    static func answer(_ request: FilesRequest, _ body: Requests.ShareAnswer) async throws {
         let file = try request.file
-        let state = try await request.document().text("state")
+        let state = body.state
         guard state == "accepted" || state == "declined" else {
             throw Refusal.invalid("state", "state must be accepted or declined")
         }

@@ -24,28 +24,25 @@ enum AccessKeyOperations {
         await request.respond(.ok, DocumentList(documents))
     }
 
-    static func create(_ request: FilesRequest) async throws {
+    static func create(_ request: FilesRequest, _ body: Requests.NewAccessKey) async throws {
         let user = try request.user
-        var scope: KeyScope?
-        if request.exchange.head.framing != .none, request.exchange.head.contentLength != 0 {
-            scope = try await self.scope(in: request.document(), request)
-        }
+        let scope = try await self.scope(in: body, request)
         let key = try await request.accounts.createAccessKey(for: user.owner, scope: scope)
         await request.respond(.created, NewAccessKeyDocument(id: key.id.text, secret: key.secret))
     }
 
-    private static func scope(in document: JSONBody, _ request: FilesRequest) async throws
+    private static func scope(in body: Requests.NewAccessKey, _ request: FilesRequest) async throws
         -> KeyScope?
     {
-        let members = ["bucket", "prefix", "access", "lifetime_seconds"]
-        try document.allow(only: members)
-        guard members.contains(where: document.has) else { return nil }
-        guard let access = KeyScope.Access.named(try document.text("access") ?? "read-write") else {
+        guard body.json != [:] else { return nil }
+        guard let access = KeyScope.Access.named(body.access ?? "read-write") else {
             throw Refusal.invalid("access", "access must be read, write or read-write")
         }
+        let bucket = try RequestField.required(body.bucket ?? nil, "bucket")
         var scope = KeyScope(
-            bucket: try document.bucket("bucket"), prefix: try document.keyPrefix(), access: access)
-        if let seconds = try document.number("lifetime_seconds").map({ Int64(clamping: $0) }) {
+            bucket: try RequestField.bucket(bucket, "bucket"),
+            prefix: try RequestField.keyPrefix(body.prefix), access: access)
+        if let seconds = body.lifetimeSeconds.map({ Int64(clamping: $0) }) {
             guard KeyScope.lifetimeSeconds.contains(seconds) else {
                 throw Refusal.invalid("lifetime_seconds", "A key can last 1 second to 10 years")
             }

@@ -8,7 +8,6 @@ import Primitives
 
 /// The organization's name, color and logo.
 enum BrandingOperations {
-    private static let documentLimitBytes = 2 * Branding.maxLogoBytes
     private static let pngSignature: [UInt8] = [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a]
 
     static func get(_ request: FilesRequest) async throws {
@@ -19,16 +18,14 @@ enum BrandingOperations {
         await request.respond(.ok, document)
     }
 
-    static func set(_ request: FilesRequest) async throws {
-        let document = try await request.document(limitBytes: Self.documentLimitBytes)
-        try document.allow(only: ["name", "color", "logo"])
-        var branding = Branding(name: try UserOperations.label("name", document) ?? "")
-        if let text = try document.text("color"), !text.isEmpty {
+    static func set(_ request: FilesRequest, _ body: Requests.Branding) async throws {
+        var branding = Branding(name: try RequestField.label(body.name, "name") ?? "")
+        if let text = body.color, !text.isEmpty {
             guard text.first == "#", let rgb = Hex.decode(String(text.dropFirst())), rgb.count == 3
             else { throw Refusal.invalid("color", "color must have the form #0b6e6a") }
             branding.color = rgb.reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
         }
-        if let text = try document.text("logo", limitBytes: .max), !text.isEmpty {
+        if let text = body.logo, !text.isEmpty {
             // SVG could contain scripts.
             guard let logo = Base64.decode(text), logo.starts(with: Self.pngSignature),
                 logo.count <= Branding.maxLogoBytes

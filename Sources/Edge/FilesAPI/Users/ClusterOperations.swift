@@ -97,9 +97,8 @@ enum ClusterOperations {
     }
 
     /// Records that the administrator has copied a master key, which no node can observe.
-    static func changeSetup(_ request: FilesRequest) async throws {
-        let document = try await request.document(allowing: ["saved_master_key"])
-        guard let key = MasterKeyID(try document.requiredText("saved_master_key")) else {
+    static func changeSetup(_ request: FilesRequest, _ body: Requests.Setup) async throws {
+        guard let key = MasterKeyID(body.savedMasterKey) else {
             throw Refusal.invalid("saved_master_key", "saved_master_key must be a master key's ID")
         }
         try await request.accounts.changePolicy(

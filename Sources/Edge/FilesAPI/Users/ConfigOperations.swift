@@ -22,10 +22,18 @@ enum ConfigOperations {
                 .forbidden, code: "forbidden",
                 "Only the operator can change this, with: holdfast config set \(section.name)")
         }
-        let document = try await request.document(allowing: section.fields.map(\.name))
+        // The fields depend on the section, so no document declares them.
+        let body = try await request.jsonBody(maxBytes: FilesRequest.defaultMaxBodyBytes)
+        let known = section.fields.map(\.name)
         var changes: [String: String] = [:]
-        for field in section.fields where document.has(field.name) {
-            changes[field.name] = try document.text(field.name, limitBytes: .max) ?? ""
+        for member in try FilesRequest.members(of: body) {
+            guard known.contains(member.name) else {
+                throw Refusal.invalid(.unknown(member.name, "field", known: known))
+            }
+            guard let text = String?(json: member.value) else {
+                throw Refusal.invalid(member.name, "\(member.name) must be a string")
+            }
+            changes[member.name] = text ?? ""
         }
         try await request.accounts.change(section, changes)
         let config = try await request.accounts.config()
@@ -33,10 +41,9 @@ enum ConfigOperations {
         await request.respond(.ok, Self.document(config[section]))
     }
 
-    static func test(_ request: FilesRequest) async throws {
+    static func test(_ request: FilesRequest, _ body: Requests.ConfigTest) async throws {
         let section = try Self.section(of: request)
-        let input = try await request.document().text("input") ?? ""
-        let findings = try await request.accounts.test(section, input: input)
+        let findings = try await request.accounts.test(section, input: body.input ?? "")
         await request.respond(
             .ok, DocumentList(findings.map { ConfigFindingDocument(ok: $0.isOK, text: $0.text) }))
     }

@@ -27,9 +27,9 @@ enum DirectoryOperations {
     }
 
     /// Returns the user or team that a body's `username` names, which may be an email address.
-    static func recipient(in document: JSONBody, _ request: FilesRequest) async throws -> UserName {
-        guard let address = EmailAddress(try document.requiredText("username")) else {
-            return try document.user("username")
+    static func recipient(_ name: String, _ request: FilesRequest) async throws -> UserName {
+        guard let address = EmailAddress(name) else {
+            return try RequestField.user(name)
         }
         let user = try await request.users.directory.user(with: address)
         guard let user else {
@@ -45,11 +45,9 @@ enum DirectoryOperations {
         await request.respond(.ok, document)
     }
 
-    static func changePolicy(_ request: FilesRequest) async throws {
-        let document = try await request.document(allowing: ["directory", "require_two_factor"])
+    static func changePolicy(_ request: FilesRequest, _ body: Requests.Policy) async throws {
         let change = ChangeAccountPolicy(
-            hasDirectory: try document.choice("directory"),
-            requiresTwoFactor: try document.choice("require_two_factor"))
+            hasDirectory: body.directory, requiresTwoFactor: body.requireTwoFactor)
         try await request.accounts.changePolicy(change)
         request.users.directory.forgetPolicy()
         if let session = request.signedIn?.session { request.users.forget(session.token) }

@@ -10,9 +10,6 @@ import Primitives
 
 /// A user's email preferences, confirming their address, and resetting a forgotten password.
 enum MailOperations {
-    private static let topics: [(name: String, topic: MailTopic)] = [
-        ("shares", .shares), ("files", .files), ("sign_ins", .signIns), ("health", .health),
-    ]
     /// Every request for a reset takes this long, so that the time doesn't reveal an account.
     private static let resetDuration: Duration = .seconds(1)
 
@@ -21,12 +18,16 @@ enum MailOperations {
         try await self.respond(muted: user.mutedMail, request)
     }
 
-    static func changePreferences(_ request: FilesRequest) async throws {
-        let document = try await request.document(allowing: Self.topics.map(\.name))
+    static func changePreferences(_ request: FilesRequest, _ body: Requests.MailPreferences)
+        async throws
+    {
         let user = try await request.query(UserQuery(try request.user))
-        let muted = try Self.topics.filter {
-            try document.choice($0.name).map(!) ?? user.mutedMail.contains($0.topic)
-        }.map(\.topic)
+        let topics: [(isOn: Bool?, topic: MailTopic)] = [
+            (body.shares, .shares), (body.files, .files), (body.signIns, .signIns),
+            (body.health, .health),
+        ]
+        let muted = topics.filter { $0.isOn.map(!) ?? user.mutedMail.contains($0.topic) }.map(
+            \.topic)
         var changes = UserChanges()
         changes.mutedMail = muted
         try await request.accounts.change(user.name, changes)
@@ -48,17 +49,18 @@ enum MailOperations {
 
     /// Needs the user's session too. Otherwise a mail scanner or a careless click would give the
     /// address to whoever had entered it.
-    static func confirm(_ request: FilesRequest) async throws {
+    static func confirm(_ request: FilesRequest, _ body: Requests.EmailConfirmation) async throws {
         let signedIn = try request.caller
-        let secret = try await request.document().requiredText("token", limitBytes: 256)
-        try await request.accounts.confirmEmail(of: signedIn.user.name, token: secret)
+        try await request.accounts.confirmEmail(of: signedIn.user.name, token: body.token)
         request.users.forget(signedIn.session.token)
         await request.respond(.noContent)
     }
 
     /// Responds alike whether or not the account exists and gets a mail.
-    static func requestReset(_ request: FilesRequest) async throws {
-        let login = try await request.document().requiredText("username", limitBytes: 256)
+    static func requestReset(_ request: FilesRequest, _ body: Requests.ForgottenPassword)
+        async throws
+    {
+        let login = body.username
         try await request.accounts.requireMail()
         let loop = request.exchange.loop
         let end = loop.now + Self.resetDuration
@@ -74,12 +76,10 @@ enum MailOperations {
     }
 
     /// Signs nobody in, since two-factor authentication stays on.
-    static func completeReset(_ request: FilesRequest) async throws {
-        let document = try await request.document()
+    static func completeReset(_ request: FilesRequest, _ body: Requests.PasswordReset) async throws
+    {
         try await request.accounts.resetPassword(
-            of: try document.user("username"),
-            token: try document.requiredText("token", limitBytes: 256),
-            to: try document.requiredText("password"))
+            of: RequestField.user(body.username), token: body.token, to: body.password)
         await request.respond(.noContent)
     }
 }

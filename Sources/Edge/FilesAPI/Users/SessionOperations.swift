@@ -9,68 +9,57 @@ import Primitives
 
 /// Signing in and out.
 enum SessionOperations {
-    private static let passwordLimitBytes = 1_024
     private static let noSuchSession = Refusal(
         .notFound, code: "no-such-session", "You have no such session")
 
-    static func create(_ request: FilesRequest) async throws {
-        let document = try await request.document(allowing: [
-            "username", "password", "code", "label", "scope",
-        ])
-        let name = try document.requiredText("username", limitBytes: 256)
-        let password = try document.requiredText("password", limitBytes: Self.passwordLimitBytes)
+    static func create(_ request: FilesRequest, _ body: Requests.SignIn) async throws {
         var signIn = UserAuthenticator.SignIn(
-            name: name, password: password, label: try self.label(document, request),
+            name: body.username, password: body.password, label: self.label(body.label, request),
             address: request.address)
-        signIn.code = try document.text("code", limitBytes: 64)
-        signIn.scope = try self.scope(document)
+        signIn.code = body.code
+        signIn.scope = try body.scope.map(self.scope)
         try await self.respond(signingIn: signIn, request)
     }
 
     /// Creates a session for files only, which a device can keep in place of the request's.
-    static func derive(_ request: FilesRequest) async throws {
-        let document = try await request.document(allowing: ["label", "scope"])
+    static func derive(_ request: FilesRequest, _ body: Requests.FileSession) async throws {
         guard let parent = request.signedIn?.session else { throw Self.noSuchSession }
         let origin = RequestOrigin(
-            address: request.address, label: try self.label(document, request))
+            address: request.address, label: self.label(body.label, request))
         let session = try await request.users.derive(
-            from: parent, scope: try self.scope(document) ?? .allFiles, origin: origin)
+            from: parent, scope: try body.scope.map(self.scope) ?? .allFiles, origin: origin)
         await request.respond(.created, self.describe(session))
     }
 
     /// Confirms the password, which allows the session sensitive actions for ten minutes.
-    static func reauthenticate(_ request: FilesRequest) async throws {
-        let document = try await request.document()
-        try await self.reauthenticate(request, by: "password", in: document)
+    static func reauthenticate(_ request: FilesRequest, _ body: Requests.Reauthentication)
+        async throws
+    {
+        try await self.reauthenticate(request, password: body.password, code: body.code)
         await request.respond(.noContent)
     }
 
-    /// Verifies the password in the named member of a body, along with its `code`.
+    /// Verifies the user's password and two-factor code.
     static func reauthenticate(
-        _ request: FilesRequest, by member: String, in document: JSONBody
+        _ request: FilesRequest, password: String, code: String?
     ) async throws {
         var signIn = UserAuthenticator.SignIn(
-            name: try request.user.text,
-            password: try document.requiredText(member, limitBytes: Self.passwordLimitBytes),
+            name: try request.user.text, password: password,
             label: request.signedIn?.session.label ?? "", address: request.address)
-        signIn.code = try document.text("code", limitBytes: 64)
+        signIn.code = code
         signIn.existingToken = UserAuthenticator.token(of: request.exchange)
         _ = try await request.users.signIn(signIn)
     }
 
     /// Returns the session label in the body, or else the user agent.
-    static func label(_ document: JSONBody, _ request: FilesRequest) throws -> String {
+    static func label(_ given: String?, _ request: FilesRequest) -> String {
         let agent = request.exchange.head.userAgent ?? "unknown"
-        return try document.text("label", limitBytes: CatalogLimits.userLabelBytes)
-            ?? agent.prefix(bytes: CatalogLimits.userLabelBytes)
+        return given ?? agent.prefix(bytes: CatalogLimits.userLabelBytes)
     }
 
-    /// Parses a scope such as `{"scope": {"role": "viewer", "folder": "ada:1k9x"}}`.
-    private static func scope(_ document: JSONBody) throws -> AccessScope? {
-        guard let scope = try document.document("scope") else { return nil }
-        try scope.allow(only: ["role", "folder"])
-        let item = try scope.text("folder").map { try FileReference(id: $0, field: "scope.folder") }
-        return AccessScope(try scope.role("role") ?? .manager, on: item?.start)
+    private static func scope(_ scope: Requests.Scope) throws -> AccessScope {
+        let item = try scope.folder.map { try FileReference(id: $0, field: "scope.folder") }
+        return AccessScope(try scope.role.map(RequestField.role) ?? .manager, on: item?.start)
     }
 
     /// Signs a user in, and responds with the new session.

@@ -23,34 +23,32 @@ enum SignOnOperations {
     }
 
     /// Begins a sign-in that creates a session, for an invited user too.
-    static func begin(_ request: FilesRequest) async throws {
-        let document = try await request.document(allowing: [
-            "label", "route", "username", "invitation",
-        ])
+    static func begin(_ request: FilesRequest, _ body: Requests.SignOn) async throws {
         var purpose = SignOnFlow.Purpose.browser
-        if let secret = try document.text("invitation", limitBytes: BearerToken.textBytes) {
-            purpose = .invitation(token: secret, of: try document.user("username"))
+        if let secret = body.invitation {
+            let name = try RequestField.required(body.username, "username")
+            purpose = .invitation(token: secret, of: try RequestField.user(name))
+        } else {
+            try RequestField.refuse(body.username, "username", "without invitation")
         }
-        try await self.begin(
-            purpose, label: try SessionOperations.label(document, request), document, request)
+        let label = SessionOperations.label(body.label, request)
+        try await self.begin(purpose, label: label, route: body.route, request)
     }
 
     /// Begins a sign-in that reauthenticates the request's session, or links its user's identity.
-    static func confirm(_ request: FilesRequest) async throws {
-        let document = try await request.document(allowing: ["route"])
+    static func confirm(_ request: FilesRequest, _ body: Requests.SignOnConfirmation) async throws {
         guard let signedIn = request.signedIn,
             let token = UserAuthenticator.token(of: request.exchange)
         else { throw Refusal.notSignedIn }
         // The leader checks this too, but only when the user comes back.
         if signedIn.user.identity == nil { try await request.require(.recentSignIn) }
         try await self.begin(
-            .session(token: token), label: signedIn.session.label, document, request)
+            .session(token: token), label: signedIn.session.label, route: body.route, request)
     }
 
     private static func begin(
-        _ purpose: SignOnFlow.Purpose, label: String, _ document: JSONBody, _ request: FilesRequest
+        _ purpose: SignOnFlow.Purpose, label: String, route: String?, _ request: FilesRequest
     ) async throws {
-        let route = try document.text("route", limitBytes: SignOnFlow.maxURLBytes)
         let url = try await request.users.beginSignOn(
             for: purpose, label: label, route: route, request.exchange)
         await request.respond(.created, AuthorizationDocument(url: url))

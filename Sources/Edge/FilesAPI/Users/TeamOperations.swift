@@ -60,13 +60,11 @@ enum TeamOperations {
             members: members)
     }
 
-    static func create(_ request: FilesRequest) async throws {
-        let document = try await request.document()
-        let name = try document.user("name")
-        let quota = try document.number("quota_bytes")
-        let title = try UserOperations.label("display_name", document) ?? ""
+    static func create(_ request: FilesRequest, _ body: Requests.NewTeam) async throws {
+        let name = try RequestField.user(body.name, "name")
+        let title = try RequestField.label(body.displayName, "display_name") ?? ""
         do {
-            try await request.accounts.createTeam(name, quotaBytes: quota)
+            try await request.accounts.createTeam(name, quotaBytes: body.quotaBytes)
             if !title.isEmpty {
                 try await request.accounts.renameTeam(name, to: title)
             }
@@ -79,10 +77,9 @@ enum TeamOperations {
     }
 
     /// Changes the team's display name, or whether its members may create links.
-    static func change(_ request: FilesRequest) async throws {
-        let (name, document) = (try self.name(request), try await request.document())
-        let title = try UserOperations.label("display_name", document)
-        let memberLinks = try document.choice("member_links")
+    static func change(_ request: FilesRequest, _ body: Requests.TeamChange) async throws {
+        let (name, memberLinks) = (try self.name(request), body.memberLinks)
+        let title = try RequestField.label(body.displayName, "display_name")
         guard title != nil || memberLinks != nil else {
             throw Refusal.invalid("display_name", "display_name or member_links is required")
         }
@@ -99,10 +96,9 @@ enum TeamOperations {
     }
 
     /// Adds a member, or changes their role. Members are editors by default.
-    static func setMember(_ request: FilesRequest) async throws {
+    static func setMember(_ request: FilesRequest, _ body: Requests.Membership) async throws {
         let (team, user) = (try self.name(request), try request.username(at: 1))
-        let document = try await request.document(allowing: ["role"])
-        let role = try document.role("role") ?? .editor
+        let role = try body.role.map(RequestField.role) ?? .editor
         try await self.set(role, of: user, in: team, request)
     }
 
@@ -120,14 +116,12 @@ enum TeamOperations {
     }
 
     /// Creates an additional drive for the team.
-    static func createDrive(_ request: FilesRequest) async throws {
+    static func createDrive(_ request: FilesRequest, _ body: Requests.NewDrive) async throws {
         let team = try self.name(request)
-        let document = try await request.document()
-        guard let drive = BucketName(try document.requiredText("name")) else {
+        guard let drive = BucketName(body.name) else {
             throw Refusal.invalid("name", "name must have \(UserName.rule)")
         }
-        let quota = try document.number("quota_bytes")
-        try await request.accounts.createDrive(drive, of: team, quotaBytes: quota)
+        try await request.accounts.createDrive(drive, of: team, quotaBytes: body.quotaBytes)
         await request.respond(.created, NameDocument(name: drive.text))
     }
 }

@@ -24,15 +24,12 @@ enum TwoFactorOperations {
     }
 
     /// Activates a secret, given a valid code for it.
-    static func set(_ request: FilesRequest) async throws {
+    static func set(_ request: FilesRequest, _ body: Requests.TwoFactor) async throws {
         let user = try request.user
-        let document = try await request.document()
-        guard let secret = Base32.decode(try document.requiredText("secret", limitBytes: 256))
-        else {
+        guard let secret = Base32.decode(body.secret) else {
             throw Refusal.invalid("secret", "secret must be the value that POST returned")
         }
-        let code = try document.requiredText("code", limitBytes: 64)
-        let recovery = try await request.accounts.setTwoFactor(secret, code: code, of: user)
+        let recovery = try await request.accounts.setTwoFactor(secret, code: body.code, of: user)
         await request.respond(.ok, RecoveryCodesDocument(recoveryCodes: recovery))
     }
 

@@ -11,16 +11,13 @@ enum UserImportOperations {
     /// How long one request begins new rows. The client repeats it for the rest.
     private static let maxTime: Duration = .seconds(5)
 
-    static func run(_ request: FilesRequest) async throws {
-        let document = try await request.document(limitBytes: 2 * UserImport.maxBytes)
-        try document.allow(only: ["csv", "dry_run"])
-        let text = try document.requiredText("csv", limitBytes: .max)
+    static func run(_ request: FilesRequest, _ body: Requests.UserImport) async throws {
         var file: UserImport
-        do { file = try UserImport(csv: text) } catch {
+        do { file = try UserImport(csv: body.csv) } catch {
             throw Refusal.invalid("csv", error.description)
         }
         file = try await file.checked(against: request.accounts)
-        if try !document.flag("dry_run") {
+        if body.dryRun != true {
             file = await file.added(
                 to: request.accounts, until: request.exchange.loop.now + Self.maxTime)
         }

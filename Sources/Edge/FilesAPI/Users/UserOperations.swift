@@ -24,9 +24,9 @@ enum UserOperations {
     }
 
     /// Changes the user's display name and email address.
-    static func changeMe(_ request: FilesRequest) async throws {
+    static func changeMe(_ request: FilesRequest, _ body: Requests.Profile) async throws {
         let signedIn = try request.caller
-        let changes = try self.changes(try await request.document())
+        let changes = try self.changes(body.displayName, email: body.email)
         var user = signedIn.user
         let name = user.name
         try await request.accounts.change(name, changes)
@@ -36,14 +36,16 @@ enum UserOperations {
     }
 
     /// Changes the password, revokes all sessions, and responds with a new one.
-    static func changePassword(_ request: FilesRequest) async throws {
+    static func changePassword(_ request: FilesRequest, _ body: Requests.PasswordChange)
+        async throws
+    {
         let user = try request.user
-        let document = try await request.document()
-        let password = try document.requiredText("password")
-        try await SessionOperations.reauthenticate(request, by: "current_password", in: document)
+        let password = body.password
+        try await SessionOperations.reauthenticate(
+            request, password: body.currentPassword, code: body.code)
         try await request.accounts.setPassword(password, of: user)
         // The two-factor code is now used up, so the client must sign in with the next one.
-        guard try document.text("code") == nil else { return await request.respond(.noContent) }
+        guard body.code == nil else { return await request.respond(.noContent) }
         let signIn = UserAuthenticator.SignIn(
             name: user.text, password: password, label: request.signedIn?.session.label ?? "",
             address: request.address)
@@ -58,15 +60,14 @@ enum UserOperations {
     }
 
     /// Creates a user, and an invitation unless the body has a password.
-    static func create(_ request: FilesRequest) async throws {
-        let document = try await request.document()
-        var user = Accounts.NewUser(try document.user("username"))
-        user.isAdministrator = try document.flag("administrator")
-        user.quotaBytes = try document.number("quota_bytes")
-        user.password = try document.text("password")
-        user.changes = try self.changes(document)
+    static func create(_ request: FilesRequest, _ body: Requests.NewUser) async throws {
+        var user = Accounts.NewUser(try RequestField.user(body.username))
+        user.isAdministrator = body.administrator == true
+        user.quotaBytes = body.quotaBytes
+        user.password = body.password
+        user.changes = try self.changes(body.displayName, email: body.email)
         user.changes.confirmsEmail = user.changes.email != nil
-        user.changes.mayCreateBuckets = try document.choice("may_create_buckets")
+        user.changes.mayCreateBuckets = body.mayCreateBuckets
         try await request.accounts.create(user)
         let invitation =
             user.password == nil ? try await self.invite(user.name, isReset: false, request) : nil
@@ -74,37 +75,25 @@ enum UserOperations {
             .created, NewUserDocument(username: user.name.text, invitation: invitation))
     }
 
-    private static func changes(_ document: JSONBody) throws -> UserChanges {
+    private static func changes(_ displayName: String?, email: String?) throws -> UserChanges {
         var changes = UserChanges()
-        changes.displayName = try self.label("display_name", document)
-        changes.email = try self.label("email", document)
+        changes.displayName = try RequestField.label(displayName, "display_name")
+        changes.email = try RequestField.label(email, "email")
         return changes
     }
 
-    /// Returns a string that is safe to show on other users' screens and terminals.
-    static func label(_ name: String, _ document: JSONBody) throws -> String? {
-        let text = try document.text(name, limitBytes: CatalogLimits.userLabelBytes)
-        let isShown = text?.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control }
-        guard isShown ?? true else {
-            throw Refusal.invalid(name, "\(name) must be one line without control characters")
-        }
-        return text.map { InvisibleText.matches($0) ? "" : $0 }
-    }
-
-    static func change(_ request: FilesRequest) async throws {
+    static func change(_ request: FilesRequest, _ body: Requests.UserChange) async throws {
         let name = try request.username(at: 0)
-        let document = try await request.document()
-        var changes = try self.changes(document)
+        var changes = try self.changes(body.displayName, email: body.email)
         changes.confirmsEmail = changes.email != nil
-        changes.isAdministrator = try document.choice("administrator")
-        changes.isDisabled = try document.choice("disabled")
-        changes.mayCreateBuckets = try document.choice("may_create_buckets")
+        changes.isAdministrator = body.administrator
+        changes.isDisabled = body.disabled
+        changes.mayCreateBuckets = body.mayCreateBuckets
         guard name != (try request.user) || changes.isDisabled != true else {
             throw Refusal(.conflict, code: "is-yourself", "You can't disable yourself")
         }
-        let quota = try document.number("quota_bytes")
         try await request.accounts.change(name, changes)
-        if document.has("quota_bytes") { try await request.accounts.setQuota(quota, of: name) }
+        if let quota = body.quotaBytes { try await request.accounts.setQuota(quota, of: name) }
         await request.respond(.noContent)
     }
 
@@ -151,16 +140,14 @@ enum UserOperations {
     }
 
     /// Sets the password of an invited user, and signs them in.
-    static func acceptInvitation(_ request: FilesRequest) async throws {
-        let document = try await request.document()
-        let name = try document.user("username")
-        let secret = try document.requiredText("token", limitBytes: 256)
-        let password = try document.requiredText("password")
-        let label = try SessionOperations.label(document, request)
-        try await request.accounts.accept(invitation: secret, of: name, password: password)
+    static func acceptInvitation(_ request: FilesRequest, _ body: Requests.Invitation) async throws
+    {
+        let name = try RequestField.user(body.username)
+        let label = SessionOperations.label(body.label, request)
+        try await request.accounts.accept(invitation: body.token, of: name, password: body.password)
         try await SessionOperations.respond(
             signingIn: UserAuthenticator.SignIn(
-                name: name.text, password: password, label: label,
+                name: name.text, password: body.password, label: label,
                 address: request.address),
             request)
     }

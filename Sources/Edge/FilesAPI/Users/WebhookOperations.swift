@@ -74,11 +74,11 @@ enum WebhookOperations {
             status: delivery.status.map { Int($0) }, detail: detail ?? delivery.problem ?? "")
     }
 
-    static func create(_ request: FilesRequest) async throws {
-        let document = try await request.document(allowing: ["folder_id", "url"])
-        let url = try document.requiredText("url", limitBytes: Webhook.maxURLBytes)
+    static func create(_ request: FilesRequest, _ body: Requests.NewWebhook) async throws {
+        let url = body.url
+        try RequestField.check(url, "url", maxBytes: Webhook.maxURLBytes)
         guard HTTPURL(url) != nil else { throw Refusal.invalid("url", "Enter \(HTTPURL.rule)") }
-        let file = try document.file("folder_id")
+        let file = try FileReference(id: body.folderID, field: "folder_id")
         let folder = try await request.findPresent(file).item
         guard folder.isFolder else {
             throw Refusal.invalid("folder_id", "A webhook needs a drive or a folder, not a file")

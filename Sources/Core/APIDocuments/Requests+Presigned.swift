@@ -1,0 +1,91 @@
+import Primitives
+
+/// A request of the presigned API, whose clients often send their own record of a file.
+public protocol PresignedRequest: RequestDocument {}
+
+extension PresignedRequest {
+    public static var isSnakeCase: Bool { false }
+    public static var ignoredNames: [String] { Requests.descriptiveNames }
+}
+
+extension Requests {
+    /// The fields that describe a file and ask for nothing. The server records these facts itself.
+    public static let descriptiveNames = ["uploadedBy", "createdAt", "updatedAt", "lastModified"]
+    /// The same for a chunk.
+    public static let descriptiveChunkNames = ["index", "url", "eTag"]
+
+    /// `POST /files/upload`.
+    @Memberwise public struct PresignedUpload: PresignedRequest {
+        public let metadata: Metadata
+
+        @Memberwise public struct Metadata: PresignedRequest {
+            public let name: String
+            public let size: UInt64
+            public var type: String?
+            public var fingerprint: String?
+        }
+    }
+
+    /// `POST /files/presigned-url`.
+    @Memberwise public struct ChunkedUpload: PresignedRequest {
+        public let name: String
+        public let size: UInt64
+        public var mimeType: String?
+        public var fingerprint: String?
+        public var chunks: [Chunk]?
+
+        @Memberwise public struct Chunk: PresignedRequest {
+            public static let ignoredNames = Requests.descriptiveChunkNames + ["status"]
+            public let id: String
+            public let size: UInt64
+        }
+    }
+
+    /// `PATCH /files/{id}/chunks`.
+    @Memberwise public struct ChunkReport: PresignedRequest {
+        public let chunks: [Chunk]
+
+        @Memberwise public struct Chunk: PresignedRequest {
+            public static let ignoredNames = Requests.descriptiveChunkNames + ["size"]
+            public let id: String
+            public let status: String
+        }
+    }
+
+    /// `POST /files/share`. It grants access, so it ignores nothing.
+    @Memberwise public struct PresignedShare: RequestDocument {
+        public let fileID: String
+        public var sharedWith: StringList?
+        public var users: StringList?
+        public var permissions: String?
+    }
+
+    /// `POST /api/initiate-upload`.
+    @Memberwise public struct NewMultipartUpload: PresignedRequest {
+        public let fileName: String
+    }
+
+    /// `POST /api/get-presigned-url`.
+    @Memberwise public struct PartURL: PresignedRequest {
+        public let fileName: String
+        public let uploadId: String
+        public let partNumber: UInt64
+    }
+
+    /// `POST /api/complete-upload`.
+    @Memberwise public struct MultipartCompletion: PresignedRequest {
+        public let fileName: String
+        public let uploadId: String
+        public let parts: [Part]
+
+        @Memberwise public struct Part: PresignedRequest {
+            public let number: UInt64
+            public let etag: String
+
+            private enum CodingKeys: String, CodingKey {
+                case number = "PartNumber"
+                case etag = "ETag"
+            }
+        }
+    }
+}
