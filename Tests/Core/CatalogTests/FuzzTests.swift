@@ -21,6 +21,9 @@ import Wire
         for _ in 0..<80 { try fuzzer.step() }
         try fuzzer.occupyChosenNames()
         try DriveChecker.checkRows(of: world.group)
+        guard seed.isMultiple(of: 3) else { return }
+        let parts = fuzzer.history.count { $0.command is PutPart }
+        try expectEqual(PayerChecker(world, sentParts: parts).excesses, [])
     }
 
     /// Mutates a sample of every command, and commands that refer to what the drive really holds.

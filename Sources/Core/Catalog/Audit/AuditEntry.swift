@@ -26,6 +26,10 @@ import Wire
         return summary
     }
 
+    /// The entries of one user that a drive keeps beyond its budget: one per hour and action.
+    static let maxSummariesPerUser =
+        Int(CatalogLimits.auditLifetime / .seconds(3_600)) * AuditAction.allCases.count
+
     /// Whether the entry belongs to a change that the `ItemQuota` has charged, or undoes one.
     fileprivate var isPaidFor: Bool {
         let actions: [AuditAction] = [

@@ -13,6 +13,7 @@ struct AuditQueue {
     private static let maxBytes: UInt64 = 8 << 20
     /// The least that an entry counts, which limits a drive to 16,384 of them.
     private static let minEntryBytes = 512
+    static let maxEntries = Int(Self.maxBytes) / Self.minEntryBytes
     /// The least that a slot counts, which limits the rows that `isFull` reads.
     private static let minSlotBytes: UInt64 = 4 << 10
 

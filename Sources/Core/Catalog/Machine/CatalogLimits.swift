@@ -75,6 +75,8 @@ public enum CatalogLimits {
     public static let urlKeyPrefixes = 32
     /// A bucket name, a slash and an object key.
     public static let urlKeyPrefixBytes = 63 + 1 + 1_024
+    /// The number of access keys at which edges refuse a user another.
+    public static let accessKeysPerUser = 100
     public static let accessKeyPage = 1_000
     /// The maximum number of individually revoked URLs per bucket. To revoke more, the owner
     /// raises the bucket's URL epoch. Edges download the list at 16 bytes per URL.

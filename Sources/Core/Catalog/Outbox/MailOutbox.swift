@@ -6,6 +6,10 @@ import Wire
 public struct MailOutbox {
     /// The most mails in each of a user's queues.
     static let maxPerQueue = 50
+    /// The number of values of `MailContent.queue`.
+    static let maxQueues = MailToken.Purpose.allCases.count + SecurityEvent.allCases.count + 4
+    /// More than the counters of `MailContent.rateLimit`, with one for each health check.
+    static let maxCounters = 256
     /// The most mails in a group. Its leader drops those beyond it.
     public static let maxPerGroup = 10_000
 

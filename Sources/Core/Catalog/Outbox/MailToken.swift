@@ -20,6 +20,9 @@ import Wire
         }
     }
 
+    /// More than `MailContent.rateLimit` lets a user get within the tokens' lifetimes.
+    static let maxPerUser = 128
+
     public let purpose: Purpose
     public let user: UserName
     public let address: EmailAddress

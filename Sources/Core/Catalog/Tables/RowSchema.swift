@@ -5,7 +5,7 @@ import Wire
 /// The registry of all tables. A command that writes any other row is rolled back, because an
 /// undecodable row would fail every command and query that reads it.
 public enum RowSchema {
-    static let kinds: [RowKind] = [
+    package static let kinds: [RowKind] = [
         // Groups.
         Tables.applied.kind, Tables.configuration.kind, Tables.clock.kind, Tables.masterKeys.kind,
         Tables.repairLedger.kind, Tables.backupHold.kind, Tables.streamCount.kind,
@@ -82,7 +82,8 @@ public enum RowSchema {
         }
     }
 
-    private static func kind(of key: [UInt8], in family: Family) throws(FormatError) -> RowKind {
+    /// Returns the table that a key belongs to.
+    package static func kind(of key: [UInt8], in family: Family) throws(FormatError) -> RowKind {
         if family.index == CatalogFamilies.heads.index { return Tables.heads.kind }
         if family.index == CatalogFamilies.manifests.index {
             var reader = KeyReader(key)

@@ -66,8 +66,9 @@ extension Table where Key == NoKey {
 }
 
 extension Table where Value == Void {
-    init(_ byte: UInt8, section: UInt8? = nil) {
-        self.kind = RowKind(byte: byte, section: section) { (key) throws(FormatError) in
+    init(_ byte: UInt8, section: UInt8? = nil, paidBy payer: RowPayer) {
+        self.kind = RowKind(byte: byte, section: section, payer: payer) {
+            (key) throws(FormatError) in
             try Self.parse(key, after: byte)
         }
     }
@@ -82,6 +83,7 @@ extension Table where Value: WireMessage {
     ///   - byte: The first byte of the keys in the `rows` family. Those from 0x40 up belong to a
     ///     slot or index a slot's rows; the others belong to the group itself. It never changes.
     ///   - section: The table's number in slot moves. Numbers have no gaps, and never change.
+    ///   - payer: What keeps a user from piling up rows.
     ///   - isRestored: Whether restoring a backup brings the rows back.
     ///   - matches: Whether a value may be stored under a key.
     ///   - secret: The row's wrapped secret, which is counted and rewrapped.
@@ -91,7 +93,7 @@ extension Table where Value: WireMessage {
     ///   - restamp: Corrects a row whose `Lifespan.stamp` is in the future. By default it expires.
     init(
         _ byte: UInt8? = nil, in family: Family = CatalogFamilies.rows, section: UInt8? = nil,
-        isRestored: Bool = true,
+        paidBy payer: RowPayer, isRestored: Bool = true,
         matches: (@Sendable (Key.Field, Value) -> Bool)? = nil,
         indexes: (@Sendable (Key.Field, Value) -> IndexEntries)? = nil,
         secret: (@Sendable (Key.Field, Value) -> StoredSecret?)? = nil,
@@ -100,7 +102,7 @@ extension Table where Value: WireMessage {
     ) {
         let needsKey = matches != nil || indexes != nil || secret != nil
         self.kind = RowKind(
-            byte: byte, family: family, section: section, valueType: Value.self,
+            byte: byte, family: family, section: section, payer: payer, valueType: Value.self,
             isRestored: isRestored, isIndexed: needsKey || lifespan != nil,
             hasSecrets: secret != nil,
             parseKey: { (key) throws(FormatError) in try Self.parse(key, after: byte) },
@@ -126,16 +128,17 @@ extension Table where Value: WireMessage {
 }
 
 /// A `Table` without its types, for code that handles rows of any kind.
-final class RowKind: Sendable {
+package final class RowKind: Sendable {
     typealias KeyParser = @Sendable ([UInt8]) throws(FormatError) -> Any
     typealias Derivation = @Sendable (_ key: [UInt8], [UInt8]) throws(FormatError) -> IndexEntries
     typealias Expiry =
         @Sendable (SlotRowName, [UInt8], _ isStampedAhead: Bool, OpenEntry) throws(StoreError) ->
         Void
 
-    let byte: UInt8?
+    package let byte: UInt8?
     let family: Family
     let section: UInt8?
+    package let payer: RowPayer
     let valueType: (any WireMessage.Type)?
     let isRestored: Bool
     /// Whether the rows have `IndexEntries`. If not, a slot's rows can be erased as one range.
@@ -146,14 +149,14 @@ final class RowKind: Sendable {
     private let derive: Derivation?
 
     fileprivate init(
-        byte: UInt8?, family: Family = CatalogFamilies.rows, section: UInt8?,
+        byte: UInt8?, family: Family = CatalogFamilies.rows, section: UInt8?, payer: RowPayer,
         valueType: (any WireMessage.Type)? = nil, isRestored: Bool = true, isIndexed: Bool = false,
         hasSecrets: Bool = false, parseKey: @escaping KeyParser, derive: Derivation? = nil,
         expire: Expiry? = nil
     ) {
         (self.byte, self.family, self.section, self.valueType) = (byte, family, section, valueType)
         (self.isRestored, self.isIndexed, self.hasSecrets) = (isRestored, isIndexed, hasSecrets)
-        (self.parseKey, self.derive, self.expire) = (parseKey, derive, expire)
+        (self.payer, self.parseKey, self.derive, self.expire) = (payer, parseKey, derive, expire)
     }
 
     func key(_ fields: (inout KeyWriter) -> Void) -> [UInt8] {

@@ -5,80 +5,100 @@ extension Tables {
     // MARK: Buckets
 
     static let buckets = Table<ByName<BucketName>, Bucket>(
-        0x40, section: 1, matches: { $0 == $1.name },
+        0x40, section: 1, paidBy: [.perUser(1), .items], matches: { $0 == $1.name },
         indexes: { IndexEntries(keys: [Self.bucketsByOwner[$1.owner, $0]]) },
         secret: { StoredSecret(place: .bucket($0), envelope: $1.wrappedKey) })
-    static let bucketsByOwner = IndexTable<Key2<Escaped<OwnerID>, Trailing<BucketName>>>(0x41)
-    static let bucketTags = Table<InBucket, BucketTags>(0x48, section: 16)
-    static let usages = Table<Key2<InBucket, Trailing<OwnerID>>, BucketUsage>(0x7b, section: 36)
+    static let bucketsByOwner: IndexTable<Key2<Escaped<OwnerID>, Trailing<BucketName>>> = Table(
+        0x41, paidBy: .each(buckets))
+    static let bucketTags = Table<InBucket, BucketTags>(0x48, section: 16, paidBy: .each(buckets))
+    static let usages = Table<Key2<InBucket, Trailing<OwnerID>>, BucketUsage>(
+        0x7b, section: 36, paidBy: .each(buckets, 2))
     // A charge may be for a bucket that a backup lacks. The leaders charge the others again.
-    static let charges = Table<InBucket, BucketCharges>(0x7c, section: 37, isRestored: false)
+    static let charges = Table<InBucket, BucketCharges>(
+        0x7c, section: 37, paidBy: .each(drives), isRestored: false)
     /// The expiry and number of each `RevokedURL`, so that expired ones come first.
-    static let revokedURLs = IndexTable<Key3<InBucket, Int64, UInt64>>(0x45, section: 13)
+    static let revokedURLs = IndexTable<Key3<InBucket, Int64, UInt64>>(
+        0x45, section: 13, paidBy: .each(buckets, CatalogLimits.revokedURLsPerBucket))
     static let lifecycleScans: Table<InBucket, LifecycleScan> = Table(
-        0x5d, section: 28, lifespan: { Lifespan(from: $0.queued, for: .zero).stamped() },
+        0x5d, section: 28, paidBy: .each(buckets),
+        lifespan: { Lifespan(from: $0.queued, for: .zero).stamped() },
         expire: LifecycleScan.advance)
     static let objectExpiries: Table<Key2<InBucket, TrailingBytes>, ObjectExpiry> = Table(
-        0x5e, section: 59, lifespan: { $0.lifespan }, expire: ObjectExpiry.expire)
+        0x5e, section: 59, paidBy: .items, lifespan: { $0.lifespan }, expire: ObjectExpiry.expire)
     static let eventQueues: Table<Key3<InBucket, VersionID, Trailing<EventTarget>>, EventQueue> =
         Table(
-            0xe0, section: 60, isRestored: false, matches: { $0 == $1.id.fields },
+            0xe0, section: 60, paidBy: .each(buckets, EventRule.maxPerBucket), isRestored: false,
+            matches: { $0 == $1.id.fields },
             lifespan: { $0.lifespan }, expire: EventQueue.trim)
     /// The events of each `EventQueue`, oldest first.
-    static let events = Table<EventKey, BucketEvent>(0xe1, section: 61, isRestored: false)
+    static let events = Table<EventKey, BucketEvent>(
+        0xe1, section: 61, paidBy: .each(eventQueues, Int(EventQueue.maxCount)), isRestored: false)
     typealias EventKey = Key3<InBucket, Key2<VersionID, Escaped<EventTarget>>, VersionID>
 
     // MARK: Objects
 
     /// The current versions of objects.
     static let heads = Table<Key2<InBucket, TrailingBytes>, ObjectHead>(
-        in: CatalogFamilies.heads, section: 11)
+        in: CatalogFamilies.heads, section: 11, paidBy: .items)
     /// Noncurrent versions and delete markers, by object key and `VersionID.place`.
-    static let versions = Table<VersionKey, ObjectVersion>(0x46, section: 14)
+    static let versions = Table<VersionKey, ObjectVersion>(0x46, section: 14, paidBy: .items)
     typealias VersionKey = Key3<InBucket, EscapedBytes, Descending<UInt64>>
     /// The position of each object's noncurrent `null` version.
-    static let nullVersions = Table<Key2<InBucket, TrailingBytes>, StoredCount>(0x47, section: 15)
+    static let nullVersions = Table<Key2<InBucket, TrailingBytes>, StoredCount>(
+        0x47, section: 15, paidBy: .each(versions))
 
     // MARK: Manifests
 
     static let manifests = Table<Key2<InBucket, ManifestID>, Manifest>(
-        in: CatalogFamilies.manifests, section: 12)
+        in: CatalogFamilies.manifests, section: 12,
+        paidBy: [.bytes, .items, .history, .auxiliary, .derived])
     /// The parts of manifests, by number. They follow their root, and move in its section.
     static let parts = Table<Key3<InBucket, ManifestID, UInt16>, ManifestPart>(
-        in: CatalogFamilies.manifests)
+        in: CatalogFamilies.manifests,
+        paidBy: [.bytes, .items, .history, .auxiliary, .uploadVolume])
     /// The reference counts of manifests that have more than one reference.
-    static let manifestReferences = Table<Key2<InBucket, ManifestID>, StoredCount>(0x44, section: 4)
+    static let manifestReferences = Table<Key2<InBucket, ManifestID>, StoredCount>(
+        0x44, section: 4, paidBy: .each(manifests))
     static let unreferenced = Table<Key3<InBucket, ManifestID, Timestamp>, UnreferencedParts>(
-        0x56, section: 9,
+        0x56, section: 9, paidBy: .each(parts, 2),
         indexes: { key, _ in IndexEntries(keys: [Self.unreferencedByAge[key.2, key.0, key.1]]) })
-    static let unreferencedByAge = IndexTable<Key3<Timestamp, InBucket, ManifestID>>(0x58)
+    static let unreferencedByAge: IndexTable<Key3<Timestamp, InBucket, ManifestID>> = Table(
+        0x58, paidBy: .each(unreferenced))
 
     // MARK: Uploads
 
     /// The open uploads, in the order in which they were opened.
-    static let uploads = Table<Key2<InBucket, UploadID>, Upload>(0x50, section: 5)
+    static let uploads = Table<Key2<InBucket, UploadID>, Upload>(
+        0x50, section: 5, paidBy: [.auxiliary, .uploadVolume])
     static let uploadProgress = Table<Key2<InBucket, UploadID>, UploadProgress>(
-        0x51, section: 6,
+        0x51, section: 6, paidBy: .each(uploads),
         indexes: { IndexEntries(keys: [Self.uploadsByAge[$1.touched, $0.0, $0.1]]) })
-    static let uploadsByAge = IndexTable<Key3<Timestamp, InBucket, UploadID>>(0x53)
+    static let uploadsByAge: IndexTable<Key3<Timestamp, InBucket, UploadID>> = Table(
+        0x53, paidBy: .each(uploads))
     /// The uploads that aren't implicit, by object key.
     static let listedUploads = Table<Key3<InBucket, EscapedBytes, UploadID>, ListedUpload>(
-        0x52, section: 7)
+        0x52, section: 7, paidBy: .each(uploads))
     static let completedUploads = Table<Key2<InBucket, UploadID>, CompletedUpload>(
-        0x54, section: 8,
+        0x54, section: 8, paidBy: [.items, .changes],
         lifespan: { Lifespan(from: $0.completed, for: CatalogLimits.completedUploadLifetime) })
 
     // MARK: Chunks
 
     static let chunks = Table<ChunkByHash, ChunkRow>(
-        0x43, section: 3,
+        0x43, section: 3, paidBy: [.bytes, .items, .history, .derived, .uploadVolume],
         indexes: { IndexEntries(keys: $1.indexKeys(of: $0), repairs: RepairCount($1)) })
-    static let chunkQueues = IndexTable<Key3<ChunkQueue, Timestamp, ChunkKey>>(0x60)
-    static let deletions = IndexTable<Key2<NodeID, ChunkKey>>(0x61)
+    static let chunkQueues = IndexTable<Key3<ChunkQueue, Timestamp, ChunkKey>>(
+        0x60, paidBy: .each(chunks, ChunkQueue.allCases.count))
+    static let deletions = IndexTable<Key2<NodeID, ChunkKey>>(
+        0x61,
+        paidBy: .each(chunks, CatalogLimits.holdersPerChunk + CatalogLimits.fragmentNodesPerChunk))
     /// The copies that each node must create, by `PendingCopyCursor.copyCount`.
-    static let pendingCopies = IndexTable<Key3<NodeID, UInt8, ChunkKey>>(0x62)
+    static let pendingCopies = IndexTable<Key3<NodeID, UInt8, ChunkKey>>(
+        0x62,
+        paidBy: .each(chunks, CatalogLimits.holdersPerChunk + CatalogLimits.fragmentNodesPerChunk))
     /// The chunk of each `ChunkFingerprint`. Buckets never share one, so the key has no bucket.
-    static let fingerprints = Table<Key2<Slot, HashBytes>, ChunkReference>(0x57, section: 10)
+    static let fingerprints = Table<Key2<Slot, HashBytes>, ChunkReference>(
+        0x57, section: 10, paidBy: .each(chunks))
 }
 
 extension ChunkKey: KeyFormat {

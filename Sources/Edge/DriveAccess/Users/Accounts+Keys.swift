@@ -5,7 +5,7 @@ import Primitives
 
 /// S3 access keys that users create for their own drives and buckets.
 extension Accounts {
-    private static let maxKeys = 100
+    private static let maxKeys = CatalogLimits.accessKeysPerUser
 
     /// Returns the owner's keys, except those that a password change has revoked.
     package func accessKeys(of owner: OwnerID) async throws -> [AccessKey] {

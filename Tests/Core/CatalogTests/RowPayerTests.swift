@@ -1,0 +1,179 @@
+import Catalog
+import CatalogSupport
+import Placement
+import Primitives
+import TestSupport
+import Testing
+import Wire
+
+/// Attempts to store rows that nobody pays for in `ada`'s drive of 512 KiB, where `bob` edits `in`.
+@Suite struct RowPayerTests {
+    enum Sender: CaseIterable { case owner, guest, uploader }
+
+    private static let quotaBytes: UInt64 = 512 << 10
+    private static let origin = RequestOrigin(address: "10.0.0.1", label: "")
+
+    private let world: DriveWorld
+    private let folder: ItemNumber
+    private let bob = user("bob")
+
+    init() throws {
+        self.world = try DriveWorld(quotaBytes: Self.quotaBytes)
+        self.folder = try self.world.change(self.world.makeFolder(path("in"))).item.number
+        try self.world.change(
+            SetGrant(.editor, to: self.bob, on: path("in"), in: ada.drive, by: ada))
+    }
+
+    private var row: Drive { get throws { unwrap(try self.world.group.drive(ada.drive)) } }
+
+    private func subject(_ sender: Sender) -> Subject {
+        var subject = Subject(sender == .guest ? self.bob : ada, origin: Self.origin)
+        if sender == .uploader {
+            subject.scope = AccessScope(.uploader, on: DriveItem(self.folder, in: ada.drive))
+        }
+        return subject
+    }
+
+    private func expectAllPaid(sentParts: Int = 0) throws {
+        try expectEqual(PayerChecker(self.world, sentParts: sentParts).excesses, [])
+        try DriveChecker(ada.drive, in: self.world.group).checkSums()
+    }
+
+    /// Returns `nil` if the quota refuses the upload.
+    @discardableResult
+    private func open(_ plan: FileUpload.Plan, _ text: String, by sender: Sender = .owner) throws
+        -> FileUpload?
+    {
+        let open = OpenFileUpload(
+            plan, to: path(text, from: self.folder), in: ada.drive, by: self.subject(sender),
+            createsParents: true)
+        switch try self.world.send(open) {
+        case .fileUploadOpened(let upload): return upload
+        case .driveRefused(let refusal):
+            expectEqual(refusal, .quotaExceeded)
+            return nil
+        }
+    }
+
+    private func announced(chunks: UInt64, of chunkBytes: UInt64 = 1) -> FileUpload.Plan {
+        var plan = FileUpload.Plan(sizeBytes: chunks * chunkBytes, chunkBytes: chunkBytes)
+        plan.namesChunks = true
+        plan.fingerprint = FingerprintTests.hash
+        plan.details.fingerprint = DeclaredFingerprint(FingerprintTests.hash, by: ada)
+        return plan
+    }
+
+    private func recordChunkIDs(of upload: FileUpload) throws {
+        for page in ChunkIDs.pages(of: upload) {
+            let left = upload.plan.chunkCount - Int(page) * ChunkIDs.chunksPerPage
+            let ids = ChunkIDs(Array(repeating: 1, count: 32 * min(left, ChunkIDs.chunksPerPage)))
+            try self.world.send(RecordChunkIDs(ids, page: page, of: self.name(of: upload)))
+        }
+    }
+
+    private func name(of upload: FileUpload) -> UploadName {
+        UploadName(bucket: ada.drive, id: upload.id)
+    }
+
+    private func send(_ number: Int, of upload: FileUpload) throws {
+        let size = upload.plan.chunkBytes
+        let content = ObjectContent(
+            .chunks([chunk(UInt64(number), length: UInt32(size))]), placedBy: LayoutVersion(1),
+            sealedFor: self.world.sealedFor, oldestSealed: neverStale)
+        let put = PutPart(
+            upload: self.name(of: upload), number: unwrap(PartNumber(number)), size: size,
+            etag: tag("p"), source: .content(content))
+        guard case .partStored = try self.world.send(put) else { throw DriveWorld.Refused() }
+    }
+
+    @discardableResult
+    private func finish(
+        _ upload: FileUpload, sharing base: Item? = nil, by sender: Sender = .owner
+    ) throws -> Item {
+        let numbers = 1...upload.plan.chunkCount
+        for number in numbers { try self.send(number, of: upload) }
+        var complete = CompleteFileUpload(
+            upload.id, UploadTests.table(numbers.map { ($0, upload.plan.chunkBytes) }),
+            revision: UInt64(numbers.count), etag: tag("x"), contentHash: nil, in: ada.drive,
+            by: self.subject(sender))
+        complete.shared = base?.file.map { .init($0.head.size, of: $0.head.version) }
+        return try self.world.change(complete).item
+    }
+
+    // MARK: Declarations
+
+    @Test func `only email claims and approvals of sign-ins have no bound but a rate`() {
+        func isRate(_ payer: RowPayer) -> Bool {
+            if case .anyOf(let payers) = payer { return payers.contains(where: isRate) }
+            return if case .rateLimit = payer { true } else { false }
+        }
+        expectEqual(RowSchema.kinds.filter { isRate($0.payer) }.map(\.byte), [0x83, 0x73])
+    }
+
+    // MARK: Uploads
+
+    @Test(arguments: [Sender.owner, .guest])
+    func `announced files can fill the quota exactly`(sender: Sender) throws {
+        let plan = self.announced(chunks: 64, of: Self.quotaBytes / 64)
+        try self.finish(#require(try self.open(plan, "full", by: sender)), by: sender)
+        var empty = self.announced(chunks: 0)
+        empty.fingerprint = nil
+        #expect(try self.open(empty, "empty", by: sender) != nil)
+    }
+
+    private let longPath = String(repeating: String(repeating: "x", count: 255) + "/", count: 40)
+
+    // MARK: Locks
+
+    // MARK: What is never refused
+
+    /// Repeats a command until it is refused for this reason.
+    private func exhaust(_ reason: DriveRefusal, _ command: (Int) -> some ItemCommand) throws {
+        let group = self.world.group
+        for batch in 0..<100 {
+            let commands = (0..<100).map { group.command(command(100 * batch + $0)) }
+            let last = try group.apply(commands).results.last?.read(as: DriveOutcome.self)
+            if last == .driveRefused(reason) { return }
+        }
+        Issue.record("never refused as \(reason)")
+    }
+
+    private func floodAuditLog(with action: AuditAction, count: Int) throws {
+        let entry = AuditEntry(
+            action, by: ada, from: Self.origin, at: self.world.group.time, name: "")
+        for _ in 0..<count / 1_000 {
+            try self.world.send(RecordAudit(Array(repeating: entry, count: 1_000), in: ada.drive))
+        }
+    }
+
+    @Test(.ci) func `failed sign-ins, unanswered shares and visitors leave the owner their quota`()
+        throws
+    {
+        let (world, eve) = (self.world, user("eve"))
+        let before = try self.row
+        let other = try DriveWorld(owner: eve)
+        for number in 0..<20 {
+            try other.change(other.makeFolder(path("\(number)")))
+            try other.change(
+                SetGrant(.viewer, to: ada, on: path("\(number)"), in: eve.drive, by: eve))
+        }
+        for notice in try other.group.view.shareNotices(limit: 20) {
+            try expectEqual(world.send(RecordShare(notice)), .shareRecorded)
+        }
+        try expectEqual(self.row, before)
+
+        try self.floodAuditLog(with: .signInFailed, count: 21_000)
+        // A visitor can't declare a fingerprint, so the hashes of their chunks aren't stored.
+        var plan = self.announced(chunks: 10_000, of: 8)
+        plan.details.fingerprint = nil
+        for number in 0..<10 { #expect(try self.open(plan, "\(number)", by: .uploader) != nil) }
+        try world.change(world.put(path("all"), size: Self.quotaBytes))
+        // More than a day's ration, so these need the half of the budget that strangers leave.
+        for number in 0..<201 {
+            try world.change(
+                SetGrant(
+                    number.isMultiple(of: 2) ? .viewer : .editor, to: eve, on: path("in"),
+                    in: ada.drive, by: self.subject(.owner)))
+        }
+    }
+}
