@@ -112,6 +112,31 @@ import Wire
 
     // MARK: Uploads
 
+    @Test(arguments: Sender.allCases)
+    func `the hashes of announced chunks count against the quota`(sender: Sender) throws {
+        let uploads = try (0..<5).compactMap {
+            try self.open(self.announced(chunks: 10_000), "\($0)", by: sender)
+        }
+        for upload in uploads {
+            try self.recordChunkIDs(of: upload)
+            try self.send(1, of: upload)
+        }
+        expectEqual(uploads.count, 1)
+        try self.expectAllPaid()
+        for upload in uploads { try self.world.send(AbortUpload(upload: self.name(of: upload))) }
+        try expectEqual(self.row.reservedBytes, 0)
+    }
+
+    @Test func `an upload that names its chunks only when it is resumed pays for them`() throws {
+        var plan = self.announced(chunks: 10_000)
+        plan.details.fingerprint = nil
+        let first = try #require(try self.open(plan, "a"))
+        let resumed = try #require(try self.open(self.announced(chunks: 10_000), "a"))
+        expectEqual(resumed.id, first.id)
+        try self.recordChunkIDs(of: resumed)
+        try self.expectAllPaid()
+    }
+
     @Test(arguments: [Sender.owner, .guest])
     func `announced files can fill the quota exactly`(sender: Sender) throws {
         let plan = self.announced(chunks: 64, of: Self.quotaBytes / 64)
@@ -122,6 +147,21 @@ import Wire
     }
 
     private let longPath = String(repeating: String(repeating: "x", count: 255) + "/", count: 40)
+
+    @Test func `the folders that an uploader has yet to create count against the quota`() throws {
+        let plan = FileUpload.Plan(sizeBytes: 1, chunkBytes: 1)
+        for _ in 0..<10 { try self.open(plan, self.longPath + "a", by: .uploader) }
+        try self.expectAllPaid()
+    }
+
+    @Test(.ci) func `a finished upload keeps no path`() throws {
+        let plan = FileUpload.Plan(sizeBytes: 1, chunkBytes: 1)
+        for number in 0..<32 {
+            let upload = try self.open(plan, self.longPath + "\(number)", by: .uploader)
+            try self.finish(#require(upload), by: .uploader)
+        }
+        try self.expectAllPaid()
+    }
 
     // MARK: Locks
 

@@ -159,6 +159,8 @@ extension Uploads {
             sharedBytes: sharedBytes)
         if case .itemChanged(let stored) = outcome {
             upload.finished = .init(item: stored.item.number, time: self.entry.now)
+            // The row stays for a day, and one change doesn't pay for up to 16 KB of names.
+            upload.deferredFolders = []
             try self.set(upload, name)
         }
         return outcome

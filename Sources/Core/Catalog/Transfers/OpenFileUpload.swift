@@ -30,6 +30,7 @@ import Wire
         var upload = try self.open(in: tree)
         // If the file can't be stored yet, the upload stays open.
         try DriveRefusal.catching(as: { _ in }) { try self.finishIfKnown(&upload, in: tree) }
+        try tree.holdDescription(of: upload)
         return .fileUploadOpened(upload)
     }
 

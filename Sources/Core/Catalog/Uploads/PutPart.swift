@@ -131,7 +131,7 @@ import Wire
         let sum = held.adding(-Int64(clamping: replaced?.size ?? 0))
             .adding(Int64(clamping: self.end))
         guard let file, !file.plan.isOpenEnded else { return sum }
-        return min(max(sum, held), file.plan.sizeBytes)
+        return max(min(sum, file.plan.sizeBytes), held)
     }
 
     private func write(
