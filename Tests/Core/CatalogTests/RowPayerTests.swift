@@ -163,6 +163,15 @@ import Wire
         try self.expectAllPaid()
     }
 
+    @Test(arguments: Sender.allCases)
+    func `an upload that is aborted before its first part leaves nothing`(sender: Sender) throws {
+        for _ in 0..<5 {
+            let upload = try self.open(.init(sizeBytes: 1, chunkBytes: 1), "a", by: sender)
+            try self.world.send(AbortUpload(upload: self.name(of: #require(upload))))
+        }
+        try self.expectAllPaid()
+    }
+
     // MARK: Locks
 
     // MARK: What is never refused
@@ -184,6 +193,44 @@ import Wire
         for _ in 0..<count / 1_000 {
             try self.world.send(RecordAudit(Array(repeating: entry, count: 1_000), in: ada.drive))
         }
+    }
+
+    @Test(.full) func `signing in, deleting and revoking succeed when every budget is used up`()
+        throws
+    {
+        let (world, owner, link) = (self.world, self.subject(.owner), UsersTests.token(250))
+        try world.change(CreateShareLink(link, to: path("in"), in: ada.drive, by: owner))
+        try world.change(world.put(path("old"), size: Self.quotaBytes))
+        try world.change(world.delete(path("old")))
+        let file = try world.change(world.put(path("full"), size: Self.quotaBytes)).item
+        let upload = try #require(try self.open(.init(sizeBytes: 0, chunkBytes: 1), "a"))
+        let heavy = OpenUpload(
+            bucket: ada.drive, key: key("a"), sealedFor: world.sealedFor,
+            attributes: ObjectAttributes(contentType: String(repeating: "a", count: 7 << 10)))
+        #expect(try (0..<200).contains { _ in try world.send(heavy) == .tooManyFiles })
+        try self.exhaust(.tooManyFiles) { world.makeFolder(path("\($0)")) }
+        try self.exhaust(.changeQuotaExceeded) { _ in
+            SetProperties([1], of: ItemPath(), in: ada.drive, by: ada)
+        }
+        try self.floodAuditLog(with: .signedIn, count: 21_000)
+
+        for number in 0...CatalogLimits.sessionsPerUser {
+            var signIn = CreateUserSession(
+                user: ada, token: UsersTests.token(UInt8(number)), label: "", lifetimeSeconds: 60,
+                password: UsersTests.password.sha256)
+            signIn.options.origin = Self.origin
+            try expectEqual(world.send(signIn), .signedIn)
+        }
+        try world.send(DeleteShareLink(link, in: ada.drive, by: owner))
+        try expectNil(world.query(ShareLinkQuery(link, in: ada.slot)).found)
+        try world.change(SetGrant(nil, to: self.bob, on: path("in"), in: ada.drive, by: owner))
+        try expectEqual(world.send(AbortUpload(upload: self.name(of: upload))), .uploadAborted)
+        for text in ["full", "in"] {
+            try world.change(DeleteItem(path(text), in: ada.drive, by: owner))
+        }
+        try world.change(PurgeItem(file.number, in: ada.drive, by: owner))
+        try expectEqual(world.send(EmptyTrash(of: ada.drive, by: owner)), .trashEmptied)
+        try self.expectAllPaid()
     }
 
     @Test(.ci) func `failed sign-ins, unanswered shares and visitors leave the owner their quota`()

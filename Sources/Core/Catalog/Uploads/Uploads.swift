@@ -18,10 +18,13 @@ struct Uploads {
             Int64(clamping: reservedBytes), items: upload.weight, paidBy: upload.payer, to: bucket)
     }
 
-    /// Aborts an upload and queues its parts for the sweep.
+    /// Aborts an upload and queues its parts, if it has any, for the sweep.
     func abort(_ name: UploadName) throws(StoreError) {
+        let isEmpty = try self.entry.view.progress(of: name)?.revision == 0
         try self.deleteRows(of: name)
         try self.discardFileUpload(name)
+        // Nothing would pay for the row in the queue, since opening and aborting cost nothing.
+        if isEmpty { return }
         self.entry.manifests.queueForSweep(.all, of: name.id.manifest, in: name.bucket)
     }
 
