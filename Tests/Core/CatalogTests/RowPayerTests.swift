@@ -172,6 +172,37 @@ import Wire
         try self.expectAllPaid()
     }
 
+    @Test func `in a bucket with a quota, an upload's result ends with its object`() throws {
+        let group = self.world.group
+        try group.own([photos.slot])
+        try group.send(create(photos, owner: ada.owner))
+        let sealedFor = try group.version(of: photos)
+        try group.send(
+            SetBucketLimit(Self.quotaBytes, of: photos, ownedBy: ada.owner, maxItems: 1_000))
+        var names: [UploadName] = []
+        for _ in 0..<8 {
+            let open = OpenUpload(bucket: photos, key: key("a"), sealedFor: sealedFor)
+            guard case .uploadOpened(let id) = try self.world.send(open) else {
+                throw DriveWorld.Refused()
+            }
+            let name = UploadName(bucket: photos, id: id)
+            let content = ObjectContent(
+                .chunks([chunk(1)]), placedBy: LayoutVersion(1), sealedFor: sealedFor,
+                oldestSealed: neverStale)
+            try self.world.send(
+                PutPart(
+                    upload: name, number: .min, size: 100, etag: tag("p"), source: .content(content)
+                ))
+            try self.world.send(
+                CompleteUpload(
+                    upload: name, key: key("a"), revision: 1, parts: UploadTests.table([(1, 100)]),
+                    etag: tag("x")))
+            names.append(name)
+        }
+        try expectEqual(names.filter { try group.view.completedUpload($0) != nil }, [names[7]])
+        try self.expectAllPaid(sentParts: 8)
+    }
+
     // MARK: Locks
 
     // MARK: What is never refused

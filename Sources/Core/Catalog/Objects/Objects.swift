@@ -41,9 +41,21 @@ struct Objects {
             }
         }
         try self.entry.manifests.releaseManifest(of: head, in: bucket)
+        try self.forgetCompletion(of: head, in: bucket)
         try self.entry.quotas.addUsage(
             -Int64(clamping: head.size), items: -Int64(head.attributes.weight(with: key)),
             to: bucket)
+    }
+
+    /// Deletes the result of the upload that stored a version, if the owner has a quota. Only the
+    /// version pays for that row, so each upload to the same key would leave another for a day.
+    private func forgetCompletion(of head: ObjectHead, in name: BucketName) throws(StoreError) {
+        guard !head.isInline, let owner = try self.entry.bucket(name)?.owner else { return }
+        let key = Tables.completedUploads[name, UploadID(rawValue: head.manifest.rawValue)]
+        guard try self.entry.view.get(key)?.version == head.version,
+            try self.entry.view.usage(of: name, ownedBy: owner).maxItems != .max
+        else { return }
+        try self.entry.set(key, to: nil)
     }
 
     /// Stores a new version as the object's current one, by default with the bucket's retention.
