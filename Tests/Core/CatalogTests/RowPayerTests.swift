@@ -172,6 +172,15 @@ import Wire
         try self.expectAllPaid()
     }
 
+    @Test func `a version that shares all its chunks pays for its parts`() throws {
+        var file: Item?
+        for _ in 0..<8 {
+            let upload = try self.open(.init(sizeBytes: 16 << 12, chunkBytes: 1 << 12), "a")
+            file = try self.finish(#require(upload), sharing: file)
+        }
+        try self.expectAllPaid()
+    }
+
     @Test func `in a bucket with a quota, an upload's result ends with its object`() throws {
         let group = self.world.group
         try group.own([photos.slot])

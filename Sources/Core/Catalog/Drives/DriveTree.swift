@@ -378,6 +378,7 @@ public final class DriveTree {
     /// Saves a file's current content as an old version, before it is overwritten.
     func keepVersion(of item: Item, sharedBytes: UInt64) throws(StoreError) {
         guard let file = item.file else { return }
+        let sharedBytes = try self.allowance.discount(sharedBytes, for: file.head)
         let version = FileVersion(
             file: file, updatedBy: item.author, replaced: self.entry.now,
             replacedChange: self.entry.version,

@@ -37,6 +37,18 @@ struct HistoryAllowance {
         max(sizeBytes - min(sizeBytes, sharedBytes), sizeBytes / (CatalogLimits.blockBytes >> 10))
     }
 
+    /// Returns how many of a version's shared bytes aren't charged. Each further part costs 1 KiB
+    /// for its row, which `charge` covers only if the parts are as large as blocks.
+    func discount(_ sharedBytes: UInt64, for head: ObjectHead) throws(StoreError) -> UInt64 {
+        guard sharedBytes > 0, !head.isInline,
+            case .parts(let table) = try self.tree.entry.view.manifest(
+                head.manifest, in: self.tree.name)
+        else { return sharedBytes }
+        let rowBytes = UInt64(max(table.partCount - 1, 0)) << 10
+        let charged = Self.charge(for: head.size, sharedBytes: sharedBytes)
+        return charged >= rowBytes ? sharedBytes : head.size - min(head.size, rowBytes)
+    }
+
     /// Returns whether another `bytes` fit into the allowance, after evictions if necessary.
     ///
     /// If one entry's budget doesn't suffice to find out, the bytes are accepted provisionally, up
