@@ -214,6 +214,19 @@ import Wire
 
     // MARK: Locks
 
+    @Test func `taking and releasing locks pays for the history that it adds`() throws {
+        let token = LockToken(random: Array(0..<16))
+        let (place, guest) = (ItemPath(from: self.folder), self.subject(.guest))
+        for _ in 0..<10 {
+            let lock = LockItem(
+                .new(token, Lock.Options()), on: place, in: ada.drive, by: guest, seconds: 1)
+            guard case .lockGranted = try self.world.send(lock) else { throw DriveWorld.Refused() }
+            self.world.group.pass(.seconds(2))
+            try self.world.expireRows()
+        }
+        try self.expectAllPaid()
+    }
+
     // MARK: What is never refused
 
     /// Repeats a command until it is refused for this reason.

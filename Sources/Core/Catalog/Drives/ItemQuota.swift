@@ -59,6 +59,16 @@ struct ItemQuota {
             for: Self.sender(event.user, kind: event.action.rawValue))
     }
 
+    /// Charges the history that announcing a lock adds, or returns `false` if there is no space.
+    /// All locks share one daily ration, so that they take nothing from the changes to items.
+    func admitsLockAnnouncement() -> Bool {
+        guard let limit = self.tree.drive.maxItems else { return true }
+        let changes = limit * Self.changesPerItem
+        return self.tree.drive.changes.take(
+            of: changes, leaving: changes, minRation: Self.minChangeRation, at: self.tree.entry.now,
+            for: Self.sender(nil, kind: 2))
+    }
+
     /// Identifies one kind of a user's activity.
     static func sender(_ user: UserName?, kind: UInt8) -> UInt64 {
         StableHash.of([kind] + Array((user?.text ?? "").utf8))

@@ -45,7 +45,8 @@ struct DriveLocks {
         guard let item = try self.tree.view.item(number),
             let parent = try self.tree.view.item(item.folder),
             parent.change != self.tree.entry.version,
-            let folders = try self.tree.view.folders(above: item)
+            let folders = try self.tree.view.folders(above: item),
+            self.tree.quota.admitsLockAnnouncement()
         else { return }
         self.tree.propagate(folders, FolderDelta())
     }
