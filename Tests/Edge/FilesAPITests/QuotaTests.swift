@@ -152,10 +152,7 @@ import Testing
         try APIClient.run { ada, ben in
             try await ada.call("PATCH", "/v1/users/ada", ["quota_bytes": .integer(8 << 20)])
             try await ada.grant("editor", on: "ada:1", to: "ben")
-            let drive = Bucket(
-                name: try #require(BucketName("ada")), version: VersionID(rawValue: 0),
-                owner: try #require(OwnerID("ada")), created: Timestamp(milliseconds: 0),
-                wrappedKey: [], isDrive: true)
+            let drive = try Self.driveOfAda()
             // This leaves 1.5 MiB of the limit.
             try await ben.testbed.retry {
                 await $0.withAccess(on: ben.testbed[1]) { access, _, _ in
@@ -186,5 +183,34 @@ import Testing
             try await edge.expect(201, "PUT content/ben/a", body: bytes(70_000))
             try await ada.at(0).expect(201, "PUT content/ada/b", body: content)
         }
+    }
+
+    @Test func `tiny parts count against their sender, and are refused like large ones`() throws {
+        try APIClient.run { ada, _ in
+            try await ada.call("PATCH", "/v1/users/ada", ["quota_bytes": .integer(8 << 20)])
+            let opened = try await ada.call(
+                "POST", "/v1/uploads", ["parent_id": "ada:1", "name": "c", "size": .integer(1)])
+            let (id, drive) = (try #require(opened["id"]?.text), try Self.driveOfAda())
+            try await ada.testbed.retry {
+                await $0.withAccess(on: ada.testbed[1]) { access, _, _ in
+                    await TenantContext(.user("ada")).run {
+                        // This leaves 1.5 MiB of the limit, which 1,024 single bytes exceed.
+                        access.bodies.charge(541 << 19, to: drive)
+                        for _ in 0..<1_024 { access.bodies.charge(1, to: drive) }
+                    }
+                }
+            }
+            try await ada.wait(.seconds(1))
+            let edge = ada.at(0)
+            try await edge.expect(507, "PUT content/ada/a", body: Self.body(1 << 20))
+            try await edge.expect(507, "PUT uploads/\(id)/chunks/1", body: [1])
+        }
+    }
+
+    private static func driveOfAda() throws -> Bucket {
+        Bucket(
+            name: try #require(BucketName("ada")), version: VersionID(rawValue: 0),
+            owner: try #require(OwnerID("ada")), created: Timestamp(milliseconds: 0),
+            wrappedKey: [], isDrive: true)
     }
 }

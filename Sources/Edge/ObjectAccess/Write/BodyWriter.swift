@@ -85,7 +85,8 @@ package struct BodyWriter: Sendable {
         _ source: any BodySource, _ declared: DeclaredBody, for destination: BodyDestination,
         on loop: any EventLoop, deadline: Instant
     ) async throws -> WrittenBody {
-        try await self.admit(declared, to: destination.bucket.bucket)
+        try await self.admit(
+            declared, to: destination.bucket.bucket, allowsInline: destination.allowsInline)
         var upload = BodyUpload(self, destination, declared, on: loop)
         let (content, digests) = try await upload.run(source, waitingUntil: deadline)
         return self.written(content, digests, source.verifiedChecksums, deadline: deadline)

@@ -56,6 +56,8 @@ final class UploadMeter: Sendable {
     private static let refreshPeriod: Duration = .seconds(5)
     private static let maxAccounts = 4_096
     private static let maxParts = 16_384
+    /// The least that a chunk or an empty part counts, since its rows outlast it too.
+    fileprivate static let minChunkBytes: UInt64 = 4 << 10
 
     private let cluster: ClusterClient
     private let environment: any Environment
@@ -101,6 +103,7 @@ final class UploadMeter: Sendable {
     func notePart(_ number: PartNumber, of id: UploadID, bytes: UInt64, in bucket: Bucket) {
         let (tenant, now) = (TenantContext.current.tenant, self.environment.now)
         guard let key = Key(tenant, bucket) else { return }
+        if bytes == 0 { self.add(Self.minChunkBytes, of: tenant, key, isDiscarded: false) }
         let name = UploadName(bucket: bucket.name, id: id)
         let old = self.parts.withLock { uploads -> Parts.Value? in
             var parts = uploads.remove(name) ?? [:]
@@ -217,14 +220,15 @@ final class UploadMeter: Sendable {
 }
 
 extension BodyWriter {
-    /// Charges the current tenant for bytes that the stores have accepted.
+    /// Charges the current tenant for a chunk that the stores have accepted.
     ///
     /// - Parameter creditBytes: See `PutPart.creditBytes`. Parts that may be meant for a larger
     ///   drive count in proportion.
     package func charge(
         _ bytes: Int, to bucket: Bucket, creditBytes: UInt64 = 0
     ) {
-        self.meter.add(UInt64(bytes), to: bucket, creditBytes: creditBytes, isDiscarded: false)
+        let counted = max(UInt64(bytes), UploadMeter.minChunkBytes)
+        self.meter.add(counted, to: bucket, creditBytes: creditBytes, isDiscarded: false)
     }
 
     /// Charges the current tenant for stored bytes that nothing will reference.
@@ -232,8 +236,10 @@ extension BodyWriter {
         self.meter.add(bytes, to: bucket, isDiscarded: true)
     }
 
-    func admit(_ declared: DeclaredBody, to bucket: Bucket) async throws {
-        guard declared.sizeBytes ?? .max > self.inlineBytes else { return }
+    /// - Parameter allowsInline: Whether a small body stays in its row, and so counts nothing.
+    func admit(_ declared: DeclaredBody, to bucket: Bucket, allowsInline: Bool = true) async throws
+    {
+        guard !allowsInline || declared.sizeBytes ?? .max > self.inlineBytes else { return }
         try await self.meter.admit(sizeBytes: declared.sizeBytes ?? 0, to: bucket)
     }
 }
