@@ -339,18 +339,19 @@ let package = Package(
             name: "Simulation",
             dependencies: [
                 "APITesting", "CSeededRandom", "CacheNode", "Catalog", "ChunkProtocol",
-                "ChunkStore", "ClusterClient", "Consensus", "Cryptography", "EdgeNode",
-                "FileClient", "HTTPTransport", "Health", "IORuntime", "Linearizability", "Mail",
-                "MetaNode", "Node", "ObjectAccess", "OrderedStorage", "Placement", "Primitives",
-                "Settings", "Signing", "SimulatedRuntime", "StoreNode", "Telemetry", "Wire",
+                "ChunkStore", "ClusterClient", "Consensus", "Cryptography", "DriveAccess",
+                "EdgeNode", "FileClient", "HTTPTransport", "Health", "IORuntime", "Linearizability",
+                "Mail", "MetaNode", "Node", "ObjectAccess", "OrderedStorage", "Placement",
+                "Primitives", "Settings", "Signing", "SimulatedRuntime", "StoreNode", "Telemetry",
+                "Wire",
             ], path: "Sources/Testing/Simulation"),
         .target(
             name: "Workloads",
             dependencies: [
                 "APIDocuments", "APITesting", "Backup", "Catalog", "ClusterClient", "Cryptography",
-                "Export", "FileClient", "Formats", "HTTPSyntax", "Health", "IORuntime", "MetaNode",
-                "Node", "ObjectAccess", "Primitives", "SimulatedRuntime", "Simulation", "SyncAgent",
-                "Telemetry",
+                "Delta", "Export", "FileClient", "Formats", "HTTPSyntax", "Health", "IORuntime",
+                "MetaNode", "Node", "ObjectAccess", "Primitives", "SimulatedRuntime", "Simulation",
+                "SyncAgent", "Telemetry",
             ], path: "Sources/Testing/Workloads"),
         .executableTarget(
             name: "holdfast-bench",

@@ -67,6 +67,7 @@ final class SimulationDriver: @unchecked Sendable {
             try await injector.run(FaultPlan([]))
             for machine in self.machines { self.simulator.network.setLoss(0, at: machine) }
             try await self.checkHealedCluster()
+            try await self.checkHashes()
             if let scenario = self.plan.scenario { await self.play(scenario) }
         } catch {
             self.record("the run was aborted: \(error)")
@@ -326,11 +327,21 @@ extension SimulationDriver {
             self.isHealthy($0)
                 && ![self.plan.rottingDisk, self.plan.corruptingDisk].contains($0.index)
         }
-        let findings = try await StoreChecker(cluster: self.cluster).settle(stores, within: timeout)
+        // Data stamped by a clock that was ahead stays within its grace period until that time. The
+        // check then repeats until the timeout, and each round reads the rows of all chunks.
+        let mayKeepGarbage = self.plan.faults.events.contains(where: \.fault.setsClock)
+        var checker = StoreChecker(cluster: self.cluster)
+        if mayKeepGarbage { checker.pause = .seconds(4) }
+        let findings = try await checker.settle(stores, within: timeout)
         for finding in findings.violations { self.record(finding) }
-        // Data stamped by a clock that was ahead stays within its grace period until that time.
-        guard !self.plan.faults.events.contains(where: \.fault.setsClock) else { return }
+        guard !mayKeepGarbage else { return }
         for finding in findings.leftover { self.record(finding) }
+    }
+
+    private func checkHashes() async throws {
+        let findings = try await HashChecker.violations(
+            in: self.plan.buckets, of: self.cluster, through: self.majority)
+        for finding in findings { self.record(finding) }
     }
 
     /// Checks that a node exited only if its disk failed or was full, and with the matching status.

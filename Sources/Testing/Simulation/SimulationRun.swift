@@ -110,6 +110,7 @@ package struct SimulationReport: Sendable {
 /// 5. No process exits unexpectedly, no job escapes the simulator, and no loop blocks.
 /// 6. With erasure coding, P1 holds on the disks at every instant (`DurabilityChecker`).
 /// 7. Whatever the cluster calls safe or lost is so on the disks (`AnswerChecker`).
+/// 8. Every hash in a drive equals that of the bytes that it names (`HashChecker`).
 package final class SimulationRun {
     package let simulator: Simulator
     package let cluster: SimulatedCluster

@@ -26,6 +26,8 @@ package struct StoreChecker: Sendable {
     private let allowsDuplicates: Bool
     /// Whether unreferenced chunks may remain.
     var allowsGarbage = false
+    /// The time between two checks of `settle`.
+    var pause: Duration = .milliseconds(250)
 
     /// - Parameter allowsDuplicates: Accepts a chunk on two disks of a node, as after a crash
     ///   during a put that had moved on from a slow disk.
@@ -82,11 +84,9 @@ package struct StoreChecker: Sendable {
             let findings = await self.findings(healthy)
             let isClean = findings.violations.isEmpty && findings.leftover.isEmpty
             if isClean || loop.now >= end { return findings }
-            try await loop.sleep(for: Self.pause)
+            try await loop.sleep(for: self.pause)
         }
     }
-
-    private static let pause: Duration = .milliseconds(250)
 
     /// - Parameter healthy: The machines with intact disks. The first replica among them represents
     ///   a group, so the replicas must have converged.

@@ -7,5 +7,6 @@ package enum Workloads {
     /// The workloads from which a seed chooses.
     package static let all: [any SimulatedWorkload.Type] = [
         ObjectWorkload.self, FilesWorkload.self, AccessWorkload.self, SyncWorkload.self,
+        HashWorkload.self,
     ]
 }

@@ -104,6 +104,8 @@ package final class RecoveryRun: @unchecked Sendable {
         await self.check { try await drive.verifyBackups() }
         self.violations += try await StoreChecker(cluster: self.cluster)
             .settle(self.machines, within: Self.sweepSpan * 2).violations
+        self.violations += try await HashChecker.violations(
+            in: self.cluster.settings.buckets, of: self.cluster, through: self.machines)
         // The node that was hit must count again.
         for machine in self.minority { machine.crash() }
         await self.check { try await drive.verify(through: self.machines[0]) }

@@ -98,5 +98,8 @@ package final class SyncSimulation: @unchecked Sendable {
         self.simulator.network.conditions = .local
         for machine in self.cluster.machines { machine.correctWallClock() }
         try await self.workload.verify(through: machines)
+        let findings = try await HashChecker.violations(
+            in: self.cluster.settings.buckets, of: self.cluster, through: machines)
+        for finding in findings { self.model.fail(finding) }
     }
 }
