@@ -21,11 +21,14 @@ info:
     signed-in users. If there is one and it is up, responses name its origin in `Holdfast-Cache-Node`. Download
     through it with `POST /v1/download-urls`, and never send it a session token.
 
-    A *fingerprint* is the SHA-256 of a whole file, as declared by its upload. It can replace the file's ID in GET and
+    A *fingerprint* is the SHA-256 of a whole file. Every file gets one. It can replace the file's ID in GET and
     HEAD requests under `/files`, `/v1/files` and `/v1/content`, and in `POST /v1/download-urls` and `POST /v1/fetch`.
     There, it is looked up in the first entry's drive, and an unknown one fails the whole request.
     Rewinds and the listings of folders need an ID.
-    Until the server has verified it, it finds only the user's own upload or file. Downloads wait up to 5 seconds for
+    It also serves for sharing if it names exactly one file in the user's own drive. Otherwise that gets 409
+    `ambiguous-fingerprint`, with `choices`.
+    A large file that is uploaded in chunks gets its fingerprint in the background, unless the upload declares it.
+    Until the server has verified a declared one, it finds only the user's own upload or file. Downloads wait up to 5 seconds for
     that, and then return 409 `fingerprint-unverified` with `Retry-After`. During the upload, downloads and
     `/files/metadata` return 409 `incomplete`.
 
@@ -1790,6 +1793,7 @@ paths:
                         content_hash: {type: string, nullable: true}
                         uploaded_by: {type: string}
                         sent_by: {type: string}
+                        damaged: {$ref: "#/components/schemas/Damaged"}
                         uploaded_at: {type: string, format: date-time}
                         replaced_at: {type: string, format: date-time}
         default: {$ref: "#/components/responses/Problem"}
@@ -2340,7 +2344,7 @@ paths:
                           type: string
                           enum: [shared, filesReceived, addedToTeam, teamJoined, passwordReset, twoFactorReset, massChange,
                                  identityLinked, identityUnlinked, signInDue, suspended,
-                                 webhookDisabled, webhookDeleted, memberAdded,
+                                 webhookDisabled, webhookDeleted, memberAdded, fileDamaged,
                                  emailChanged, passwordRecovered, configChanged]
                         file_id: {type: string, description: The item or drive that it concerns}
                         name: {type: string, description: "The item's name at the time. For memberAdded, the member's"}
@@ -2686,6 +2690,7 @@ paths:
           description: The file's modification time on the client
         - {name: executable, in: query, schema: {type: boolean}}
         - {name: owner_only, in: query, schema: {type: boolean}}
+        - {name: compression, in: query, schema: {$ref: "#/components/schemas/Compression"}}
         - {$ref: "#/components/parameters/ifMatch"}
         - name: If-None-Match
           in: header
@@ -2802,6 +2807,7 @@ paths:
                     `content_hash` alone keeps its chunk size. Keeping `blocks`, and a `content_hash` for a file over
                     4 GiB, need a multiple of 4 MiB
                 fingerprint: {$ref: "#/components/schemas/Fingerprint"}
+                compression: {$ref: "#/components/schemas/Compression"}
                 content_hash:
                   type: string
                   nullable: true
@@ -3265,6 +3271,7 @@ paths:
         for `POST /files/presigned-url`. An existing file gets a new version.
       parameters:
         - {name: name, in: query, schema: {type: string}, example: docs/small.bin}
+        - {name: compression, in: query, schema: {$ref: "#/components/schemas/Compression"}}
         - {$ref: "#/components/parameters/ifMatch"}
         - {$ref: "#/components/parameters/ifNoneMatch"}
       requestBody:
@@ -3293,11 +3300,13 @@ paths:
   /files/presigned-url:
     post:
       tags: [presigned]
-      summary: Start or resume an upload by the hashes of its chunks
+      summary: Start or resume an upload
       description: >
         PUT each chunk that has a `url` to that URL, in any order. The file appears when the last one arrives, or at
-        once if none is missing. To resume, repeat this request at any edge. A chunk has no `url` if the drive has it
-        with the same boundaries in an identical file, the previous version or an interrupted upload of yours.
+        once if none is missing. Without `chunks`, a file of up to 5 GiB gets one `url`, and a larger one a URL for
+        each `chunk_size` bytes. With `chunks`, repeat this request at any edge to resume. A chunk has no `url` if you
+        can read it in the drive: in a file with this fingerprint, in the previous version, or in any file or
+        unfinished upload of yours for which it was announced.
       parameters:
         - {$ref: "#/components/parameters/ifMatch"}
         - {$ref: "#/components/parameters/ifNoneMatch"}
@@ -3307,21 +3316,23 @@ paths:
           application/json:
             schema:
               type: object
-              required: [name, size, chunks]
+              required: [name, size]
               properties:
                 name: {$ref: "#/components/schemas/RelativePath"}
                 size: {$ref: "#/components/schemas/Size"}
                 fingerprint: {$ref: "#/components/schemas/Fingerprint"}
+                id: {$ref: "#/components/schemas/Fingerprint"}
+                compression: {$ref: "#/components/schemas/Compression"}
                 mimeType: {type: string, maxLength: 255, nullable: true}
                 chunks:
                   type: array
                   maxItems: 10000
                   description: >-
-                    In the file's order. All have the same size of at least 256 KiB, but the last may be smaller. For
-                    an empty file, the list may be empty
+                    In the file's order. Their sizes may differ or be left out, but must add up to the file's. Only an
+                    empty file may have an empty chunk
                   items:
                     type: object
-                    required: [id, size]
+                    required: [id]
                     properties:
                       id: {$ref: "#/components/schemas/SHA256"}
                       size: {$ref: "#/components/schemas/Size"}
@@ -3357,6 +3368,7 @@ paths:
                     name: {$ref: "#/components/schemas/RelativePath"}
                     size: {$ref: "#/components/schemas/Size"}
                     fingerprint: {$ref: "#/components/schemas/Fingerprint"}
+                    compression: {$ref: "#/components/schemas/Compression"}
                     type: {type: string, maxLength: 255, nullable: true, description: The media type}
             example: {metadata: {name: docs/film.mp4, size: 5000000, type: video/mp4}}
       responses:
@@ -3366,6 +3378,7 @@ paths:
     get:
       tags: [presigned]
       summary: Get a file, or the state of its upload
+      description: Your own unfinished upload is shown in place of the file that it would replace.
       parameters:
         - {$ref: "#/components/parameters/idOrFingerprint"}
       responses:
@@ -3373,20 +3386,23 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
     delete:
       tags: [presigned]
-      summary: Move a file or folder to the trash
+      summary: Cancel an upload, or move a file or folder to the trash
+      description: >
+        If you have unfinished uploads of the file, this cancels them, and leaves the file as it is. Otherwise it
+        deletes the file. A fingerprint in place of the ID only ever cancels, so use that if you may have to retry.
       parameters:
         - {name: id, in: path, required: true, schema: {type: string}, example: "ada:7"}
         - {$ref: "#/components/parameters/ifMatch"}
       responses:
         "200":
-          description: The item is in the trash
+          description: The upload is canceled, or the item is in the trash
           content:
             application/json:
               schema:
                 type: object
                 required: [status]
                 properties:
-                  status: {type: string, enum: [deleted]}
+                  status: {type: string, enum: [canceled, deleted]}
         default: {$ref: "#/components/responses/Problem"}
   /files/{id}/chunks:
     patch:
@@ -3473,7 +3489,7 @@ paths:
               additionalProperties: false
               required: [file_id]
               properties:
-                file_id: {type: string}
+                file_id: {type: string, description: "An ID, or the fingerprint of exactly one file in your drive"}
                 shared_with: {$ref: "#/components/schemas/Recipients"}
                 users: {$ref: "#/components/schemas/Recipients"}
                 permissions:
@@ -3770,7 +3786,7 @@ components:
                       required: [number, size, status, url, sha256]
                       properties:
                         number: {type: integer, minimum: 1, maximum: 10000}
-                        size: {$ref: "#/components/schemas/Size"}
+                        size: {oneOf: [{type: integer, minimum: 0, nullable: true}, {type: string}], description: Null if the chunks are uneven}
                         status: {type: string, enum: [uploaded, not-uploaded]}
                         url:
                           type: string
@@ -3880,6 +3896,10 @@ components:
         detail: {type: string}
         field: {type: string, description: "The parameter, header or member that is invalid"}
         request_id: {type: string}
+        choices:
+          type: array
+          description: Up to 10 files that have an ambiguous fingerprint
+          items: {type: object, required: [id, path], properties: {id: {type: string}, path: {type: string}}}
     Failure:
       type: object
       required: [problem]
@@ -3903,13 +3923,24 @@ components:
       pattern: "^[0-9a-fA-F]{64}$"
       description: >-
         The SHA-256 of the whole file in hexadecimal, by which reads can then find the upload and the file. The server
-        verifies it in the background. If you declare no other hash, and can read a verified file with this one in the
+        verifies it in the background. If you can read a verified file with this one in the
         drive, no chunk needs to be sent. It doesn't resume an upload: for that, send `chunks`, or get the upload by its
         ID and compare the stored chunks' hashes yourself. It gets 501 until an upgrade from 0.1.0 is confirmed
     FingerprintStatus:
       type: string
       enum: [unverified, verified, mismatch]
-      description: Present if the upload declared a fingerprint. After a mismatch, that is dropped and the file stays
+      description: Present once the file has a fingerprint. After a mismatch, the file stays, and is found by its `sha256`
+    Compression:
+      type: string
+      nullable: true
+      maxLength: 32
+      example: gzip
+      description: >-
+        How the client has compressed the file. The server only records this: sizes, hashes and downloads are those of
+        the compressed bytes
+    Damaged:
+      type: boolean
+      description: Present if the content doesn't have its hashes. Release 0.2.0 let editors forge such files. Upload it again
     RelativePath: {type: string, maxLength: 4096, description: "A name or path in the user's own drive, such as docs/a.txt"}
     PartNumber:
       oneOf:
@@ -3921,11 +3952,13 @@ components:
         - {type: string, nullable: true}
     PresignedUpload:
       type: object
-      required: [file_id, upload_id, chunk_size, upload_urls]
+      required: [file_id, upload_id, status, chunk_size, upload_urls]
       properties:
         file_id: {type: string, description: The ID that the file will have}
         upload_id: {type: string, description: Its ID under `/v1/uploads`}
-        chunk_size: {$ref: "#/components/schemas/Size"}
+        status: {type: string, enum: [uploading, uploaded]}
+        url: {type: string, nullable: true, description: "Present if there is one chunk, as in `upload_urls`"}
+        chunk_size: {oneOf: [{type: integer, minimum: 0, nullable: true}, {type: string}], description: Null if the sizes differ or are unknown}
         upload_urls:
           type: array
           description: >-
@@ -3952,9 +3985,11 @@ components:
         type: {type: string, description: The media type}
         upload_date: {type: string, format: date-time}
         version_id: {type: string, nullable: true, description: Null for a folder}
-        fingerprint: {type: string, description: "The declared SHA-256 of the file, unless it proved false"}
+        compression: {$ref: "#/components/schemas/Compression"}
+        damaged: {$ref: "#/components/schemas/Damaged"}
+        fingerprint: {type: string, description: "The file's SHA-256, unless a declared one proved false"}
         fingerprint_status: {$ref: "#/components/schemas/FingerprintStatus"}
-        sha256: {type: string, description: The SHA-256 that the server computed to verify the fingerprint}
+        sha256: {type: string, description: The SHA-256 that the server computed}
     Role:
       type: string
       enum: [uploader, viewer, editor, manager]
@@ -4352,14 +4387,16 @@ components:
         folders: {$ref: "#/components/schemas/Size"}
         deleted_at: {type: string, format: date-time}
         deleted_by: {type: string}
-        fingerprint: {type: string, description: "The declared SHA-256 of the file, unless it proved false"}
+        compression: {$ref: "#/components/schemas/Compression"}
+        damaged: {$ref: "#/components/schemas/Damaged"}
+        fingerprint: {type: string, description: "The file's SHA-256, unless a declared one proved false"}
         fingerprint_status: {$ref: "#/components/schemas/FingerprintStatus"}
-        sha256: {type: string, description: The SHA-256 that the server computed to verify the fingerprint}
+        sha256: {type: string, description: The SHA-256 that the server computed}
         upload_id: {type: string, description: Present with `chunks`}
-        chunk_size: {$ref: "#/components/schemas/Size"}
+        chunk_size: {oneOf: [{type: integer, minimum: 0, nullable: true}, {type: string}], description: Null if the sizes differ or are unknown}
         chunks:
           type: array
-          description: Present while a file with a fingerprint is uploading. For their URLs, get the upload, or announce its chunks again
+          description: Present while the file is uploading. For their URLs, get the upload, or announce its chunks again
           items: {$ref: "#/components/schemas/ChunkState"}
     ChunkState:
       type: object
@@ -4367,5 +4404,5 @@ components:
       properties:
         index: {type: integer, minimum: 0}
         id: {type: string, nullable: true, description: "The chunk's SHA-256, if it was declared or is stored"}
-        size: {$ref: "#/components/schemas/Size"}
+        size: {oneOf: [{type: integer, minimum: 0, nullable: true}, {type: string}], description: Null until an uneven chunk is stored}
         status: {type: string, enum: [uploaded, not-uploaded]}

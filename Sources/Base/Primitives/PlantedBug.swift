@@ -60,6 +60,8 @@ public enum PlantedBug: UInt32, CaseIterable, Sendable {
     case trustLyingSource
     /// A commit names holders that were drained or removed during the upload.
     case countRetiredHolders
+    /// A block's digest counts whichever chunks precede the one that it is stored with.
+    case trustUnboundDigests
 
     /// Whether the bug is switched on. Always `false` outside the simulator.
     public var isPlanted: Bool { holdfast_hook_is_on(self.rawValue) }

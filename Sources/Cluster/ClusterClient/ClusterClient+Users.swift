@@ -147,7 +147,7 @@ extension ClusterClient {
         of name: UserName, in drive: BucketName, keeping teams: [Membership]?, deadline: Instant
     ) async throws(ClusterError) {
         var find = RevokeClaims(of: name, in: drive, keeping: teams)
-        if self.versions?.current ?? .first >= .secondRelease { find.only = [] }
+        if self.isKnownToHaveReached(.secondRelease) { find.only = [] }
         guard
             case .claimsSpared(let ids) = try await self.submitIdempotent(find, deadline: deadline),
             let user = try await self.query(UserQuery(name), deadline: deadline).found

@@ -145,9 +145,15 @@ package final class ClusterClient: Sendable {
     package func hasReached(
         _ version: ClusterVersion, by deadline: Instant
     ) async throws(ClusterError) -> Bool {
-        if version <= self.versions?.current ?? .first { return true }
+        if self.isKnownToHaveReached(version) { return true }
         try await self.refreshTables(by: deadline)
-        return version <= self.versions?.current ?? .first
+        return self.isKnownToHaveReached(version)
+    }
+
+    /// Like `hasReached`, but asks nobody, so it may be `false` for a few seconds too long. Use it
+    /// where the older format is still right.
+    package func isKnownToHaveReached(_ version: ClusterVersion) -> Bool {
+        version <= self.versions?.current ?? .first
     }
 
     /// Calls `act` whenever a node joins, leaves or changes state. Call this once, before `start`.

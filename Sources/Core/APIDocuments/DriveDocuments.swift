@@ -8,6 +8,13 @@ import Primitives
     public let detail: String
     public let requestID: String
     @Omittable public var field: String?
+    /// The files between which the client must decide, by their IDs.
+    @Omittable public var choices: [Choice]?
+
+    @Memberwise public struct Choice: APIDocument {
+        public let id: String
+        public let path: String
+    }
 }
 
 /// A drive and the space that it uses.

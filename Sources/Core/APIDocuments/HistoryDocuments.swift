@@ -10,6 +10,7 @@ import Primitives
     public let uploadedAt: String
     public let replacedAt: String
     @Omittable public var sentBy: String?
+    @Omittable public var damaged: Bool?
 }
 
 /// A page of deleted items, newest first.

@@ -60,6 +60,7 @@ extension Requests {
         public var blocks: String?
         public var contentHash: String?
         public var fingerprint: String?
+        public var compression: String?
         public var base: Base?
         public var mimeType: String?
         public var modifiedAt: String?

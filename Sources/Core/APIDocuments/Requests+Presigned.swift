@@ -10,9 +10,11 @@ extension PresignedRequest {
 
 extension Requests {
     /// The fields that describe a file and ask for nothing. The server records these facts itself.
-    public static let descriptiveNames = ["uploadedBy", "createdAt", "updatedAt", "lastModified"]
+    public static let descriptiveNames = [
+        "status", "uploadedBy", "createdAt", "updatedAt", "lastModified",
+    ]
     /// The same for a chunk.
-    public static let descriptiveChunkNames = ["index", "url", "eTag"]
+    public static let descriptiveChunkNames = ["status", "index", "url", "eTag"]
 
     /// `POST /files/upload`.
     @Memberwise public struct PresignedUpload: PresignedRequest {
@@ -23,6 +25,7 @@ extension Requests {
             public let size: UInt64
             public var type: String?
             public var fingerprint: String?
+            public var compression: String?
         }
     }
 
@@ -32,12 +35,15 @@ extension Requests {
         public let size: UInt64
         public var mimeType: String?
         public var fingerprint: String?
+        /// Another name for `fingerprint`.
+        public var id: String?
+        public var compression: String?
         public var chunks: [Chunk]?
 
         @Memberwise public struct Chunk: PresignedRequest {
             public static let ignoredNames = Requests.descriptiveChunkNames + ["status"]
             public let id: String
-            public let size: UInt64
+            public var size: UInt64?
         }
     }
 

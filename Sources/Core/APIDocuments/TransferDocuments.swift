@@ -26,7 +26,7 @@ import Primitives
 
     @Memberwise public struct Chunk: APIDocument {
         public let number: Int
-        public let size: UInt64
+        public let size: UInt64?
         public let status: String
         public let url: String?
         public let sha256: String?

@@ -87,8 +87,8 @@ package final class BackgroundWork: Sendable {
         let item = DriveItem(task.item, in: work.drive)
         switch work.kind {
         case .fingerprints:
-            let isDone = try await Fingerprints(self.drives, for: owner.subject)
-                .verify(item, until: end, on: loop)
+            let isDone = try await FileHashing(self.drives, for: owner.subject, isBackground: true)
+                .advance(item, until: end, on: loop)
             return isDone ? .done : .advanced
         case .thumbnails:
             try await self.drives.generateThumbnailsAhead(

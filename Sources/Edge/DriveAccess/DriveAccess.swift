@@ -27,6 +27,7 @@ package final class DriveAccess: Sendable {
     package let reads: ReadAudit
     package let watchers: DriveWatchers
     let thumbnails: ThumbnailDecoder
+    let logger: Logger
     /// The hashes of uploads whose completion had to read them, in case it is repeated.
     let uploadHashes: TTLCache<[UInt8], UploadParts.Hashes>
     /// The process-wide instance, if this one belongs to a request.
@@ -48,6 +49,7 @@ package final class DriveAccess: Sendable {
         self.uploadHashes = TTLCache(
             lifetime: .seconds(3_600), maxEntries: 64)
         self.watchers = DriveWatchers(objects)
+        self.logger = logger
         self.shared = nil
     }
 
@@ -61,11 +63,17 @@ package final class DriveAccess: Sendable {
         self.thumbnails = drives.thumbnails
         self.uploadHashes = drives.uploadHashes
         self.watchers = drives.watchers
+        self.logger = drives.logger
         self.shared = drives.withoutRequest
     }
 
     /// The instance for work that outlives a request or is shared between requests.
     var withoutRequest: DriveAccess { self.shared ?? self }
+
+    /// The state of content that is stored from now on.
+    var newHashState: HashState {
+        self.objects.metadata.cluster.isKnownToHaveReached(.thirdRelease) ? .sound : .unchecked
+    }
 
     /// The deadline for a step of a long operation, such as one file of a copy, that starts now.
     var stepDeadline: Instant { self.environment.now + Self.stepTimeout }
@@ -272,11 +280,10 @@ package final class DriveAccess: Sendable {
             key: OpenFileUpload.key, bucket: bucket,
             quotaBytes: try await self.quotaBytes(for: upload, deadline: deadline))
         var declared = upload.declared
-        // A file from another drive or a backup brings its fingerprint, which this verifies.
-        if upload.details.fingerprint != nil { declared.wantsSHA256 = true }
+        declared.wantsSHA256 = true
         let body = try await bodies.write(
             source, declared, for: destination, on: loop, deadline: deadline)
-        let file = NewFile(body, attributes: upload.attributes, details: upload.details)
+        let file = try self.describe(body, attributes: upload.attributes, details: upload.details)
         let subject = try await sender.current(deadline: body.commitDeadline)
         func put(_ content: FileContent, as upload: Upload) -> PutFile {
             var put = PutFile(
@@ -364,17 +371,27 @@ extension DriveOutcome: ChunkCommitOutcome {
     }
 }
 
-extension NewFile {
+extension DriveAccess {
     /// Describes a body as a file, with the size and hashes that were computed while it was
     /// written.
-    package init(
-        _ body: WrittenBody, attributes: ObjectAttributes, details: FileDetails = FileDetails()
-    ) {
-        var details = details
-        details.contentHash = body.contentHash
+    ///
+    /// - Parameter details: Those of the original, if the body is from another drive or a backup.
+    /// - Throws: `.upgradeRequired` if the original is damaged, but can't be marked yet.
+    func describe(
+        _ body: WrittenBody, attributes: ObjectAttributes, details original: FileDetails
+    ) throws -> NewFile {
+        var details = original
+        details.contentHash = original.contentHash ?? body.contentHash
         details.chunkListHash = nil
-        self.init(
-            size: body.sizeBytes, etag: body.etag, sha256: body.sha256, checksums: body.checksums,
+        details.hashState = self.newHashState
+        // A copy keeps a wrong hash. With the right one, it would pass for an ordinary file.
+        if original.hashState == .damaged || details.contentHash != body.contentHash {
+            if details.hashState != .sound { throw AccessError.upgradeRequired(.thirdRelease) }
+            details.hashState = .damaged
+        }
+        return NewFile(
+            size: body.sizeBytes, etag: body.etag,
+            sha256: details.hashState == .damaged ? nil : body.sha256, checksums: body.checksums,
             attributes: attributes, details: details)
     }
 }

@@ -24,6 +24,8 @@ struct FilesRequest: DriveRequest {
     let signedURL: DriveURLs.Verified?
     /// The decoded path segments that matched each `{}` of the route.
     var captures: [String]
+    /// Whether the first capture was a fingerprint, before an ID took its place.
+    var isByFingerprint = false
     /// The upload that a fingerprint in the path stands for.
     var matchedUpload: LocatedUpload?
     /// The version that a fingerprint in a download's path stands for. The file may get another.

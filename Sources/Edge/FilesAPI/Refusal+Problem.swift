@@ -12,10 +12,11 @@ extension Refusal {
         let detail =
             self.kind == .wrongSignedDigest
             ? "The body doesn't have the declared SHA-256" : self.message
+        let choices = self.code == Self.ambiguousCode ? self.details : nil
         return ProblemDocument(
             type: "https://holdfast.invalid/problems/\(self.code)", title: "\(self.status.phrase)",
             status: Int(self.status.rawValue), detail: detail, requestID: id.text,
-            field: self.field)
+            field: self.field, choices: choices?.map { .init(id: $0.name, path: $0.value) })
     }
 
     static func invalid(_ field: String, _ message: String) -> Refusal {
@@ -33,6 +34,18 @@ extension Refusal {
     /// Tells a client to stop building on a version, which may be a damaged one that it replaces.
     static let baseGone = Refusal(
         .conflict, code: "base-gone", "The base can't be read. Send the chunk instead of a patch")
+
+    private static let ambiguousCode = "ambiguous-fingerprint"
+
+    /// Asks a client to choose between files that have the same fingerprint.
+    static func ambiguous(_ files: [FileDocument]) -> Refusal {
+        let list = files.map { "\($0.id) (\($0.path))" }.joined(separator: ", ")
+        var refusal = Refusal(
+            .conflict, code: Self.ambiguousCode,
+            "The fingerprint doesn't name exactly one file in your own drive. Use an ID: \(list)")
+        refusal.details = files.map { Detail($0.id, $0.path) }
+        return refusal
+    }
 
     static let stillUploading = Refusal(
         .conflict, code: "incomplete",

@@ -132,7 +132,7 @@ extension FilesRoute {
             .head, "content/{*}", query: "download version_id version", lookup: .content,
             ContentOperations.get),
         .init(
-            .put, "content/{*}", query: "parents modified_at executable owner_only",
+            .put, "content/{*}", query: "parents modified_at executable owner_only compression",
             conditional: true, readsBody: true, compressed: true, ContentOperations.put),
         .init(.get, "uploads", query: "drive", UploadOperations.list),
         .init(
@@ -179,11 +179,11 @@ extension FilesRoute {
 
         .init(.get, "files/{}/access", lookup: .metadata, GrantOperations.listAccess),
         .init(.get, "files/{}/grants", lookup: .metadata, GrantOperations.list),
-        .init(.post, "files/{}/grants", GrantOperations.set),
+        .init(.post, "files/{}/grants", lookup: .sharing, GrantOperations.set),
         .init(.delete, "files/{}/grants/{}", GrantOperations.delete),
         .init(.get, "files/{}/links", lookup: .metadata, ShareLinkOperations.list),
         .init(.get, "files/{}/nested-links", ShareLinkOperations.listNested),
-        .init(.post, "files/{}/links", ShareLinkOperations.create),
+        .init(.post, "files/{}/links", lookup: .sharing, ShareLinkOperations.create),
         .init(.patch, "files/{}/links/{}", ShareLinkOperations.change),
         .init(.delete, "files/{}/links/{}", ShareLinkOperations.delete),
         .init(.post, "files/{}/links/{}/reveal", ShareLinkOperations.reveal),

@@ -152,7 +152,7 @@ extension WebUI {
             throw Refusal(.invalidRequest, "The upload has no chunk of this number and size")
         }
         let body = ExchangeBody(exchange, limitBytes: size)
-        let stored: (etag: ObjectETag, file: LocatedItem?)?
+        let stored: FileUploads.StoredChunk?
         do {
             stored = try await uploads.store(
                 number, of: upload, name, body, declared: DeclaredBody(), by: opened.subject,

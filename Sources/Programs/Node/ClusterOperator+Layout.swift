@@ -265,7 +265,7 @@ extension ClusterOperator {
         }
     }
 
-    private var hasHolderRules: Bool { self.cluster.versions?.current ?? .first >= .secondRelease }
+    private var hasHolderRules: Bool { self.cluster.isKnownToHaveReached(.secondRelease) }
 
     private func firstGroup(
         where isBehind: (HolderRule) -> Bool

@@ -144,7 +144,7 @@ final class MemberStatus: AdminSource {
 
     private func report(includingKeys: Bool) async -> NodeReport {
         var report = self.process.report(isReady: self.cluster.isStarted)
-        if self.cluster.versions?.current ?? .first < .secondRelease { report.stalledLoop = nil }
+        if !self.cluster.isKnownToHaveReached(.secondRelease) { report.stalledLoop = nil }
         report.activity = self.activity
         let lossy = await self.meta?.lossyPeers ?? []
         report.links = self.peers.reachability.map { node, isReachable in
@@ -161,7 +161,7 @@ final class MemberStatus: AdminSource {
         report.spaceWarningPercent = self.startup.options.disk.warningPercent
         report.isBackupFailing = self.backupState.withLock { $0.hasFailed }
         report.groups = await self.meta?.replicaReports() ?? []
-        if self.cluster.versions?.current ?? .first < .secondRelease {
+        if !self.cluster.isKnownToHaveReached(.secondRelease) {
             for index in report.groups.indices {
                 report.groups[index].repairs?.layout = nil
                 report.groups[index].repairs?.chunksUnplaced = nil
@@ -193,7 +193,7 @@ final class MemberStatus: AdminSource {
     }
 
     private var activity: NodeActivity? {
-        guard self.cluster.versions?.current ?? .first >= .secondRelease else { return nil }
+        guard self.cluster.isKnownToHaveReached(.secondRelease) else { return nil }
         var activity = NodeActivity()
         if let meta = self.meta {
             activity = meta.dutyReports.activity.withLock { $0 }
@@ -224,7 +224,7 @@ final class MemberStatus: AdminSource {
     func clusterStatus() async -> ClusterStatus {
         var status = await HealthMonitor(self.cluster).check()
         if !self.startup.configuration.roles.contains(.edge) { status.caches = [] }
-        if self.cluster.versions?.current ?? .first < .secondRelease {
+        if !self.cluster.isKnownToHaveReached(.secondRelease) {
             status.problems = status.problems.map(\.forFirstRelease)
         }
         if let slow = NameWatch(startup: self.startup).slowLookups,

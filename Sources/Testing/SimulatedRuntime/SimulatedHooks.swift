@@ -5,7 +5,8 @@ import Primitives
 ///
 /// It has its own generator, so its choices don't shift the simulator's other random numbers.
 package final class SimulatedHooks {
-    private let bug: PlantedBug?
+    /// The planted bug. A test may remove it, as an upgrade would.
+    package var bug: PlantedBug?
     private var generator: SeededGenerator
     /// The probability of each rare path, by raw value.
     private var chances: [Double] = []

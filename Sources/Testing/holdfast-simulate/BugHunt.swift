@@ -58,6 +58,7 @@ extension PlantedBug {
     /// measured number of seeds per catch.
     fileprivate var hunt: (options: [String], maxSeeds: Int) {
         switch self {
+        case .trustUnboundDigests: (["--workload", "hashes", "--nodes", "1"], 30)
         case .voteTwice, .voteForStaleLog: (["--raft"], 30)
         case .readWithoutQuorum, .commitOldTerm: (["--raft"], 300)
         case .skipPermissionCheck, .keepRevokedGrant:

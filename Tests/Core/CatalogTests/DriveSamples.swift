@@ -399,6 +399,7 @@ enum DriveSamples {
         AnyQuery(FileUploadQuery(UploadName(bucket: drive, id: UploadID(rawValue: 7)))),
         AnyQuery(FileUploadsQuery(of: ada, in: drive)),
         AnyQuery(FingerprintTests.lookup), AnyQuery(FingerprintTests.listIDs),
+        AnyQuery(HashStateTests.lookup),
         AnyQuery(DerivedTests.lookup), AnyQuery(AwaitedPackagesQuery()),
         AnyQuery(
             AuditQuery(

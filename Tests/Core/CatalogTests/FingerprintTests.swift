@@ -106,6 +106,20 @@ import Testing
         try expectEqual(self.world.query(query).found, ChunkIDs([]))
         try expectEqual(self.find(), FingerprintMatches())
     }
+
+    @Test func `an announced chunk is indexed as long as its part exists`() throws {
+        func isIndexed() throws -> Bool {
+            try SlotMoveGroups.kinds(of: self.world.group).contains([0, 0xbc])
+        }
+        let name = try self.world.deliverAnnouncedChunk(of: "a")
+        let query = AnnouncedChunksQuery([Self.hash], in: ada.drive, for: ada)
+        try expectEqual(self.world.query(query).found?.chunks.map(\.part.number), [.min])
+        try self.world.send(AbortUpload(upload: name))
+        try expectEqual(self.world.query(query).found?.chunks, [])
+        try expectEqual(isIndexed(), true)
+        try self.world.group.sweep()
+        try expectEqual(isIndexed(), false)
+    }
 }
 
 extension DriveWorld {
@@ -121,6 +135,24 @@ extension DriveWorld {
             NewFile(size: 200, etag: tag("t"), details: self.declared), plain.content,
             to: path(name), in: self.drive, by: self.owner, missingFolders: plain.missingFolders)
         return try self.change(put).item
+    }
+
+    /// Starts an upload of two announced chunks, and stores the first.
+    func deliverAnnouncedChunk(of name: String) throws -> UploadName {
+        let size = CatalogLimits.blockBytes
+        let plan = FileUpload.Plan(
+            sizeBytes: size + 1, chunkBytes: size, details: FileDetails(hashState: .sound),
+            namesChunks: true)
+        let open = OpenFileUpload(plan, to: path(name), in: self.drive, by: self.owner)
+        guard case .fileUploadOpened(let upload) = try self.send(open) else { throw Refused() }
+        let opened = UploadName(bucket: self.drive, id: upload.id)
+        let part = UploadBaseTests.part(
+            1, block: 1, of: opened, sealedFor: self.sealedFor, at: self.group.time)
+        try self.send(
+            PutPart(
+                upload: opened, number: .min, size: size, etag: part.etag,
+                sha256: FingerprintTests.hash, source: part.source))
+        return opened
     }
 
     /// Starts an upload with a fingerprint, and names its chunk.

@@ -21,6 +21,7 @@ import Wire
             "command 247 ", "command 248 ", "query 247 ", "query 248 ", "row 190", "row 191",
             "derived ",
         ],
+        ClusterVersion.thirdRelease.rawValue: ["query 249 ", "row 188", "hash-state "],
     ]
 
     private static func format(_ kind: String, _ sample: [UInt8]) -> String {
@@ -63,6 +64,7 @@ import Wire
         formats.append(Self.format("folder-mode", DriveSamples.folderMode.encoded))
         formats += try Self.extendedFormats()
         formats += try DerivedTests.extendedSamples().map { Self.format("derived", $0) }
+        formats += HashStateTests.extendedSamples().map { Self.format("hash-state", $0) }
         formats += results.map { Self.format("result", Array($0.bytes)) }
         formats += CatalogFormatTests.queries.map { Self.format("query", $0.encoded) }
         formats += try CatalogFormatTests.answers().map { Self.format("answer", $0.encoded) }

@@ -244,6 +244,7 @@ struct SlotMoveGroups {
             RecordAudit([DriveSamples.auditEntry(by: Self.user)], in: world.drive))
         try world.declare("\(folder)/declared")
         _ = try world.declareUpload("\(folder)/coming")
+        _ = try world.deliverAnnouncedChunk(of: "\(folder)/announced")
         try self.leaveWebhooks(in: folder, world)
     }
 

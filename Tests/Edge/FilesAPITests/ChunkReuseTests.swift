@@ -107,7 +107,8 @@ import Testing
             let id = second.response.string(api == .uploads ? "id" : "upload_id")
             try await ben.expect(204, "DELETE uploads/\(id)")
             try await Announcement(Self.chunks(1, 2, 4), "c", by: ben, api).finish(sending: [1, 2])
-            try await Announcement(chunks, "a", by: ben, api).finish(sending: [1])
+            // The missing chunk has just arrived for another file.
+            try await Announcement(chunks, "a", by: ben, api).finish(sending: [])
         }
     }
 

@@ -84,7 +84,7 @@ import Testing
             try await ben.expect(404, "GET /files/\(hash)")
             try await ben.get("/files/\(id)")
                 .has(["fingerprint_status": "mismatch", "sha256": .text(other.sha256)])
-            expectTrue(try await ben.get("content/\(id)").body == other)
+            expectTrue(try await ben.get("content/\(other.sha256)").body == other)
 
             _ = try await Self.announce(Self.film, ben)
             try await ben.get("/files/\(hash)")
@@ -115,7 +115,7 @@ import Testing
     }
 
     @Test(arguments: [0, 64])
-    func `empty and inline files are verified in the background`(size: Int) throws {
+    func `empty and inline files are verified`(size: Int) throws {
         try APIClient.run(nodeCount: 1) { _, ben in
             let content = bytes(size)
             let plan: JSONValue = [
@@ -157,7 +157,7 @@ import Testing
     @Test(.ci) func `a slow verification refuses downloads, and continues after a restart`() throws
     {
         try APIClient.run(nodeCount: 1) { _, ben in
-            let content = [UInt8].large(12 * Self.chunkBytes)
+            let content = [UInt8].large(15 * Self.chunkBytes)
             let id = try await Self.upload(content, ben)
             ben.testbed[0].durations.lanes[.compute] = .seconds(1)
             let refusal = try await ben.expect(409, "GET content/\(content.sha256)")

@@ -1,7 +1,10 @@
+import Catalog
 import Cryptography
 import Formats
 import Primitives
 import SimulatedAPI
+import SimulatedRuntime
+import Simulation
 import TestSupport
 import Testing
 
@@ -88,12 +91,87 @@ import Testing
         _ test: @escaping @Sendable (_ owner: Uploader, _ editor: Uploader) async throws -> Void
     ) throws {
         try APIClient.run(nodeCount: 1) { ada, ben in
-            let shared = try await ada.expect(201, "POST folders", ["path": "ada/shared"])
-            let hidden = try await ada.expect(201, "POST folders", ["path": "ada/private"])
-            try await ada.grant("editor", on: shared.string("id"), to: "ben")
-            try await test(
-                Uploader(user: ada, folder: hidden.string("id")),
-                Uploader(user: ben, folder: shared.string("id")))
+            let (owner, editor) = try await Self.share(ada, with: ben)
+            try await test(owner, editor)
+        }
+    }
+
+    private static func share(_ ada: APIClient, with ben: APIClient) async throws -> (
+        Uploader, Uploader
+    ) {
+        let shared = try await ada.expect(201, "POST folders", ["path": "ada/shared"])
+        let hidden = try await ada.expect(201, "POST folders", ["path": "ada/private"])
+        try await ada.grant("editor", on: shared.string("id"), to: "ben")
+        return (
+            Uploader(user: ada, folder: hidden.string("id")),
+            Uploader(user: ben, folder: shared.string("id"))
+        )
+    }
+
+    /// Lets a test's task remove the planted bug. The simulator has only one thread.
+    private struct Bug: @unchecked Sendable {
+        let hooks = SimulatedHooks(seed: 1, bug: .trustUnboundDigests)
+    }
+
+    @Test func `what release 0.2.0 has forged stands in for nothing, and is then reported`() throws
+    {
+        var settings = SimulatedClusterSettings()
+        (settings.nodeCount, settings.release) = (1, .secondRelease)
+        settings.buckets += ["ada", "ben"].compactMap { BucketName($0) }
+        let bug = Bug()
+        try bug.hooks.whileInstalled {
+            try Testbed(settings).run { testbed in
+                let ada = try await APIClient(testbed, "ada")
+                let (owner, editor) = try await Self.share(ada, with: APIClient(testbed, "ben"))
+                let forged = try await editor.forge()
+                let part = try #require(try await editor.upload("AB", blocks: ["AB"], base: forged))
+                let listed = try #require(
+                    try await editor.upload("XYZAB", chunkLength: 3, namesChunks: true, base: part))
+                expectEqual(try await [owner.read(forged), owner.read(listed)], ["EBC", "XYZEB"])
+
+                bug.hooks.bug = nil
+                let honest = try await [
+                    owner.upload("ABC", claiming: "ABC"),
+                    owner.upload("ABD", blocks: ["AB", "D"], base: forged),
+                    owner.upload("XYZAB", chunkLength: 3, namesChunks: true, base: listed),
+                ]
+                for file in honest { expectEqual(try await owner.read(file), file?.string("name")) }
+                let move: JSONValue = ["path": "ben/copy"]
+                try await editor.user.expect(501, "POST files/\(forged.string("id"))/copy", move)
+
+                try await Self.confirmUpgrade(ada)
+                try await ada.eventually {
+                    try await ada.get("me/notifications").rows("notifications", "kind").count == 3
+                }
+                for file in [forged, part, listed] {
+                    try await ada.get("files/\(file.string("id"))")
+                        .has([
+                            "damaged": true, "content_hash": file.value("content_hash"),
+                            "change": file.value("change"),
+                        ])
+                }
+                // A client must still see the contradiction, also in a copy in another drive.
+                let claimed = ["AB", "C"].flatMap { SHA256.hash($0.pieces) }
+                try await ada.get("files/\(forged.string("id"))/sums")
+                    .has(["blocks": .text(Base64.encode(claimed))])
+                try await editor.user.expect(201, "POST files/\(forged.string("id"))/copy", move)
+                    .has(["damaged": true, "content_hash": .text("ABC".pieces.contentHash)])
+                for content in ["ABCEE", "EABCE", "XYZAB"] {
+                    try await ada.eventually {
+                        try await ada.request("GET files/\(content.pieces.sha256)").isSuccess
+                    }
+                }
+            }
+        }
+    }
+
+    private static func confirmUpgrade(_ user: APIClient) async throws {
+        let testbed = user.testbed
+        testbed.cluster.install(.thirdRelease, on: testbed[0])
+        try await testbed.restartEveryNode()
+        try await user.eventually {
+            await testbed.cluster.submit(RaiseClusterVersion(to: .thirdRelease))
+                == .clusterVersion(.thirdRelease)
         }
     }
 

@@ -1,3 +1,4 @@
+import Primitives
 import Simulation
 import TestSupport
 import Testing
@@ -20,5 +21,14 @@ import Workloads
         let report = try SimulationRun(seed: seed, Self.settings).run()
         #expect(report.violations == [])
         #expect(report.checkedOperations > 0)
+    }
+
+    @Test func `the editor forges a hash if digests don't name their chunks`() throws {
+        var settings = Self.settings
+        settings.bug = .trustUnboundDigests
+        let isCaught = try (1...30).contains { seed in
+            try !SimulationRun(seed: seed, settings).run().violations.isEmpty
+        }
+        #expect(isCaught)
     }
 }

@@ -15,6 +15,8 @@ package struct ObjectMetadata: Sendable {
     /// upload time.
     let modified: Timestamp?
     var stamp: SizeAndTime?
+    /// See `FileDocument.isDamaged`.
+    var isDamaged = false
     /// Only drives record these.
     let flags: FileFlags
     package let etag: String

@@ -59,7 +59,8 @@ extension FileClient {
         _ progress: TransferProgress
     ) async throws(FileClientError) {
         if options.skipsUnchanged,
-            let metadata = try await self.store(of: object).metadata(object, version: nil)
+            let metadata = try await self.store(of: object).metadata(object, version: nil),
+            !metadata.isDamaged
         {
             var isSame = options.trustsTimes && metadata.stamp?.matches(upload) == true
             if !isSame {

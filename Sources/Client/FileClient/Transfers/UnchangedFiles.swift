@@ -58,7 +58,8 @@ struct UnchangedFiles {
         else { return Verdict(unknown: uploads) }
         var verdict = Verdict()
         for upload in uploads {
-            guard let file = there[FoldedName.of(Self.split(upload.key).name)] else {
+            guard let file = there[FoldedName.of(Self.split(upload.key).name)], !file.isDamaged
+            else {
                 verdict.new.append(upload)
                 continue
             }
@@ -98,7 +99,7 @@ extension DriveClient {
     package func hashes(
         inFolder path: String
     ) async throws(FileClientError) -> [[UInt8]: FileDocument]? {
-        let fields = ("fields", "id,name,kind,size,content_hash,modified_at,updated_at")
+        let fields = ("fields", "id,name,kind,size,content_hash,damaged,modified_at,updated_at")
         let folder: FileDocument
         do throws(FileClientError) {
             folder = try await self.get(

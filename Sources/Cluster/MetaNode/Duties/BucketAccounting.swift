@@ -60,7 +60,7 @@ struct BucketAccounting: LeaderDuty {
         guard let user = UserName(usages[0].owner.text) else { return }
         // Such buckets got their object lock before the cluster could reserve quota.
         var unconverted: Set<BucketName> = []
-        if self.lead.cluster.versions?.current ?? .first >= .secondRelease {
+        if self.lead.cluster.isKnownToHaveReached(.secondRelease) {
             unconverted =
                 try await self.lead.read { (view) throws(StoreError) -> Set<BucketName> in
                     var names: Set<BucketName> = []

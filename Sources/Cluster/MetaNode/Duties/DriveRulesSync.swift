@@ -32,8 +32,10 @@ struct DriveRulesSync: LeaderDuty {
             let set = SetRetention(days: rules.retentionDays)
             _ = await self.lead.propose([AnyCommand(set)], isUrgent: true)
         }
-        try await self.coverDrives(
-            with: Coverage(revision: Coverage.currentRevision, indexesText: rules.searchesContents))
+        let coverage = Coverage(
+            revision: Coverage.currentRevision, indexesText: rules.searchesContents,
+            checksHashes: self.lead.cluster.isKnownToHaveReached(.thirdRelease))
+        try await self.coverDrives(with: coverage)
         return nil
     }
 

@@ -38,7 +38,7 @@ struct EventQuota: LeaderDuty {
 
     mutating func step() async throws(StoreError) -> Duration? {
         // Until then the upgrade can be undone, and the older release would deliver the events.
-        guard self.lead.cluster.versions?.current ?? .first >= .secondRelease else { return nil }
+        guard self.lead.cluster.isKnownToHaveReached(.secondRelease) else { return nil }
         var backlogs: [OwnerID: Backlog] = [:]
         var page: [EventQueue] = []
         repeat {

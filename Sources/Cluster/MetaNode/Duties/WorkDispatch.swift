@@ -97,7 +97,7 @@ struct WorkDispatch: LeaderDuty {
             self.lastAssigned[kind] = work
             let running = self.assigned.filter { $0.message.work == work }
             let free = idle.filter { edge in !running.contains { $0.edge == edge } }
-            guard work.kind == kind, !free.isEmpty else { continue }
+            guard work.kind == kind, !free.isEmpty, try !work.mustYield(in: view) else { continue }
             let taken = Set(running.flatMap(\.message.tasks).map(\.item))
             let tasks = try work.readyTasks(limit: taken.count + ReportWork.maxTasks, in: view)
                 .filter { !taken.contains($0.item) }.prefix(ReportWork.maxTasks)

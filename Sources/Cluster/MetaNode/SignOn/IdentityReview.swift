@@ -104,7 +104,7 @@ struct IdentityReview: LeaderDuty {
     private func change(_ users: [User], maxAge: Duration, isUp: Bool, by clock: GroupClock) async {
         let meta = self.lead.meta
         let due = users.filter { $0.reviewed(maxAge: maxAge, isProviderUp: isUp, by: clock) != $0 }
-        let audits = self.lead.cluster.versions?.current ?? .first >= .secondRelease
+        let audits = self.lead.cluster.isKnownToHaveReached(.secondRelease)
         var rest = due[...]
         while !rest.isEmpty {
             let batch = rest.prefix(Self.usersPerEntry)

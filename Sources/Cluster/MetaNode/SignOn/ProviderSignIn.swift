@@ -73,7 +73,7 @@ struct ProviderSignIn {
             options: options, authenticated: authenticated,
             providerSession: self.record.session, rights: try await self.listInTeams(user),
             profile: try await self.profile(of: user), isAgeUnknown: isAgeUnknown,
-            auditsTeams: self.cluster.versions?.current ?? .first >= .secondRelease)
+            auditsTeams: self.cluster.isKnownToHaveReached(.secondRelease))
         guard try await self.submit(create) == .signedIn else { throw SignOnError.disabled }
         await Self.unlist(
             user, isAudited: create.auditsTeams, on: self.provider.meta, deadline: self.deadline)

@@ -10,6 +10,16 @@ import Wire
     /// 0 until the first `CoverDrive`. Till then, work adds only rows that release 0.1.0 can read.
     public var revision: UInt16 = 0
     public var indexesText = false
+    /// Whether every file gets a fingerprint and a `HashState`. It is never turned off, and needs
+    /// `ClusterVersion.thirdRelease`.
+    public var checksHashes = false
+
+    /// Returns the coverage of a drive that has this one, and is given `wanted`.
+    fileprivate func updated(to wanted: Coverage) -> Coverage {
+        Coverage(
+            revision: max(self.revision, wanted.revision), indexesText: wanted.indexesText,
+            checksHashes: self.checksHashes || wanted.checksHashes)
+    }
 }
 
 /// Sets a drive's `Coverage`, and has background work go over its existing files. It needs
@@ -36,8 +46,8 @@ import Wire
         var (commands, count) = ([CoverDrive](), 0)
         while let row = try cursor.next() {
             let (name, old) = (try row.fields(), try row.value().derived.coverage)
-            if old.revision < coverage.revision || old.indexesText != coverage.indexesText,
-                try view.owns(name.slot), try view.drive(name).item(.root)?.isPresent == true
+            if old.updated(to: coverage) != old, try view.owns(name.slot),
+                try view.drive(name).item(.root)?.isPresent == true
             {
                 commands.append(CoverDrive(name, with: coverage))
             }
@@ -53,11 +63,10 @@ import Wire
         guard let tree = try entry.tree(of: self.drive) else { return .workRecorded }
         let old = tree.drive.derived.coverage
         let isNewer = self.coverage.revision > old.revision
-        tree.drive.derived.coverage = Coverage(
-            revision: max(old.revision, self.coverage.revision),
-            indexesText: self.coverage.indexesText)
+        tree.drive.derived.coverage = old.updated(to: self.coverage)
         var kinds: [WorkKind] = isNewer ? [.thumbnails] : []
         if self.coverage.indexesText, isNewer || !old.indexesText { kinds.append(.text) }
+        if self.coverage.checksHashes, !old.checksHashes { kinds.append(.fingerprints) }
         let files = try tree.view.item(.root)?.sums?.files ?? 0
         for kind in kinds where files > 0 {
             tree.drive.derived.coveredAt = entry.version

@@ -19,7 +19,7 @@ import Wire
     public private(set) var attributes: ObjectAttributes?
     /// A condition on the target.
     public private(set) var precondition: ItemPrecondition = .none
-    /// The details of the copy, or `nil` to keep the source's. The content hash is always kept.
+    /// The details of the copy, or `nil` to keep the source's. The hashes are always kept.
     public var details: FileDetails?
 
     public func apply(to tree: DriveTree) throws -> DriveOutcome {
@@ -32,11 +32,9 @@ import Wire
         try entry.manifests.retain(file.head.manifest, in: self.drive)
         let head = file.head.copied(as: entry.version, at: entry.now, self.attributes)
         var details = self.details ?? file.details
-        details.contentHash = file.details.contentHash
-        details.chunkListHash = file.details.chunkListHash
+        details.describeContent(as: file.details)
         // A private file stays so when a version from before that is restored.
         if self.details == nil, details.isOwnerOnly == false { details.isOwnerOnly = nil }
-        details.fingerprint = file.details.fingerprint
         // A restored version keeps its author. A copy is credited to the user who copies.
         details.author = target.item?.number == source.item.number ? file.details.author : nil
         // Editors that save by copying don't supply details.

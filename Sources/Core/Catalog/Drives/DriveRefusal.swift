@@ -89,7 +89,8 @@ extension DriveRefusal: CustomStringConvertible {
         case .locked:
             "This item, its folder or something in it is locked. Try again later, or ask a "
                 + "manager to unlock it"
-        case .contentMismatch: "The file changed while it was being uploaded. Upload it again"
+        case .contentMismatch:
+            "The file changed while it was being uploaded, or had the wrong size. Upload it again"
         case .mediaTypeTooLong:
             "A file's media type can have at most \(CatalogLimits.mediaTypeBytes) bytes"
         case .noSuchLock: "This lock has expired, or doesn't apply to this item"

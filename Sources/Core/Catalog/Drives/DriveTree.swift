@@ -206,9 +206,12 @@ public final class DriveTree {
         self.newChange = self.entry.version
         self.replace(before, with: item)
         let bringsFiles = item.arrivedChange != before?.arrivedChange && item.sums?.files ?? 0 > 0
+        let coverage = self.drive.derived.coverage
         for kind in WorkKind.allCases where item.isPresent && !self.newWork.contains(kind) {
-            guard kind != .text || self.drive.derived.coverage.indexesText else { continue }
-            let mayApply = try bringsFiles ? kind.applies(in: self.view) : kind.applies(to: item)
+            guard kind != .text || coverage.indexesText else { continue }
+            let mayApply =
+                try bringsFiles
+                ? kind.applies(in: self.view) : kind.applies(to: item, under: coverage)
             if mayApply { self.newWork.append(kind) }
         }
     }

@@ -257,8 +257,23 @@ extension UInt64 {
     /// The SHA-256 of the SHA-256s of the chunks that the file was uploaded in, as edges computed
     /// them. It needs `ClusterVersion.secondRelease`.
     @Limit(32...32) public var chunkListHash: [UInt8]?
+    /// Whether the hashes above, and those of the file's parts, are right.
+    public var hashState: HashState = .unchecked
+    /// How the client has compressed the content, such as `gzip`. The drive stores and serves it as
+    /// it is. It needs `ClusterVersion.thirdRelease`.
+    @Limit(Self.maxCompressionBytes) public var compression: String?
+    /// See `StoredFile.hashProgress`, for a file without a declared fingerprint.
+    public internal(set) var hashProgress: HashProgress?
 
     public static let maxSenderBytes = 100
+    public static let maxCompressionBytes = 32
+
+    /// Takes what describes the bytes from a file that has the same ones.
+    public mutating func describeContent(as other: FileDetails) {
+        (self.contentHash, self.chunkListHash) = (other.contentHash, other.chunkListHash)
+        (self.hashState, self.compression) = (other.hashState, other.compression)
+        (self.fingerprint, self.hashProgress) = (other.fingerprint, other.hashProgress)
+    }
 
     /// Takes the flags that aren't declared from the file that this one replaces.
     public mutating func inheritFlags(from old: FileDetails?) {

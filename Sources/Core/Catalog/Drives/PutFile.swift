@@ -82,10 +82,9 @@ import Wire
             stored, at: found, self.missingFolders, by: self.subject,
             mayBeAtomicSave: mayBeAtomicSave)
         try self.writeReceipt(for: outcome, in: entry)
-        guard self.conditions != nil, case .itemChanged(var located) = outcome else {
-            return outcome
-        }
-        located.isReplacement = found.item != nil
+        guard case .itemChanged(var located) = outcome else { return outcome }
+        try entry.notifications.reportDamage(of: located.item, in: tree)
+        if self.conditions != nil { located.isReplacement = found.item != nil }
         return .itemChanged(located)
     }
 

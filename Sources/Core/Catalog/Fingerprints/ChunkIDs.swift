@@ -2,7 +2,7 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// One page of the SHA-256s by which a client has named the chunks of an upload with a fingerprint.
+/// One page of the SHA-256s by which a client has named the chunks of an upload.
 /// They are only shown to that user again, and are deleted when the upload ends.
 @Wire public struct ChunkIDs: WireMessage, Equatable {
     public static let chunksPerPage = 2_048
@@ -13,7 +13,10 @@ import Wire
 
     /// Returns the numbers of the pages that an upload may have.
     public static func pages(of upload: FileUpload) -> Range<UInt8> {
-        guard upload.finished == nil, upload.plan.details.fingerprint != nil else { return 0..<0 }
+        // Release 0.2.0 would leave behind those of an upload without a fingerprint.
+        let details = upload.plan.details
+        guard upload.finished == nil, details.fingerprint != nil || details.hashState == .sound
+        else { return 0..<0 }
         let count = (upload.plan.chunkCount - 1) / Self.chunksPerPage + 1
         return 0..<UInt8(clamping: count)
     }

@@ -5,39 +5,41 @@ import Wire
 @Wire public struct DeclaredFingerprint: WireMessage, Equatable {
     @Label("_") @Limit(32...32) public let sha256: [UInt8]
     @Label("by") public let user: UserName
-    /// How far the file has been read, or `nil` before and after its verification.
+    /// See `StoredFile.hashProgress`.
     public internal(set) var progress: HashProgress?
-}
-
-/// The SHA-256 of some content, as far as an edge has computed it.
-@Wire public struct HashProgress: WireMessage, Equatable {
-    @Label("of") public let content: ManifestID
-    @Limit(CatalogLimits.objectBytes) public let offset: UInt64
-    /// The digest if `offset` is the content's size, and otherwise its intermediate state.
-    @Limit(32...32) public let state: [UInt8]
 }
 
 /// Whether a file has the fingerprint that was declared for it.
 public enum FingerprintStatus: String, Sendable {
     /// The file has yet to be read. `RecordFileHash` ends this.
     case unverified
+    /// An edge has computed the fingerprint, and nobody has declared another.
     case verified
-    /// The file has another SHA-256. It stays, but no fingerprint finds it.
+    /// The file has another SHA-256. It stays, but the declared fingerprint doesn't find it.
     case mismatch
 }
 
 extension StoredFile {
-    /// The status, or `nil` if no fingerprint was declared. It isn't stored, so that no copy of
-    /// the details can vouch for other content.
-    public var fingerprintStatus: FingerprintStatus? {
-        guard let declared = self.details.fingerprint else { return nil }
-        guard let computed = self.head.sha256 else { return .unverified }
-        return computed == declared.sha256 ? .verified : .mismatch
+    /// The SHA-256 by which the file is found, or `nil` if it is damaged or has none yet.
+    ///
+    /// For an unchecked file this is what release 0.2.0 takes it to be. That release may lead the
+    /// group next, and must derive the same index entries from the row.
+    public var fingerprint: [UInt8]? {
+        let declared = self.details.fingerprint?.sha256
+        switch self.details.hashState {
+        case .unchecked: return self.fingerprintStatus == .mismatch ? nil : declared
+        case .sound: return self.head.sha256 ?? declared
+        case .damaged: return nil
+        }
     }
 
-    /// Where verification resumes, or `nil` at the start.
-    public var hashProgress: HashProgress? {
-        let progress = self.details.fingerprint?.progress
-        return progress?.content == self.head.manifest ? progress : nil
+    /// The status, or `nil` if there is no fingerprint. It isn't stored, so that no copy of the
+    /// details can vouch for other content.
+    public var fingerprintStatus: FingerprintStatus? {
+        guard let declared = self.details.fingerprint else {
+            return self.details.hashState == .sound && self.head.sha256 != nil ? .verified : nil
+        }
+        guard let computed = self.head.sha256 else { return .unverified }
+        return computed == declared.sha256 ? .verified : .mismatch
     }
 }

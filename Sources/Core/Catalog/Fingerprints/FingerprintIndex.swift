@@ -1,14 +1,15 @@
 import OrderedStorage
 import Primitives
 
-/// A drive's index of the files and unfinished uploads that have a declared fingerprint.
+/// A drive's index of its files and unfinished uploads by fingerprint.
 ///
-/// Each is listed under its user, so nobody's declarations can crowd out another's. A verified file
-/// is listed a second time, for everyone.
+/// Each is listed under its user, so nobody's declarations or copies can crowd out another's. A
+/// verified file is listed a second time, for everyone. The files of the drive's own user, which
+/// are most, save that row: a lookup by anybody else searches their list too.
 struct FingerprintIndex {
     /// The maximum number of entries that a lookup examines in one list.
     private static let maxCandidates = 128
-    /// The maximum number in everyone's list that the subject can see, as in `ContentIndex`.
+    /// The maximum number in another list than their own that the subject can see, as in `ContentIndex`.
     private static let maxVisibleCandidates = 16
     private static let everyone: [UInt8] = []
 
@@ -19,11 +20,10 @@ struct FingerprintIndex {
     private static func list(of user: UserName) -> [UInt8] { Array(user.text.utf8) }
 
     static func keys(of item: Item, in drive: BucketName) -> [RowKey<Void>] {
-        guard let file = item.file, let hash = file.details.fingerprint?.sha256,
-            file.fingerprintStatus != .mismatch
-        else { return [] }
+        guard let file = item.file, let hash = file.fingerprint else { return [] }
         var lists = [Self.list(of: item.author)]
-        if file.fingerprintStatus == .verified { lists.append(Self.everyone) }
+        let isListedOnce = file.details.hashState == .sound && item.author.drive == drive
+        if file.head.sha256 == hash, !isListedOnce { lists.append(Self.everyone) }
         let position = file.head.version.position
         return lists.map { Tables.filesByFingerprint[drive, (hash, $0), (position, item.number)] }
     }
@@ -33,27 +33,43 @@ struct FingerprintIndex {
         return [Tables.uploadsByFingerprint[drive, (hash, upload.user), upload.id]]
     }
 
-    func matches() throws -> FingerprintMatches {
+    /// - Parameter limit: The maximum number of verified files to list in `all`.
+    func matches(listing limit: Int = 0) throws -> FingerprintMatches {
         guard self.subject.link == nil else { return FingerprintMatches() }
         let own = Self.list(of: self.subject.user)
-        let verified =
-            try self.file(.verified, in: own) ?? self.file(.verified, in: Self.everyone)
+        let owners = Array(self.drive.name.text.utf8)
+        var verified: [LocatedItem] = []
+        for list in own == owners ? [own, Self.everyone] : [own, Self.everyone, owners] {
+            try self.collect(list, into: &verified, limit: max(limit, 1), isVerified: true)
+        }
+        var unverified: [LocatedItem] = []
+        try self.collect(own, into: &unverified, limit: 1, isVerified: false)
         return FingerprintMatches(
-            verified: verified, unverified: try self.file(.unverified, in: own),
-            upload: try self.upload())
+            verified: verified.first, unverified: unverified.first, upload: try self.upload(),
+            all: Array(verified.prefix(limit)))
     }
 
-    private func file(_ status: FingerprintStatus, in list: [UInt8]) throws -> LocatedItem? {
+    private func collect(
+        _ list: [UInt8], into files: inout [LocatedItem], limit: Int, isVerified: Bool
+    ) throws {
+        guard files.count < limit else { return }
         let rows = Tables.filesByFingerprint.prefix(self.drive.name, (self.sha256, list))
         let cursor = self.drive.view.scan(rows)
-        var visibleLeft = list == Self.everyone ? Self.maxVisibleCandidates : Self.maxCandidates
+        let isOwn = list == Self.list(of: self.subject.user)
+        var visibleLeft = isOwn ? Self.maxCandidates : Self.maxVisibleCandidates
         for _ in 0..<Self.maxCandidates {
-            guard visibleLeft > 0, let key = try cursor.next()?.key else { break }
-            guard let found = try self.locate(ItemNumber(atEndOf: key.bytes)) else { continue }
-            if found.isPresent, found.item.file?.fingerprintStatus == status { return found }
+            guard visibleLeft > 0, files.count < limit, let key = try cursor.next()?.key else {
+                break
+            }
+            let number = ItemNumber(atEndOf: key.bytes)
+            guard !files.contains(where: { $0.item.number == number }),
+                let found = try self.locate(number)
+            else { continue }
             visibleLeft -= 1
+            guard found.isPresent, let file = found.item.file, file.fingerprint == self.sha256
+            else { continue }
+            if (file.head.sha256 != nil) == isVerified { files.append(found) }
         }
-        return nil
     }
 
     private func upload() throws -> LocatedUpload? {

@@ -2,8 +2,8 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Records how far an edge has hashed a file with an unverified fingerprint, and at the end its
-/// SHA-256. It does nothing if the file has other content by now, or another edge got further.
+/// Records how far an edge has hashed a file, and at the end its SHA-256. It does nothing if the
+/// file has other content by now, or another edge got further.
 @Wire public struct RecordFileHash: Command {
     public static let rules = CommandRules(
         tag: 243, scope: .dataGroups, proposer: .edge, isIdempotent: true)
@@ -11,28 +11,62 @@ import Wire
 
     @Label("_") public let progress: HashProgress
     @Label("of") public let file: DriveItem
+    /// What the edge has found out about an unchecked file that it has read to its end.
+    public var verdict: HashState = .unchecked
 
     public var slot: Slot? { self.file.drive.slot }
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.file.drive),
             let before = try tree.view.item(self.file.number), let stored = before.file,
-            stored.fingerprintStatus == .unverified, stored.head.manifest == self.progress.content,
-            self.progress.offset >= (stored.hashProgress?.offset ?? 0),
-            self.progress.offset <= stored.head.size
+            stored.head.manifest == self.progress.content, self.isNews(about: stored)
         else { return .workRecorded }
-        let isDone = self.progress.offset == stored.head.size
         var (item, head, details) = (before, stored.head, stored.details)
-        head.sha256 = isDone ? self.progress.state : nil
-        details.fingerprint?.progress = isDone ? nil : self.progress
+        let isDone = self.progress.offset == head.size
+        if details.fingerprint != nil {
+            details.fingerprint?.progress = isDone ? nil : self.progress
+        } else {
+            details.hashProgress = isDone ? nil : self.progress
+        }
+        if isDone, details.hashState == .unchecked { details.hashState = self.verdict }
+        // A client would verify a damaged file by its true SHA-256, and find nothing wrong.
+        if isDone { head.sha256 = details.hashState == .damaged ? nil : self.progress.state }
         // The change number stays, or the ETag that the uploader holds would fail its next write.
         item.content = .file(StoredFile(head: head, details: details))
         if isDone {
             tree.replace(before, with: item)
+            try entry.notifications.reportDamage(of: item, in: tree)
         } else {
             // Progress concerns no index, cache or waiting client.
             entry.put(Tables.items[tree.name, item.location], item)
         }
         return .workRecorded
+    }
+
+    private func isNews(about file: StoredFile) -> Bool {
+        let isCheck = self.progress.contentHashState != nil && file.mayBeForged
+        guard file.head.sha256 == nil || isCheck, file.details.hashState != .damaged,
+            self.progress.offset <= file.head.size
+        else { return false }
+        // A check starts at the beginning, however far release 0.2.0 got with the SHA-256 alone.
+        guard let saved = file.hashProgress, !isCheck || saved.contentHashState != nil
+        else { return true }
+        return self.progress.offset >= saved.offset
+    }
+}
+
+extension DriveTree {
+    /// Marks an unchecked file as sound if that needs no reading, as for most small files. This
+    /// adds it to the `FingerprintIndex`.
+    ///
+    /// - Returns: Whether it did.
+    func adoptHashes(of number: ItemNumber) throws(StoreError) -> Bool {
+        guard self.drive.derived.coverage.checksHashes, let before = try self.view.item(number),
+            var file = before.file, file.details.hashState == .unchecked, file.hasTrustedHashes,
+            file.head.sha256 != nil
+        else { return false }
+        file.details.hashState = .sound
+        self.replace(before, with: before.with(\.content, .file(file)))
+        return true
     }
 }

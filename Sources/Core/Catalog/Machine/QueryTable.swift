@@ -59,6 +59,7 @@ public enum QueryTable {
         FileUploadsQuery.self,
         FingerprintQuery.self,
         ChunkIDsQuery.self,
+        AnnouncedChunksQuery.self,
         AuditQuery.self,
         ThumbnailQuery.self,
         DerivedQuery.self,

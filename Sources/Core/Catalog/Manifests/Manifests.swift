@@ -71,6 +71,7 @@ struct Manifests {
     /// Deletes a part's row and releases its content.
     func delete(_ part: ManifestPart, of id: ManifestID, in bucket: BucketName) throws(StoreError) {
         self.entry.delete(Tables.parts[bucket, id, part.number.rawValue])
+        try AnnouncedChunks(entry: self.entry, drive: bucket).remove(part, of: id)
         try self.entry.quotas.addUsage(0, items: -part.weight, paidBy: part.payer, to: bucket)
         try self.release(part.content, in: bucket)
     }

@@ -21,6 +21,7 @@ extension Inbox.Entry {
         case .passwordReset: "\(who) reset your password"
         case .twoFactorReset: "\(who) reset your two-factor authentication"
         case .massChange: "\(who) changed or deleted many files in \(item). Rewind can undo that"
+        case .fileDamaged: "\(item) doesn't have the content that was uploaded. Upload it again"
         case .emailChanged: "\(who) changed your email address"
         case .passwordRecovered: "Your password was reset with a link from an email"
         case .configChanged: "The server's settings for \(item) were changed"

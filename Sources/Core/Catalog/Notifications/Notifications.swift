@@ -40,6 +40,15 @@ struct Notifications {
         self.entry.put(warning.topic, warning)
     }
 
+    /// Tells a drive's owner about a file if it is damaged.
+    func reportDamage(of item: Item, in tree: DriveTree) throws(StoreError) {
+        guard item.file?.details.hashState == .damaged, let owner = UserName(tree.owner.text)
+        else { return }
+        try self.queue(
+            .fileDamaged, for: owner, about: DriveItem(item.number, in: tree.name),
+            named: item.name.description, by: nil, from: tree.name)
+    }
+
     /// Notifies all users that a section of the configuration has changed.
     func announce(changeOf section: ConfigSection) {
         let (everyone, version) = (UserName.everyone, self.entry.version)

@@ -38,11 +38,13 @@ import Wire
         /// A webhook lost its folder, or its creator's access or password changed. The name is the
         /// host of its URL. It needs `ClusterVersion.secondRelease`.
         case webhookDeleted = 29
+        /// The file is `HashState.damaged`. It needs `ClusterVersion.thirdRelease`.
+        case fileDamaged = 19
 
         /// Whether only those with access to the item may learn of the event.
         public var concernsItem: Bool {
             [.shared, .filesReceived, .addedToTeam, .teamJoined, .memberAdded, .massChange]
-                .contains(self)
+                .contains(self) || self == .fileDamaged
         }
     }
 

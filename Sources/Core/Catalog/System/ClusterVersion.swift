@@ -13,11 +13,13 @@ import Wire
     public static let bucketTags = Self(2)
     /// Adds the formats of release 0.2.0.
     public static let secondRelease = Self(3)
+    /// Adds the formats of release 0.3.0.
+    public static let thirdRelease = Self(4)
 
     /// The versions of a cluster in which this release can run.
-    public static let supported = Self.first...Self.secondRelease
+    public static let supported = Self.first...Self.thirdRelease
     /// The release that introduced the newest version. Once it is published, that can't change.
-    public static let newestRelease = "0.2.0"
+    public static let newestRelease = "0.3.0"
 
     /// Any number decodes, because a node must be able to learn that it is too old.
     @Label("_") public let rawValue: UInt16

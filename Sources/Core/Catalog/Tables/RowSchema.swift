@@ -38,7 +38,7 @@ public enum RowSchema {
         Tables.webhookMessages.kind, Tables.idleWebhooks.kind, Tables.dueWebhooks.kind,
         Tables.linksByCreator.kind, Tables.filesByFingerprint.kind,
         Tables.uploadsByFingerprint.kind, Tables.chunkIDs.kind, Tables.derived.kind,
-        Tables.textsByAge.kind,
+        Tables.textsByAge.kind, Tables.announcedChunks.kind,
         // Mail.
         Tables.outbox.kind, Tables.mailCounts.kind, Tables.mailTokens.kind,
         // Users.

@@ -121,6 +121,10 @@ extension Tables {
     >(0xb5, paidBy: .each(uploads))
     static let chunkIDs = Table<Key3<InBucket, UploadID, UInt8>, ChunkIDs>(
         0xb6, section: 62, paidBy: [.auxiliary, .bytes])
+    /// See `AnnouncedChunks`. The newest upload comes first.
+    static let announcedChunks = Table<
+        Key3<InBucket, HashBytes, Descending<UploadID>>, AnnouncedChunks.Entry
+    >(0xbc, section: 66, paidBy: .each(parts))
 
     // MARK: Webhooks
 

@@ -26,6 +26,8 @@ import Wire
     public var blocks = SpanningBlocks()
     /// See `FileDetails.chunkListHash`.
     @Limit(32...32) public var chunkListHash: [UInt8]?
+    /// The file's SHA-256, if it is one chunk or one block. It needs `ClusterVersion.thirdRelease`.
+    @Limit(32...32) public var sha256: [UInt8]?
 
     /// See `FileVersion.sharedBytes`.
     @Wire public struct SharedBytes: WireMessage, Equatable {
@@ -49,11 +51,11 @@ import Wire
             else { throw DriveRefusal.noSuchItem }
             return try tree.report(item, in: found.folders, for: self.subject, as: nil)
         }
-        guard upload.isComplete, self.parts.sizeBytes == upload.plan.sizeBytes,
+        guard upload.isComplete,
+            self.parts.sizeBytes == upload.plan.sizeBytes || upload.plan.isUneven,
             try entry.view.progress(of: name)?.revision == self.revision
         else { throw DriveRefusal.changed }
-        if let declared = upload.plan.details.contentHash, declared != self.contentHash ?? declared
-        {
+        if self.contradicts(upload.plan) {
             try entry.uploads.abort(name)
             throw DriveRefusal.contentMismatch
         }
@@ -72,11 +74,21 @@ import Wire
             head: ObjectHead(
                 version: entry.version, manifest: self.id.manifest, isInline: false,
                 sealedFor: tree.sealedFor, size: size, modified: entry.now,
-                etag: self.etag, sha256: nil, checksums: self.checksums,
+                etag: self.etag, sha256: self.sha256, checksums: self.checksums,
                 attributes: upload.plan.attributes),
             details: details)
         return try entry.uploads.finish(
             &upload, as: file, at: place, in: tree, by: self.subject, sharedBytes: sharedBytes)
+    }
+
+    /// Returns whether the chunks have another size or hash than the client has announced.
+    private func contradicts(_ plan: FileUpload.Plan) -> Bool {
+        let hashes = [
+            (plan.details.contentHash, self.contentHash),
+            (plan.announcedListHash, self.chunkListHash),
+        ]
+        return self.parts.sizeBytes != plan.sizeBytes
+            || hashes.contains { $0.0 != nil && $0.1 != nil && $0.0 != $0.1 }
     }
 }
 

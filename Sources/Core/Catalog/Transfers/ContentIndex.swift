@@ -31,8 +31,8 @@ enum ContentIndex {
         return hashes.compactMap { $0 }
     }
 
-    /// Returns a file with this content that isn't deleted and that the subject may read. Files
-    /// that they may not read are never used, or the result would reveal what others have stored.
+    /// Returns a file with this content that isn't deleted, whose hashes are trusted, and that the
+    /// subject may read. Using a file that they may not read would reveal what others have stored.
     static func file(
         withHash hash: [UInt8], sizeBytes: UInt64, for subject: Subject, in tree: DriveTree
     ) throws(StoreError) -> StoredFile? {
@@ -47,7 +47,7 @@ enum ContentIndex {
             guard try tree.view.access(of: subject, to: found.items) != nil else { continue }
             visibleCount += 1
             if found.isPresent, let file = found.item?.file, Self.hashes(of: file).contains(hash),
-                file.head.size == sizeBytes
+                file.head.size == sizeBytes, file.hasTrustedHashes
             {
                 return file
             }

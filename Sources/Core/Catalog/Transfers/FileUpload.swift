@@ -28,6 +28,8 @@ import Wire
     /// The resulting file and the time of completion. Kept for a day, for clients that missed the
     /// response.
     public internal(set) var finished: Finish?
+    /// The total size of the stored chunks if the plan is uneven, and otherwise 0.
+    var unevenBytes: UInt64 = 0
 
     /// The file that a completed upload stored, and when.
     @Wire public struct Finish: WireMessage, Equatable {
@@ -45,7 +47,7 @@ import Wire
     /// The client's description of the upload.
     @Wire public struct Plan: WireMessage, Equatable {
         @Limit(CatalogLimits.objectBytes) public let sizeBytes: UInt64
-        /// The size of every chunk except the last. It must be positive.
+        /// The size of every chunk except the last, unless the plan is uneven. It is positive.
         @Limit(1...CatalogLimits.objectBytes) public internal(set) var chunkBytes: UInt64
         public var attributes = ObjectAttributes()
         /// Its `contentHash` is the client's claim, which is verified on completion.
@@ -69,6 +71,12 @@ import Wire
         /// Hashes of a visitor's link and of where they are, from the widest division
         /// to the narrowest. It needs `ClusterVersion.secondRelease`.
         @Limit(8) public var divisions: [UInt64] = []
+        /// The number of chunks if they have unequal or unknown sizes, and otherwise 0. Each gets
+        /// its size when it arrives, and they must add up to `sizeBytes`. Such a plan names its
+        /// chunks, and needs `ClusterVersion.thirdRelease`.
+        public var unevenChunkCount: UInt16 = 0
+
+        public var isUneven: Bool { self.unevenChunkCount > 0 }
 
         /// Returns whether the precondition rules out replacing `item`, or creating the file if it
         /// is `nil`, at every step. Only an upload that declares its content hash is that strict.
@@ -83,14 +91,27 @@ import Wire
 
         /// The number of chunks. An empty file has one.
         public var chunkCount: Int {
-            max(1, Int(clamping: (self.sizeBytes + self.chunkBytes - 1) / self.chunkBytes))
+            if self.isUneven { return Int(self.unevenChunkCount) }
+            return max(1, Int(clamping: (self.sizeBytes + self.chunkBytes - 1) / self.chunkBytes))
         }
 
-        /// Returns the size of a chunk in bytes, or `nil` if the plan has no such chunk.
+        /// Returns the size of a chunk in bytes, or `nil` if the plan doesn't fix it.
         public func size(of chunk: PartNumber) -> UInt64? {
-            let start = UInt64(chunk.rawValue - 1) * self.chunkBytes
+            self.isUneven ? nil : self.sizes(of: chunk)?.lowerBound
+        }
+
+        /// Returns the sizes in bytes that a chunk may have, or `nil` if it isn't planned.
+        public func sizes(of chunk: PartNumber) -> ClosedRange<UInt64>? {
             guard !self.isOpenEnded, Int(chunk.rawValue) <= self.chunkCount else { return nil }
-            return min(self.chunkBytes, self.sizeBytes - start)
+            if self.isUneven { return 1...max(1, self.sizeBytes) }
+            let start = UInt64(chunk.rawValue - 1) * self.chunkBytes
+            let size = min(self.chunkBytes, self.sizeBytes - start)
+            return size...size
+        }
+
+        /// The `FileDetails.chunkListHash` that the client has announced, if the plan has it.
+        var announcedListHash: [UInt8]? {
+            self.namesChunks && self.details.contentHash == nil ? self.fingerprint : nil
         }
 
         private var isWellFormed: Bool { self.chunkCount <= Int(CatalogLimits.partsPerUpload) }
@@ -117,6 +138,7 @@ import Wire
             && self.name == name && self.plan.fingerprint != nil && !self.plan.isOpenEnded
             && self.plan.fingerprint == plan.fingerprint
             && self.plan.sizeBytes == plan.sizeBytes
+            && self.plan.unevenChunkCount == plan.unevenChunkCount
             && (self.plan.chunkBytes == plan.chunkBytes
                 || (plan.details.contentHash != nil && !plan.namesChunks))
     }
@@ -139,10 +161,13 @@ extension Uploads {
     }
 
     /// Records the arrival of a chunk, if the upload is a `FileUpload` that plans its chunks.
-    func received(_ chunk: PartNumber, of name: UploadName) throws(StoreError) {
+    ///
+    /// - Parameter growthBytes: The chunk's size, less that of the one that it replaces.
+    func received(_ chunk: PartNumber, of name: UploadName, growthBytes: Int64) throws(StoreError) {
         guard var upload = try self.entry.view.fileUpload(name), !upload.plan.isOpenEnded,
-            upload.received.insert(chunk)
+            upload.received.insert(chunk) || upload.plan.isUneven
         else { return }
+        if upload.plan.isUneven { upload.unevenBytes = upload.unevenBytes.adding(growthBytes) }
         try self.set(upload, name)
     }
 

@@ -2,7 +2,7 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Gives a `FileUpload` parts that consist of chunks of its base, so that no data is sent or read.
+/// Gives a `FileUpload` parts that consist of chunks of a base, so that no data is sent or read.
 ///
 /// The edge has taken the chunks from the base's manifest. A part that can't be stored is skipped,
 /// and the returned upload lists it as missing.
@@ -45,27 +45,34 @@ import Wire
         else { throw DriveRefusal.noSuchUpload }
         try self.requireBase(in: tree)
         for part in self.parts
-        where !upload.received.contains(part.number)
-            && part.size == upload.plan.size(of: part.number)
-        {
+        where !upload.received.contains(part.number) && !upload.plan.isOpenEnded {
             _ = try part.apply(to: entry)
         }
         return .fileUploadOpened(try entry.view.fileUpload(self.upload) ?? upload)
     }
 
-    /// Throws unless the subject may read the base.
+    /// Throws unless the subject may read the base, and it isn't damaged.
     private func requireBase(in tree: DriveTree) throws {
         let name = UploadName(bucket: self.drive, id: UploadID(self.base.version))
         if let other = try tree.entry.view.fileUpload(name), other.finished == nil {
-            // The senders of a file request upload in the name of its creator.
-            guard other.user == self.subject.user, other.plan.details.sender == nil else {
+            guard try tree.view.mayReuseChunks(of: other, as: self.subject) else {
                 throw DriveRefusal.noSuchItem
             }
-            let target = ItemPath(from: other.isNewItem ? other.folder : other.item)
-            _ = try tree.view.require(target, for: self.subject, as: .editor)
         } else {
             let base = try tree.view.require(ItemPath(from: self.base.item), for: self.subject)
-            _ = try tree.view.requireFile(of: base, version: self.base.version)
+            let file = try tree.view.requireFile(of: base, version: self.base.version)
+            if file.details.hashState == .damaged { throw DriveRefusal.noSuchItem }
         }
+    }
+}
+
+extension DriveView {
+    /// Returns whether an unfinished upload is one that the subject could resume.
+    func mayReuseChunks(of upload: FileUpload, as subject: Subject) throws -> Bool {
+        // The senders of a file request upload in the name of its creator.
+        guard upload.user == subject.user, upload.plan.details.sender == nil else { return false }
+        let target = try self.find(ItemPath(from: upload.isNewItem ? upload.folder : upload.item))
+        guard target.item != nil, target.isPresent else { return false }
+        return try self.access(of: subject, to: target.items)?.allows(.editor) == true
     }
 }

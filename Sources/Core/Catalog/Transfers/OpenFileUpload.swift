@@ -152,6 +152,8 @@ import Wire
         upload.plan = self.plan.with(\.chunkBytes, known.plan.chunkBytes)
         upload.plan.details.fingerprint =
             self.plan.details.fingerprint ?? known.plan.details.fingerprint
+        // Chunks that it already has may be from release 0.2.0.
+        upload.plan.details.hashState = known.plan.details.hashState
         upload.base = self.base
         // The precondition has just been checked against the file that has the name now.
         let target = self.plan.target(given: found.item)
@@ -183,6 +185,8 @@ import Wire
         var details = upload.plan.details
         details.contentHash = known.details.contentHash
         details.chunkListHash = known.details.chunkListHash
+        // A fingerprint vouches for the bytes, but not for the other hashes that come with them.
+        if known.mayBeForged { details.hashState = .unchecked }
         _ = try entry.uploads.finish(
             &upload, as: StoredFile(head: head, details: details), at: place, in: tree,
             by: self.subject, sharedBytes: sharedBytes)
@@ -192,19 +196,41 @@ import Wire
     private func identicalFile(in tree: DriveTree) throws -> StoredFile? {
         let (size, content) = (self.plan.sizeBytes, self.plan.details.contentHash)
         var file: StoredFile?
-        // Hashes of the pieces decide alone, so that a false fingerprint can't override them.
-        if let hash = content ?? (self.plan.namesChunks ? self.plan.fingerprint : nil) {
+        if let hash = content ?? self.plan.announcedListHash {
             file = try ContentIndex.file(
                 withHash: hash, sizeBytes: size, for: self.subject, in: tree)
-        } else if let sha256 = self.plan.details.fingerprint?.sha256 {
+        }
+        if file == nil, let sha256 = self.plan.details.fingerprint?.sha256 {
             let index = FingerprintIndex(drive: tree.view, sha256: sha256, subject: self.subject)
             file = try index.matches().verified?.item.file
+            if let found = file, try self.namesOtherChunks(than: found, in: tree) { return nil }
         }
         guard let file, file.head.size == size,
             content == nil || content == file.details.contentHash
         else { return nil }
         // The file may be a damaged one, which this upload is meant to replace.
         return try tree.entry.repairLedger().count.chunksWithoutCopy == 0 ? file : nil
+    }
+
+    /// Returns whether the plan divides the content as a file was divided, but has other hashes.
+    /// Its fingerprint is then false. Chunks of another size can't be compared.
+    private func namesOtherChunks(than file: StoredFile, in tree: DriveTree) throws -> Bool {
+        guard let announced = self.plan.announcedListHash, !self.plan.isUneven else { return false }
+        let stored = file.details.chunkListHash ?? file.details.contentHash
+        guard let stored, stored != announced else { return false }
+        guard file.details.chunkListHash != nil else {
+            return min(self.plan.chunkBytes, file.head.size)
+                == min(CatalogLimits.blockBytes, file.head.size)
+        }
+        guard
+            case .parts(let parts) = try tree.entry.view.manifest(
+                file.head.manifest, in: self.drive)
+        else { return false }
+        return parts.partCount == self.plan.chunkCount
+            && parts.runs.allSatisfy {
+                self.plan.size(of: $0.first) == $0.partBytes
+                    && self.plan.size(of: $0.last) == $0.partBytes
+            }
     }
 
     /// The placeholder key of the underlying multipart upload. It is no valid path, and S3 refuses

@@ -50,7 +50,7 @@ import Wire
         let file = try entry.view.fileUpload(self.upload)
         let old = try entry.view.get(
             Tables.parts[bucket, self.upload.id.manifest, self.number.rawValue])
-        guard self.fits(file?.plan, after: old) else { return .malformed }
+        guard self.fits(file, after: old) else { return .malformed }
         let held = progress.heldBytes
         let willHold = try self.heldBytes(after: held, of: file, replacing: old, entry.view)
         let growth = Int64(clamping: willHold) - Int64(clamping: held)
@@ -84,7 +84,7 @@ import Wire
             entry.put(Tables.manifests[bucket, id.manifest], Manifest.parts(parts))
             content = .manifest(id.manifest)
         }
-        try self.write(content, replacing: old, to: entry)
+        try self.write(content, replacing: old, of: file, to: entry)
 
         try entry.quotas.addUsage(growth, to: bucket)
         progress.heldBytes = willHold
@@ -92,7 +92,8 @@ import Wire
         entry.uploads.touch(self.upload, &progress)
         entry.put(Tables.uploadProgress[bucket, self.upload.id], progress)
         if open.isDrive, self.offset == nil {
-            try entry.uploads.received(self.number, of: self.upload)
+            let growth = Int64(clamping: self.size) - Int64(clamping: old?.size ?? 0)
+            try entry.uploads.received(self.number, of: self.upload, growthBytes: growth)
         }
         return .partStored(revision: progress.revision, at: entry.now)
     }
@@ -101,10 +102,16 @@ import Wire
     /// The size of the part after the command.
     private var end: UInt64 { self.size.adding(Int64(clamping: self.offset ?? 0)) }
 
-    private func fits(_ plan: FileUpload.Plan?, after old: ManifestPart?) -> Bool {
+    private func fits(_ file: FileUpload?, after old: ManifestPart?) -> Bool {
         if let label, let old, old.size > 0, old.label != label { return false }
-        let planned = plan?.size(of: self.number)
-        guard let offset else { return plan?.isOpenEnded != false || planned == self.size }
+        guard let offset else {
+            guard let file, !file.plan.isOpenEnded else { return true }
+            // Otherwise 10,000 chunks could each have the size that was reserved for all.
+            let others = file.unevenBytes.adding(-Int64(clamping: old?.size ?? 0))
+            return file.plan.sizes(of: self.number)?.contains(self.size) == true
+                && others + self.size <= file.plan.sizeBytes
+        }
+        let planned = file?.plan.size(of: self.number)
         guard old?.size ?? 0 < self.end, self.end < planned ?? 0 else { return false }
         guard case .chunks = old?.content, case .content = self.source else { return offset == 0 }
         return offset == 0 || offset == old?.size
@@ -135,7 +142,8 @@ import Wire
     }
 
     private func write(
-        _ content: PartContent, replacing replaced: ManifestPart?, to entry: OpenEntry
+        _ content: PartContent, replacing replaced: ManifestPart?, of file: FileUpload?,
+        to entry: OpenEntry
     ) throws(StoreError) {
         let bucket = self.upload.bucket
         let key = Tables.parts[bucket, self.upload.id.manifest, self.number.rawValue]
@@ -155,6 +163,11 @@ import Wire
             0, items: part.weight - (replaced?.weight ?? 0), paidBy: payer, to: bucket,
             mayExceed: isTail)
         entry.put(key, part)
+        if let file {
+            let index = AnnouncedChunks(entry: entry, drive: bucket)
+            if let replaced { try index.remove(replaced, of: file.id.manifest) }
+            try index.add(part, of: file)
+        }
         if let replaced, !self.appends { try entry.manifests.release(replaced.content, in: bucket) }
     }
 

@@ -44,9 +44,7 @@ import Wire
             if case .item(let item) = try walk.step(), try work.kind.isNeeded(by: item, in: drive) {
                 task = WorkTask(item: item.number, revision: item.revision)
                 // This sorts the files that a drive already had behind new ones.
-                if let coveredAt, item.revision < coveredAt, work.kind != .fingerprints {
-                    task?.retries = 1
-                }
+                if let coveredAt, item.revision < coveredAt { task?.retries = 1 }
             }
             budget.step(adding: task, to: &tasks)
         }
@@ -56,10 +54,12 @@ import Wire
     }
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        let tree = self.work.kind == .fingerprints ? try entry.tree(of: self.work.drive) : nil
         try self.work.update(in: entry) { (cursor) throws(StoreError) in
             guard cursor.backlog.isScanning, cursor.position == self.start.position else { return }
             for task in self.tasks
             where try entry.view.get(self.work.key(of: task.item))?.revision != task.revision {
+                if try tree?.adoptHashes(of: task.item) == true { continue }
                 try self.work.setTask(of: task.item, to: task, &cursor, in: entry)
             }
             cursor.position = self.end

@@ -43,6 +43,16 @@ import Wire
         }
     }
 
+    /// Returns whether the drive has more urgent work. Users wait for thumbnails and for search,
+    /// but hardly for a fingerprint: a download computes a declared one itself.
+    public func mustYield(in view: CatalogView) throws(StoreError) -> Bool {
+        guard self.kind == .fingerprints else { return false }
+        for other in WorkKind.allCases where other != self.kind {
+            if try view.contains(Tables.readyTasks.prefix(self.drive, other)) { return true }
+        }
+        return false
+    }
+
     /// Returns whether a task is unchanged, and thus hasn't been reported.
     public func has(_ task: WorkTask, in view: CatalogView) throws(StoreError) -> Bool {
         try view.get(self.key(of: task.item)) == task

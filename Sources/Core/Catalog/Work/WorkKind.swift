@@ -6,16 +6,23 @@ import Wire
 public enum WorkKind: UInt8, CaseIterable, WireMessage, KeyNumber {
     /// Decoding a file to its thumbnails and the date when it was taken.
     case thumbnails = 1
-    /// Reading a file to verify its declared fingerprint. It needs `ClusterVersion.secondRelease`.
+    /// Reading a file to compute its fingerprint, and to check the hashes of an older release.
+    /// Without `Coverage.checksHashes`, it only verifies declared fingerprints.
     case fingerprints = 2
     /// Indexing a file's words for search. It needs `Coverage.indexesText`.
     case text = 3
 
     /// Returns whether a file may need this work. Every write asks, so it reads no rows.
-    func applies(to item: Item) -> Bool {
-        guard let head = item.file?.head else { return false }
+    func applies(to item: Item, under coverage: Coverage = Coverage()) -> Bool {
+        guard let file = item.file else { return false }
+        let head = file.head
         switch self {
-        case .fingerprints: return item.file?.fingerprintStatus == .unverified
+        case .fingerprints:
+            switch file.details.hashState {
+            case .unchecked: return coverage.checksHashes || file.fingerprintStatus == .unverified
+            case .sound: return head.sha256 == nil
+            case .damaged: return false
+            }
         case .thumbnails: return head.size > 0 && (item.format.decoder != nil || item.mayBeSidecar)
         case .text: return head.size > 0 && item.format.text != nil
         }
@@ -26,6 +33,7 @@ public enum WorkKind: UInt8, CaseIterable, WireMessage, KeyNumber {
         switch self {
         // Otherwise moving a folder would write a cursor that the previous release can't read.
         case .fingerprints:
+            if try drive.coverage().checksHashes { return true }
             return try drive.view.contains(Tables.filesByFingerprint.prefix(drive.name))
         case .thumbnails, .text: return true
         }
@@ -33,16 +41,18 @@ public enum WorkKind: UInt8, CaseIterable, WireMessage, KeyNumber {
 
     /// Returns whether a file still lacks the result of this work.
     func isNeeded(by item: Item, in drive: DriveView) throws(StoreError) -> Bool {
-        guard self.applies(to: item), let content = item.file?.head.manifest else { return false }
+        guard let content = item.file?.head.manifest else { return false }
+        let coverage = try drive.coverage()
+        guard self.applies(to: item, under: coverage) else { return false }
         switch self {
         case .fingerprints: return true
         case .thumbnails:
             guard let row = try drive.view.thumbnails(of: content, in: drive.name) else {
                 return true
             }
-            return row.isOutdated(under: try drive.coverage())
+            return row.isOutdated(under: coverage)
         case .text:
-            guard try drive.coverage().indexesText else { return false }
+            guard coverage.indexesText else { return false }
             return try drive.currentResult(.text, of: content) == nil
         }
     }

@@ -4,19 +4,23 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Gives an upload the missing chunks that its base or the user's other unfinished uploads have, at
-/// any position. Stored chunks get another reference, so no data is read, written or taken away.
+/// Gives an upload the missing chunks that the drive already has, at any position: in the upload's
+/// base, or among the `AnnouncedChunks`. Stored chunks get another reference, so no data is read,
+/// written or taken away.
 ///
-/// Declared hashes are compared only with hashes that an edge computed, and `KeepParts` checks that
-/// the subject may read the source.
+/// Declared hashes are compared only with hashes that an edge computed from those very bytes, and
+/// `KeepParts` checks that the subject may read the source.
 struct ChunkReuse {
-    /// The maximum number of other uploads whose chunks are examined.
-    private static let maxOtherUploads = 4
+    /// The maximum number of commands for announced chunks, each of which takes them from one file.
+    /// Announcing the upload again continues with the others.
+    private static let maxSources = 256
 
     private var upload: FileUpload
     private let name: UploadName
     private let subject: Subject
     private let drives: DriveAccess
+    /// The numbers of the chunks that have yet to be found, by their announced hash.
+    private var wanted: [[UInt8]: [PartNumber]] = [:]
     /// The parts of the next command, and the number of their stored chunks.
     private var batch: [PutPart] = []
     private var batchChunkCount = 0
@@ -42,90 +46,77 @@ struct ChunkReuse {
         guard !self.upload.isComplete, chunkHashes != nil || blockHashes != nil else {
             return self.upload
         }
-        if let base = try await UploadBase(
-            of: self.upload, self.name, for: self.subject, self.drives, on: loop)
+        for (index, hash) in (chunkHashes ?? []).enumerated() {
+            guard let number = PartNumber(index + 1), !self.upload.received.contains(number)
+            else { continue }
+            self.wanted[hash, default: []].append(number)
+        }
+        if self.upload.plan.sizeBytes >= FileUploads.minChunkBytes,
+            let base = try await UploadBase(
+                of: self.upload, self.name, for: self.subject, self.drives, on: loop)
         {
             let source: Source = (base.base, base.reader.head.sealedFor)
-            if let chunkHashes {
-                try await self.keepParts(chunkHashes, of: base.reader.head.manifest, source)
-            }
+            try await self.keepParts(of: base, source)
             // Every API records blocks, so these are found however the base was uploaded.
             let areBlocks = self.upload.plan.chunkBytes == CatalogLimits.blockBytes
             if let hashes = blockHashes ?? (areBlocks ? chunkHashes : nil) {
                 try await self.keepBlocks(hashes, of: FileBlocks(base.reader), source)
             }
         }
-        guard let chunkHashes, !self.upload.isComplete else { return self.upload }
-        for other in try await self.otherUploads() {
-            let drive = try await self.drives.open(self.name.bucket, deadline: self.deadline)
-            let base = FileUpload.Base(other.item, version: other.id.version)
-            try await self.keepParts(
-                chunkHashes, of: other.id.manifest, (base, drive.bucket.version))
-        }
+        if self.drives.newHashState == .sound { try await self.keepAnnouncedChunks() }
         return self.upload
-    }
-
-    /// Returns the uploads with the same chunk size that the subject could resume, the most similar
-    /// first, and among equals the one with the most chunks.
-    private func otherUploads() async throws -> [FileUpload] {
-        // Those who use a link all act as its creator.
-        guard self.subject.link == nil else { return [] }
-        let (own, drive) = (self.upload, self.name.bucket)
-        func rank(_ other: FileUpload) -> (Int, Int) {
-            let matches: [Bool] = [
-                other.plan.fingerprint == own.plan.fingerprint, other.name == own.name,
-                other.plan.sizeBytes == own.plan.sizeBytes,
-            ]
-            return (matches.count { $0 }, other.received.count)
-        }
-        let all = try await self.drives.drive(drive, for: self.subject, deadline: self.deadline)
-            .uploads()
-        let candidates = all.filter { other -> Bool in
-            guard other.id != own.id, other.plan.details.sender == nil else { return false }
-            return other.plan.chunkBytes == own.plan.chunkBytes && other.received.count > 0
-        }
-        var found: [FileUpload] = []
-        for other in candidates.sorted(by: { rank($0) > rank($1) })
-        where found.count < Self.maxOtherUploads {
-            // An upload outside the session's scope must not count, or the limit would reveal it.
-            do {
-                let visible = try await FileUploads(self.drives).upload(
-                    UploadName(bucket: drive, id: other.id), of: self.subject,
-                    deadline: self.deadline)
-                found.append(visible)
-            } catch is DriveRefusal { continue }
-        }
-        return found
     }
 
     // MARK: Parts
 
-    /// Stores each missing chunk that is a part of a manifest.
-    private mutating func keepParts(
-        _ hashes: [[UInt8]], of manifest: ManifestID, _ source: Source
-    ) async throws {
-        var wanted: [[UInt8]: [PartNumber]] = [:]
-        for (index, hash) in hashes.enumerated() {
-            guard let number = PartNumber(index + 1), !self.upload.received.contains(number)
-            else { continue }
-            wanted[hash, default: []].append(number)
-        }
+    /// Stores each missing chunk that is a part of the base.
+    private mutating func keepParts(of base: UploadBase, _ source: Source) async throws {
         var next: PartNumber? = .min
-        while let first = next, !wanted.isEmpty {
-            let page = try await self.parts(of: manifest, from: first)
+        while let first = next, !self.wanted.isEmpty {
+            let page = try await self.parts(of: base.reader.head.manifest, from: first)
             next = page.next?.next
-            for part in page {
-                guard let hash = part.sha256, let numbers = wanted.removeValue(forKey: hash)
-                else { continue }
-                let chunks = try await self.chunks(of: part)
-                for number in numbers {
-                    try await self.keep(
-                        chunks, as: number, etag: part.etag, sha256: hash,
-                        checksums: part.checksums, from: source)
-                }
+            for part in page where base.hasTrustedHashes || !part.mayHaveUnboundHash {
+                try await self.keep(part, from: source)
             }
         }
         try await self.flush(from: source)
+    }
+
+    /// Stores each missing chunk that an earlier upload has announced and delivered.
+    private mutating func keepAnnouncedChunks() async throws {
+        let missing = self.wanted.filter { !$0.value.allSatisfy(self.upload.received.contains) }
+        var rest = ArraySlice(missing.sorted { $0.value[0] < $1.value[0] }.map(\.key))
+        var sourcesLeft = Self.maxSources
+        while !rest.isEmpty, sourcesLeft > 0 {
+            let query = AnnouncedChunksQuery(
+                Array(rest.prefix(AnnouncedChunksQuery.maxHashes)), in: self.name.bucket,
+                for: self.subject)
+            let found = try await self.drives.objects.metadata.query(query, deadline: self.deadline)
+            guard let found = found.found else { return }
+            rest = rest.dropFirst(max(1, found.examinedCount))
+            let byVersion = Dictionary(grouping: found.chunks, by: \.base.version)
+            for (_, chunks) in byVersion.sorted(by: { $0.key < $1.key }).prefix(sourcesLeft) {
+                let drive = try await self.drives.open(self.name.bucket, deadline: self.deadline)
+                let source: Source = (chunks[0].base, drive.bucket.version)
+                for chunk in chunks { try await self.keep(chunk.part, from: source) }
+                try await self.flush(from: source)
+                sourcesLeft -= 1
+            }
+        }
+    }
+
+    /// Adds a part of the source to the batch, wherever the upload has announced its hash.
+    private mutating func keep(_ part: ManifestPart, from source: Source) async throws {
+        guard let hash = part.sha256, let numbers = self.wanted.removeValue(forKey: hash)
+        else { return }
+        let chunks = try await self.chunks(of: part)
+        // Some are missing if the part has more than fit into a row.
+        guard chunks.reduce(0, { $0 + UInt64($1.plainLength) }) == part.size else { return }
+        for number in numbers {
+            try await self.keep(
+                chunks, as: number, etag: part.etag, sha256: hash, checksums: part.checksums,
+                from: source)
+        }
     }
 
     private func parts(
@@ -136,8 +127,7 @@ struct ChunkReuse {
         return try await self.drives.query(query, deadline: self.deadline)
     }
 
-    /// Returns a part's stored chunks as another file may reference them. Some may be missing if
-    /// they exceed a row.
+    /// Returns a part's stored chunks as another file may reference them.
     private func chunks(of part: ManifestPart) async throws -> [ChunkReference] {
         var chunks = ManifestRow.part(part).chunks
         // A part that arrived slowly was committed in several short rows.
@@ -145,13 +135,10 @@ struct ChunkReuse {
             let rows = try await self.parts(of: nested, from: .min)
             chunks = rows.flatMap { ManifestRow.part($0).chunks }
         }
-        var end = 0
-        for index in chunks.indices {
-            end += Int(chunks[index].plainLength)
-            // A block that begins in an earlier part may have other content in the new file, so
-            // its digest would make the file's content hash wrong.
-            guard let block = chunks[index].block else { continue }
-            if Int(block.sizeBytes) + Int(block.trailingBytes) > end { chunks[index].block = nil }
+        // Clients are given such a digest, and in the new file it may follow other chunks.
+        for index in chunks.indices
+        where chunks[index].hasUnboundDigest && !PlantedBug.trustUnboundDigests.isPlanted {
+            chunks[index].block = nil
         }
         return chunks
     }
@@ -162,13 +149,16 @@ struct ChunkReuse {
     private mutating func keepBlocks(
         _ hashes: [[UInt8]], of file: FileBlocks, _ source: Source
     ) async throws {
-        guard self.upload.plan.chunkBytes.isMultiple(of: CatalogLimits.blockBytes) else { return }
+        let plan = self.upload.plan
+        guard plan.chunkBytes.isMultiple(of: CatalogLimits.blockBytes), !plan.isUneven else {
+            return
+        }
         let wanted = Set(hashes)
         var known: [[UInt8]: FileBlocks.Block] = [:]
         try await file.forEachRecorded { block in
             if wanted.contains(block.digest.sha256) { known[block.digest.sha256] = block }
         }
-        let blocksPerChunk = Int(self.upload.plan.chunkBytes / CatalogLimits.blockBytes)
+        let blocksPerChunk = Int(plan.chunkBytes / CatalogLimits.blockBytes)
         for first in stride(from: 0, to: hashes.count, by: blocksPerChunk) {
             let blocks = hashes[first...].prefix(blocksPerChunk).compactMap { known[$0] }
             guard let number = PartNumber(first / blocksPerChunk + 1), !blocks.isEmpty
@@ -198,7 +188,8 @@ struct ChunkReuse {
         checksums: [ObjectChecksum], from source: Source
     ) async throws {
         let size: UInt64 = chunks.reduce(0) { $0 + UInt64($1.plainLength) }
-        guard !self.upload.received.contains(number), size == self.upload.plan.size(of: number),
+        guard !self.upload.received.contains(number),
+            self.upload.plan.sizes(of: number)?.contains(size) == true,
             chunks.count <= CatalogLimits.chunksPerRow
         else { return }
         if self.batchChunkCount + chunks.count > KeepParts.maxChunks {
@@ -215,6 +206,8 @@ struct ChunkReuse {
     /// Commits the batch. If the source is gone or unreadable, its parts stay missing.
     private mutating func flush(from source: Source) async throws {
         guard !self.batch.isEmpty else { return }
+        let drive = try await self.drives.open(self.name.bucket, deadline: self.deadline).bucket
+        try await self.drives.objects.bodies.admit(reusedParts: self.batch.count, to: drive)
         let keep = KeepParts(self.batch, of: self.name, from: source.base, by: self.subject)
         self.batch = []
         self.batchChunkCount = 0

@@ -225,8 +225,6 @@ extension DriveAccess {
     ) async -> Result<FileBatch.Outcome, any Error> {
         if case .at = file.precondition { return .failure(DriveRefusal.changed) }
         var details = file.details
-        details.contentHash = contentHash
-        details.chunkListHash = nil
         do {
             let located = try await self.find(
                 file.path, in: drive, for: subject, deadline: deadline
@@ -234,9 +232,13 @@ extension DriveAccess {
             .located
             details.author = located.item.author
             details.inheritFlags(from: located.item.file?.details)
-            details.fingerprint = located.item.file?.details.fingerprint
+            guard let stored = located.item.file, stored.hasTrustedHashes else {
+                return .failure(DriveRefusal.changed)
+            }
+            details.describeContent(as: stored.details)
+            details.contentHash = contentHash
             let isSame =
-                located.isPresent && located.item.file?.details == details
+                located.isPresent && stored.details == details
                 && file.path.names.last ?? located.item.name == located.item.name
             return isSame ? .success(.unchanged(located)) : .failure(DriveRefusal.changed)
         } catch {
@@ -257,7 +259,8 @@ extension DriveAccess {
                 let body = try written.get()
                 // A body this small becomes a multipart upload only after a long wait for memory.
                 guard case .row(let row) = body.content else { throw OverloadError(.uploadMemory) }
-                var new = NewFile(body, attributes: file.attributes, details: file.details)
+                var new = try self.describe(
+                    body, attributes: file.attributes, details: file.details)
                 new.checksums += file.checksums
                 return PutFiles.File(
                     new, row.content(in: bucket), to: file.path, precondition: file.precondition,

@@ -30,9 +30,7 @@ extension FileUploads {
         }
         let name = UploadName(bucket: drive, id: upload.id)
         var reuse = ChunkReuse(for: upload, name, by: subject, self.drives)
-        upload = try await reuse.run(
-            chunkHashes: plan.sizeBytes >= Self.minChunkBytes ? chunkHashes : nil,
-            blockHashes: blockHashes, on: loop)
+        upload = try await reuse.run(chunkHashes: chunkHashes, blockHashes: blockHashes, on: loop)
         guard upload.isComplete else { return (upload, nil) }
         let file = try await self.complete(
             upload, name, by: subject, on: loop, deadline: objects.callDeadline)

@@ -32,6 +32,8 @@ package struct FileUploads: Sendable {
         _ plan: FileUpload.Plan, to path: ItemPath, in drive: BucketName, by subject: Subject,
         createsParents: Bool, base: FileUpload.Base? = nil, deadline: Instant
     ) async throws -> FileUpload {
+        var plan = plan
+        plan.details.hashState = self.drives.newHashState
         var open = OpenFileUpload(
             plan, to: path, in: drive, by: subject, createsParents: createsParents)
         open.base = base
@@ -77,35 +79,43 @@ package struct FileUploads: Sendable {
         } catch AccessError.noSuchBucket { throw DriveRefusal.noSuchDrive }
     }
 
+    /// A chunk that is stored, and the file if that is now complete.
+    package typealias StoredChunk = (etag: ObjectETag, sizeBytes: UInt64, file: LocatedItem?)
+
     /// Stores a chunk. The last missing chunk completes the upload.
     ///
     /// - Parameter upload: What `upload(_:label:of:deadline:)` just returned for this subject.
-    /// - Returns: The chunk's ETag, and the file if it is complete. `nil` if the upload was already
-    ///   completed with different content for this chunk.
+    /// - Returns: `nil` if the upload was already completed with different content for this chunk.
+    /// - Throws: `AccessError.preconditionFailed` if uneven chunks exceed the file's size.
     package func store(
         _ chunk: PartNumber, of upload: FileUpload, _ name: UploadName, _ source: any BodySource,
         declared: DeclaredBody, by subject: Subject, on loop: any EventLoop, deadline: Instant
-    ) async throws -> (etag: ObjectETag, file: LocatedItem?)? {
+    ) async throws -> StoredChunk? {
         let sender = LiveSubject(subject, self.drives)
-        guard let size = upload.plan.size(of: chunk), size == declared.sizeBytes ?? size else {
-            throw AccessError.bodyIncomplete
-        }
+        guard let sizes = upload.plan.sizes(of: chunk),
+            declared.sizeBytes.map(sizes.contains) ?? true
+        else { throw AccessError.bodyIncomplete }
+        let size = sizes.upperBound
         guard upload.finished == nil else {
             let sha256 = try await Self.sha256(of: source, maxBytes: size)
             return try await self.repeated(chunk, sha256, upload, name, by: subject, loop, deadline)
         }
         self.requirePermission(for: name, of: subject)
         var declared = declared
-        declared.sizeBytes = size
+        declared.sizeBytes = upload.plan.size(of: chunk) ?? declared.sizeBytes
         // A client that resumes compares it with its file.
         declared.wantsSHA256 = true
         let start = UInt64(chunk.rawValue - 1) * upload.plan.chunkBytes
+        // Where an uneven chunk starts is known only once all before it have arrived.
+        let isAligned =
+            upload.plan.isUneven && chunk != .min
+            ? nil : start.isMultiple(of: CatalogLimits.blockBytes)
         let stored: StoredPart
         var received: [UInt8]?
         do {
             stored = try await self.drives.objects.putPart(
                 chunk, of: name.id, of: OpenFileUpload.key, in: name.bucket, source,
-                declared: declared, isAligned: start.isMultiple(of: CatalogLimits.blockBytes),
+                declared: declared, freeBytes: size, isAligned: isAligned,
                 on: loop, deadline: deadline
             ) { received = $0 }
         } catch AccessError.noSuchUpload {
@@ -121,10 +131,10 @@ package struct FileUploads: Sendable {
         }
         let deadline = max(deadline, self.drives.stepDeadline)
         let now = try await self.drives.query(FileUploadQuery(name), deadline: deadline)
-        guard now.isComplete else { return (stored.etag, nil) }
+        guard now.isComplete else { return (stored.etag, stored.sizeBytes, nil) }
         let subject = try await sender.current(deadline: deadline)
         let file = try await self.complete(now, name, by: subject, on: loop, deadline: deadline)
-        return (stored.etag, file)
+        return (stored.etag, stored.sizeBytes, file)
     }
 
     /// Stops the request if the subject loses the permission to continue an upload.
@@ -142,7 +152,7 @@ package struct FileUploads: Sendable {
     private func repeated(
         _ chunk: PartNumber, _ sha256: [UInt8], _ upload: FileUpload, _ name: UploadName,
         by subject: Subject, _ loop: any EventLoop, _ deadline: Instant
-    ) async throws -> (etag: ObjectETag, file: LocatedItem?)? {
+    ) async throws -> StoredChunk? {
         // Receiving the body took its own time.
         let deadline = max(deadline, self.drives.objects.callDeadline)
         // The part rows last as long as the file version that they became.
@@ -151,7 +161,7 @@ package struct FileUploads: Sendable {
             part.number == chunk, part.sha256 == sha256
         else { return nil }
         let file = try await self.complete(upload, name, by: subject, on: loop, deadline: deadline)
-        return (part.etag, file)
+        return (part.etag, part.size, file)
     }
 
     /// Hashes a body, and stops reading once it is longer than `maxBytes`.
@@ -290,9 +300,11 @@ package struct FileUploads: Sendable {
         var details = target.details
         details.contentHash = hashes.content
         details.chunkListHash = try await parts.chunkListHash(unless: hashes.content, self.drives)
+        // These parts were all sent. Only a planned upload can reuse any.
+        details.hashState = self.drives.newHashState
         let hasCRC = checksums.contains { $0.algorithm == .crc32 }
         let file = NewFile(
-            size: table.sizeBytes, etag: .combining(parts.kept),
+            size: table.sizeBytes, etag: .combining(parts.kept), sha256: hashes.sha256,
             checksums: checksums + (hasCRC ? [] : parts.checksums), attributes: target.attributes,
             details: details)
         let subject = try await sender.current(deadline: self.drives.objects.callDeadline)
@@ -356,20 +368,19 @@ package struct FileUploads: Sendable {
     ) async throws -> CompleteFileUpload {
         // If another edge has already completed the upload, the group returns the file anyway.
         let parts = try await self.parts(of: name, deadline: deadline) ?? UploadParts(name: name)
-        var base: UploadBase?
-        if !parts.kept.isEmpty {
-            base = try await UploadBase(of: upload, name, for: subject, self.drives, on: loop)
-        }
-        let hashes = try await parts.hashes(from: self.drives, base: base?.reader, on: loop)
+        let hashes = try await parts.hashes(from: self.drives, on: loop)
         var complete = CompleteFileUpload(
             name.id, try parts.table(), revision: parts.revision, etag: .combining(parts.kept),
             contentHash: hashes.content, checksums: parts.checksums, to: path, in: name.bucket,
             by: subject)
         complete.blocks = hashes.spanning
+        if upload.plan.details.hashState == .sound { complete.sha256 = hashes.sha256 }
         // A small file is indexed only if it has this hash, so naming chunks always records it.
         complete.chunkListHash = try await parts.chunkListHash(
             unless: upload.plan.namesChunks ? nil : hashes.content, self.drives)
-        if let base, upload.baseItem == upload.item {
+        if !parts.kept.isEmpty, upload.baseItem == upload.item,
+            let base = try await UploadBase(of: upload, name, for: subject, self.drives, on: loop)
+        {
             let blocks = FileBlocks(try await parts.read(from: self.drives.objects, on: loop))
             complete.shared = try await base.bytesShared(with: blocks)
         }

@@ -4,8 +4,7 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Finds a user's files and uploads by fingerprint, and verifies declared fingerprints. See
-/// ops/design/fingerprints.md.
+/// Finds a user's files and uploads by fingerprint. See ops/design/fingerprints.md.
 package struct Fingerprints: Sendable {
     /// What a fingerprint stands for.
     package enum Match: Sendable {
@@ -29,6 +28,8 @@ package struct Fingerprints: Sendable {
         case content
         /// The user's latest upload comes first, finished or not. Earlier ones may be abandoned.
         case chunks
+        /// Only a file that `ownFiles` returns as the only one will do.
+        case sharing
     }
 
     private let drives: DriveAccess
@@ -94,70 +95,40 @@ package struct Fingerprints: Sendable {
         let isOwn = file.item.author == self.subject.user
         switch purpose {
         case .metadata: return isOwn ? 0 : 3
-        case .content: return file.item.file?.fingerprintStatus == .verified ? 0 : 1
+        case .content, .sharing: return file.item.file?.head.sha256 != nil ? 0 : 1
         case .chunks: return isOwn ? 1 : 3
         }
     }
 
-    // MARK: Verifying
-
-    /// Continues to hash a file with an unverified fingerprint, and commits how far it got. It
-    /// makes some progress even if `end` has passed.
-    ///
-    /// - Returns: Whether nothing is left to read.
-    package func verify(
-        _ item: DriveItem, until end: Instant, on loop: any EventLoop
-    ) async throws -> Bool {
-        let drive = self.drives.drive(item.drive, for: self.subject)
-        let found = try await drive.find(ItemPath(from: item.number), withBytes: true)
-        guard found.located.isPresent, let file = found.item.file, let object = found.object,
-            file.fingerprintStatus == .unverified
-        else { return true }
-        var digest = ResumableSHA256()
-        if let saved = file.hashProgress {
-            digest = ResumableSHA256(state: saved.state, offset: saved.offset)
-        }
-        let start = digest.offset
-        let reader = try await drive.read(object, on: loop)
-        reader.mayStore = false
-        reader.restrict(to: start..<file.head.size)
-        while loop.now < end || digest.offset == start, let bytes = try await reader.next() {
-            let before = digest
-            digest = await self.drives.environment.blocking(.compute) { () -> ResumableSHA256 in
-                var after = before
-                after.update(bytes)
-                return after
-            }
-        }
-        let isDone = reader.remainingBytes == 0
-        let progress = HashProgress(
-            of: file.head.manifest, offset: isDone ? file.head.size : digest.offset,
-            state: isDone ? digest.finish() : digest.state)
-        _ = try await drive.submit(RecordFileHash(progress, of: item))
-        return isDone
+    /// Returns the matches in the user's own drive, including `FingerprintMatches.all`.
+    package func ownFiles(_ sha256: [UInt8], deadline: Instant) async throws -> FingerprintMatches {
+        try await self.drives.objects.metadata.require(.thirdRelease, deadline: deadline)
+        let query = FingerprintQuery(
+            sha256, in: self.subject.user.drive, for: self.subject, listsAll: true)
+        return try await self.drives.objects.metadata.query(query, deadline: deadline).found
+            ?? FingerprintMatches()
     }
 
     // MARK: The chunks of an unfinished upload
 
-    /// Stores the hashes by which the client has named the chunks, if the upload has a fingerprint.
+    /// Stores the hashes by which the client has named the chunks.
     package func recordChunkIDs(
         _ hashes: [[UInt8]]?, of upload: FileUpload, _ name: UploadName
     ) async throws {
-        guard let hashes, upload.plan.details.fingerprint != nil else { return }
-        let batches = hashes.batches(of: ChunkIDs.chunksPerPage)
+        let batches = (hashes ?? []).batches(of: ChunkIDs.chunksPerPage)
         for (page, batch) in zip(ChunkIDs.pages(of: upload), batches) {
             let record = RecordChunkIDs(ChunkIDs(Array(batch.joined())), page: page, of: name)
             _ = try await self.drives.submit(record, deadline: self.drives.objects.callDeadline)
         }
     }
 
-    /// Returns the hashes of the stored chunks, and the declared ones of the others, by their
-    /// numbers from 1. Returns `nil` if the upload has ended.
+    /// Returns the announced hashes of an upload's chunks by their numbers from 1, as far as they
+    /// were recorded.
     package func chunkIDs(
         of upload: FileUpload, _ name: UploadName, deadline: Instant
-    ) async throws -> [Int: [UInt8]]? {
+    ) async throws -> [Int: [UInt8]] {
         var ids: [Int: [UInt8]] = [:]
-        for page in ChunkIDs.pages(of: upload) {
+        for page in ChunkIDs.pages(of: upload) where upload.plan.namesChunks {
             let query = ChunkIDsQuery(page: page, of: name)
             let hashes = try await self.drives.query(query, deadline: deadline).hashes
             let first = Int(page) * ChunkIDs.chunksPerPage + 1
@@ -165,7 +136,6 @@ package struct Fingerprints: Sendable {
                 ids[number] = id
             }
         }
-        let stored = try await FileUploads(self.drives).hashes(of: name, deadline: deadline)
-        return stored?.merging(ids) { computed, _ in computed }
+        return ids
     }
 }

@@ -9,11 +9,13 @@ import Primitives
 package struct UploadBase {
     package let reader: ObjectReader
     let base: FileUpload.Base
+    /// Whether the hashes of all its parts may stand in for them.
+    let hasTrustedHashes: Bool
 
     /// Opens the upload's base. For an upload that names its chunks, that defaults to the version
     /// that it replaces.
     ///
-    /// Returns `nil` if there is none, it is deleted, or the subject may not read it.
+    /// Returns `nil` if there is none, it is deleted or damaged, or the subject may not read it.
     package init?(
         of upload: FileUpload, _ name: UploadName, for subject: Subject, _ drives: DriveAccess,
         on loop: any EventLoop
@@ -29,6 +31,10 @@ package struct UploadBase {
             return nil
         }
         guard found.located.isPresent, let object = found.object else { return nil }
+        // The details of an old version aren't known here. `KeepParts` refuses a damaged one.
+        let file = found.item.file?.head.manifest == object.head.manifest ? found.item.file : nil
+        guard file?.details.hashState != .damaged else { return nil }
+        self.hasTrustedHashes = file?.hasTrustedHashes ?? false
         self.reader = try await drives.objects.read(
             object, in: name.bucket, on: loop, deadline: deadline)
         self.base = upload.base ?? FileUpload.Base(item, version: object.head.version)

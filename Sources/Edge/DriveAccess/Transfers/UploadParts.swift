@@ -33,15 +33,16 @@ package struct UploadParts {
         }
     }
 
-    typealias Hashes = (content: [UInt8]?, spanning: SpanningBlocks)
+    struct Hashes: Sendable {
+        var content: [UInt8]?
+        /// The fingerprint, if the file is one block or one part, so that it needs no reading.
+        var sha256: [UInt8]?
+        var spanning = SpanningBlocks()
+    }
 
     /// Returns the file's hashes. That can take reading 4 GiB, so concurrent and repeated
     /// completions share the work, also if the first client has timed out.
-    ///
-    /// - Parameter base: A file whose unchanged blocks aren't read again.
-    func hashes(
-        from drives: DriveAccess, base: ObjectReader? = nil, on loop: any EventLoop
-    ) async throws -> Hashes {
+    func hashes(from drives: DriveAccess, on loop: any EventLoop) async throws -> Hashes {
         let version = "\(self.revision) \(ObjectETag.combining(self.kept))"
         let key = SHA256.hash(try self.name.encoded + self.table().encoded + Array(version.utf8))
         let hashes = try await drives.uploadHashes.value(
@@ -49,14 +50,23 @@ package struct UploadParts {
         ) {
             try await TenantContext.current.detached.run { () -> Hashes in
                 let reader = try await self.read(from: drives.objects, on: loop)
-                let blocks = FileBlocks(reader, base: base)
-                let content = try await blocks.contentHash(maxReads: SpanningBlocks.maxCount)
+                let blocks = FileBlocks(reader)
+                let list = try await blocks.allHashes(maxReads: SpanningBlocks.maxCount)
                 drives.objects.counters.writes.bytesHashed.add(blocks.readBytes)
-                return (content, blocks.spanning)
+                var sha256 = self.kept.count == 1 ? self.kept[0].sha256 : nil
+                if blocks.count <= 1 { sha256 = blocks.count == 1 ? list : SHA256.hash([UInt8]()) }
+                return Hashes(
+                    content: list.map { SHA256.hash($0) }, sha256: sha256, spanning: blocks.spanning
+                )
             }
         }
         drives.uploadHashes.forget(key) { $0.spanning.all.isEmpty }
-        return hashes ?? (nil, SpanningBlocks())
+        guard var hashes else { return Hashes() }
+        // Release 0.2.0 can't read the names.
+        for index in hashes.spanning.all.indices where drives.newHashState != .sound {
+            hashes.spanning.all[index].digest.chunkNames = nil
+        }
+        return hashes
     }
 
     /// Returns the `FileDetails.chunkListHash` to record, or `nil` if the file is small, a part

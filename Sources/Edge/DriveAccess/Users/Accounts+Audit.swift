@@ -38,7 +38,7 @@ extension Accounts {
         async throws -> C.Outcome
     {
         // Not `hasReached`, because a revocation must not depend on group 0.
-        guard self.cluster.versions?.current ?? .first >= .secondRelease, !events.isEmpty,
+        guard self.cluster.isKnownToHaveReached(.secondRelease), !events.isEmpty,
             let slot = command.slot
         else {
             let outcome = try await self.submit(command)

@@ -56,6 +56,8 @@ enum ContentOperations {
         upload.createsParents = try request.flag("parents")
         upload.details.isExecutable = try request.choice("executable")
         upload.details.isOwnerOnly = try request.choice("owner_only")
+        upload.details.compression = try await request.declaredCompression(
+            request.parameter("compression"))
         upload.details.modifiedNanoseconds = try RequestField.time(
             request.parameter("modified_at"), "modified_at")
         let stored = try await request.perform(as: .editor, on: file) {

@@ -137,7 +137,7 @@ extension FileDocument {
             document.add(.executable, .bool(details.isExecutable == true))
             document.add(.ownerOnly, .bool(details.isOwnerOnly == true))
             if let sender = details.sender { document.add(.sentBy, .text(sender)) }
-            for (field, text) in file.fingerprintMembers { document.add(field, .text(text)) }
+            document.addFingerprint(of: file)
         } else if let sums = item.sums {
             document.add(.files, sums.files.json)
             document.add(.folders, sums.folders.json)
@@ -155,16 +155,17 @@ extension Item {
     fileprivate var kind: String { self.file?.details.isSymbolicLink == true ? "link" : "file" }
 }
 
-extension StoredFile {
-    /// What the API says about the declared fingerprint, if there is one.
-    var fingerprintMembers: [(FileDocument.Field, String)] {
-        guard let status = self.fingerprintStatus, let declared = self.details.fingerprint else {
-            return []
+extension FileDocument {
+    /// Adds a file's fingerprint, and what else is known about its bytes.
+    mutating func addFingerprint(of file: StoredFile) {
+        if let compression = file.details.compression { self.add(.compression, .text(compression)) }
+        if file.details.hashState == .damaged { return self.add(.damaged, .bool(true)) }
+        guard let status = file.fingerprintStatus else { return }
+        self.add(.fingerprintStatus, .text(status.rawValue))
+        if status != .mismatch, let hash = file.fingerprint {
+            self.add(.fingerprint, .text(Hex.encode(hash)))
         }
-        var members: [(FileDocument.Field, String)] = [(.fingerprintStatus, status.rawValue)]
-        if status != .mismatch { members.append((.fingerprint, Hex.encode(declared.sha256))) }
-        if let computed = self.head.sha256 { members.append((.sha256, Hex.encode(computed))) }
-        return members
+        if let computed = file.head.sha256 { self.add(.sha256, .text(Hex.encode(computed))) }
     }
 }
 

@@ -47,15 +47,7 @@ enum FileOperations {
             // The upload may have been completed between the two lookups.
             return try await self.respond(with: file, request)
         }
-        if let coming = try await UploadOperations.file(found, in: file.drive, request) {
-            return await request.respond(.ok, coming)
-        }
-        // If it was just cancelled, the file that it would have replaced must not stand in for it.
-        let ended = try await request.uploads.upload(
-            UploadName(bucket: file.drive, id: found.upload.id), of: request.subject,
-            deadline: request.deadline)
-        guard let item = ended.finished?.item else { throw DriveRefusal.noSuchItem }
-        try await self.respond(with: FileReference(file.drive, ItemPath(from: item)), request)
+        try await UploadOperations.respond(with: found, in: file.drive, request)
     }
 
     static func respond(with file: FileReference, _ request: FilesRequest) async throws {

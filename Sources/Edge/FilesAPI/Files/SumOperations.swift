@@ -52,7 +52,7 @@ enum SumOperations {
     private static func respond(
         hashesOf reader: ObjectReader, from first: Int, _ request: FilesRequest
     ) async throws {
-        let blocks = FileBlocks(reader)
+        let blocks = FileBlocks(reader, forClients: true)
         let hashes = try await blocks.hashes(from: first, limit: Self.pageBlocks)
         let next = first + hashes.count / 32
         let page = BlockHashesDocument(

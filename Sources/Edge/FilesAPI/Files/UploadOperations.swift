@@ -26,6 +26,7 @@ enum UploadOperations {
     static func create(_ request: FilesRequest, _ body: Requests.NewUpload) async throws {
         var wanted = try UploadRequest(body, request)
         wanted.plan.details.fingerprint = try await request.declaredFingerprint(body.fingerprint)
+        wanted.plan.details.compression = try await request.declaredCompression(body.compression)
         let (target, subject) = (wanted.target, try request.subject)
         try await request.checkRestoreGeneration(wanted.restoreGeneration, of: target.drive)
         let (uploads, loop) = (request.uploads, request.exchange.loop)
@@ -83,7 +84,8 @@ enum UploadOperations {
 
     /// Returns the user's uploads that their session may resume.
     private static func uploads(
-        of subject: Subject, in drive: BucketName, _ request: FilesRequest
+        of subject: Subject, in drive: BucketName, _ request: FilesRequest,
+        where isWanted: (FileUpload) -> Bool = { _ in true }
     ) async throws -> [FileUpload] {
         let deadline = request.deadline
         func unlessRefused<Value>(_ work: () async throws -> Value) async throws -> Value? {
@@ -94,7 +96,7 @@ enum UploadOperations {
         let known = try await unlessRefused {
             try await request.drive(drive).uploads()
                 // The senders of a file request upload in the name of its creator.
-                .filter { $0.plan.details.sender == nil && !$0.plan.isOpenEnded }
+                .filter { $0.plan.details.sender == nil && !$0.plan.isOpenEnded && isWanted($0) }
         }
         guard drive != subject.user.drive || subject.scope != nil else { return known ?? [] }
         var uploads: [FileUpload] = []
@@ -114,46 +116,82 @@ enum UploadOperations {
         of file: FileReference, _ request: FilesRequest
     ) async throws -> LocatedUpload? {
         if let matched = request.matchedUpload { return matched }
-        let drive = try request.drive(file.drive)
-        let uploads = try await drive.uploads().filter {
-            $0.item == file.path.start && $0.finished == nil && !$0.plan.isOpenEnded
+        guard let upload = try await self.unfinishedUploads(of: file, request).last else {
+            return nil
         }
-        guard let upload = uploads.last else { return nil }
         let place = ItemPath(from: upload.isNewItem ? upload.folder : upload.item)
-        return LocatedUpload(upload: upload, target: try await drive.find(place).located)
+        let target = try await request.drive(file.drive).find(place).located
+        // If the user has stored the file since, they have given this upload up.
+        if let head = target.item.file?.head, head.version > upload.id.version,
+            target.item.author == upload.user
+        {
+            return nil
+        }
+        return LocatedUpload(upload: upload, target: target)
     }
 
-    /// Describes the file that an upload will store, with its chunks if it has a fingerprint.
-    /// Returns `nil` if the upload has ended meanwhile.
-    static func file(
-        _ found: LocatedUpload, in drive: BucketName, _ request: FilesRequest
-    ) async throws -> FileDocument? {
+    /// Returns all of the user's unfinished uploads that would store a file, oldest first.
+    static func unfinishedUploads(
+        of file: FileReference, _ request: FilesRequest
+    ) async throws -> [FileUpload] {
+        let uploads = try await self.uploads(of: request.subject, in: file.drive, request) {
+            $0.item == file.path.start
+        }
+        return uploads.sorted { $0.id < $1.id }
+    }
+
+    /// Responds with the file that an upload will store, and its chunks. If the upload has just
+    /// been completed, responds with the file.
+    static func respond(
+        with found: LocatedUpload, in drive: BucketName, _ request: FilesRequest
+    ) async throws {
         let (upload, name) = (found.upload, UploadName(bucket: drive, id: found.upload.id))
-        var document = FileDocument.make(upload, at: found.target, of: drive)
-        guard let declared = upload.plan.details.fingerprint else { return document }
         let numbers = try await self.reserveChunkList(of: upload, request)
         let ids = try await request.fingerprints.chunkIDs(
             of: upload, name, deadline: request.deadline)
-        guard let ids else { return nil }
+        guard let parts = try await request.uploads.parts(of: name, deadline: request.deadline)
+        else {
+            // If it was just canceled, the file that it would have replaced must not stand in for it.
+            guard let item = try await self.upload(name, request).finished?.item else {
+                throw DriveRefusal.noSuchItem
+            }
+            return try await FileOperations.respond(
+                with: FileReference(drive, ItemPath(from: item)), request)
+        }
+        let stored = Dictionary(uniqueKeysWithValues: parts.kept.map { ($0.number, $0) })
         let chunks = numbers.enumerated().map { index, number -> JSONValue in
-            let id: String? = ids[index + 1].map { Hex.encode($0) }
+            let id: String? = (stored[number]?.sha256 ?? ids[index + 1]).map { Hex.encode($0) }
             let status: JSONValue = upload.received.contains(number) ? "uploaded" : "not-uploaded"
-            let size: UInt64 = upload.plan.size(of: number) ?? 0
+            let size: UInt64? = upload.plan.size(of: number) ?? stored[number]?.size
             return ["index": .integer(index), "id": id.json, "size": size.json, "status": status]
         }
-        document.add(.fingerprint, .text(Hex.encode(declared.sha256)))
-        document.add(.fingerprintStatus, .text(FingerprintStatus.unverified.rawValue))
+        var document = FileDocument.make(upload, at: found.target, of: drive)
+        if let declared = upload.plan.details.fingerprint {
+            document.add(.fingerprint, .text(Hex.encode(declared.sha256)))
+            document.add(.fingerprintStatus, .text(FingerprintStatus.unverified.rawValue))
+        }
+        if let text = upload.plan.details.compression { document.add(.compression, .text(text)) }
         document.add(.uploadID, .text(self.id(name)))
-        document.add(.chunkSize, upload.plan.chunkBytes.json)
+        document.add(.chunkSize, self.chunkSize(of: upload))
         document.add(.chunks, .array(chunks))
-        return document
+        await request.respond(.ok, document)
+    }
+
+    /// Returns the size of all chunks but the last, or null if they are uneven.
+    static func chunkSize(of upload: FileUpload) -> JSONValue {
+        upload.plan.isUneven ? .null : upload.plan.chunkBytes.json
     }
 
     static func get(_ request: FilesRequest) async throws {
         let name = try self.name(request)
         let upload = try await self.upload(name, request)
         var progress = self.progress(of: upload, name, file: nil)
-        progress.chunks = try await self.chunkList(of: upload, name, hashes: nil, request)
+        // The URLs accept only the announced chunks, like those that the upload began with.
+        let ids = try await request.fingerprints.chunkIDs(
+            of: upload, name, deadline: request.deadline)
+        let hashes =
+            ids.count == upload.plan.chunkCount ? ids.keys.sorted().compactMap { ids[$0] } : nil
+        progress.chunks = try await self.chunkList(of: upload, name, hashes: hashes, request)
         await request.respond(.ok, progress)
     }
 
@@ -169,15 +207,43 @@ enum UploadOperations {
             throw Refusal.invalid("chunk", "The chunk number must be from 1 to 10,000")
         }
         let upload = try await self.upload(name, request)
-        guard let chunkBytes = upload.plan.size(of: number) else {
+        guard let sizes = upload.plan.sizes(of: number) else {
             throw Refusal.invalid("chunk", "The upload has no chunk \(number)")
         }
-        let range = try self.range(ofChunk: Int(chunkBytes), request)
+        let range = try self.range(ofChunk: Int(sizes.upperBound), of: upload, request)
         let size = UInt64(range.count)
-        let head = request.exchange.head
-        let isPatch = head.headers.text("content-type") == Patch.mediaType
+        let isPatch = request.exchange.head.headers.text("content-type") == Patch.mediaType
+        let declared = try self.declaredBody(isPatch: isPatch, request)
+        if let sent = declared.sizeBytes,
+            upload.plan.isUneven ? !sizes.contains(sent) : sent != size
+        {
+            let length = upload.plan.isUneven ? "1 to \(size)" : "\(size)"
+            throw Refusal.invalid(
+                "chunk", "Chunk \(number) must be \(length) bytes long, but is \(sent)")
+        }
+        var body: any BodySource = ExchangeBody(
+            request.exchange, limitBytes: declared.sizeBytes ?? .max)
+        if isPatch {
+            let base = try await self.base(of: upload, name, request)
+            body = PatchedBody(body, of: request.exchange, base: base, outputBytes: size)
+        }
+        guard size < sizes.upperBound else {
+            return try await self.store(body, declared, as: number, of: upload, name, request)
+        }
+        let (offset, file) = try await request.uploads.append(
+            range, to: number, of: upload, name, body, sha256: declared.sha256, by: subject,
+            on: request.exchange.loop, deadline: request.deadline)
+        let response = StoredChunkDocument(
+            status: offset < sizes.upperBound ? "uploading" : "uploaded", offset: offset,
+            file: file.map { .make($0, in: name.bucket) })
+        await request.respond(.ok, response)
+    }
+
+    /// Returns what a request says about the chunk that it sends.
+    private static func declaredBody(isPatch: Bool, _ request: FilesRequest) throws -> DeclaredBody
+    {
         // The headers of a patch describe the patch, not the chunk.
-        var declared = isPatch ? DeclaredBody() : try PutOptions(head).declared
+        var declared = isPatch ? DeclaredBody() : try PutOptions(request.exchange.head).declared
         if let hash = request.parameter("sha256") {
             guard let bytes = Hex.decode(hash), bytes.count == 32 else {
                 throw Refusal.invalid("sha256", "sha256 must be a SHA-256 in hexadecimal")
@@ -185,28 +251,25 @@ enum UploadOperations {
             declared.sha256 = bytes
         }
         if let signed = request.signedURL?.policy.bodySHA256 { declared.sha256 = signed }
-        if let sent = declared.sizeBytes, sent != size {
+        return declared
+    }
+
+    /// Stores a whole chunk.
+    private static func store(
+        _ body: any BodySource, _ declared: DeclaredBody, as number: PartNumber,
+        of upload: FileUpload, _ name: UploadName, _ request: FilesRequest
+    ) async throws {
+        let stored: FileUploads.StoredChunk?
+        do {
+            stored = try await request.uploads.store(
+                number, of: upload, name, body, declared: declared, by: request.subject,
+                on: request.exchange.loop, deadline: request.deadline)
+        } catch AccessError.preconditionFailed where upload.plan.isUneven {
             throw Refusal.invalid(
-                "chunk", "Chunk \(number) must be \(size) bytes long, but is \(sent)")
+                "chunk",
+                "With chunk \(number), the file would exceed its size of \(upload.plan.sizeBytes) "
+                    + "bytes. Announce it again with the right size")
         }
-        let body = ExchangeBody(request.exchange, limitBytes: declared.sizeBytes ?? .max)
-        var patched: PatchedBody?
-        if isPatch {
-            let base = try await self.base(of: upload, name, request)
-            patched = PatchedBody(body, of: request.exchange, base: base, outputBytes: size)
-        }
-        if size < chunkBytes {
-            let (offset, file) = try await request.uploads.append(
-                range, to: number, of: upload, name, patched ?? body, sha256: declared.sha256,
-                by: subject, on: request.exchange.loop, deadline: request.deadline)
-            let response = StoredChunkDocument(
-                status: offset < chunkBytes ? "uploading" : "uploaded", offset: offset,
-                file: file.map { .make($0, in: name.bucket) })
-            return await request.respond(.ok, response)
-        }
-        let stored = try await request.uploads.store(
-            number, of: upload, name, patched ?? body, declared: declared, by: subject,
-            on: request.exchange.loop, deadline: request.deadline)
         guard let stored else {
             throw Refusal(
                 .conflict, code: "upload-completed",
@@ -215,13 +278,16 @@ enum UploadOperations {
             )
         }
         let file = stored.file.map { FileDocument.make($0, in: name.bucket) }
-        let response = StoredChunkDocument(status: "uploaded", offset: size, file: file)
+        let response = StoredChunkDocument(status: "uploaded", offset: stored.sizeBytes, file: file)
         await request.respond(.ok, response) { $0.add(etag: stored.etag) }
     }
 
     /// Returns the range of a chunk that a request sends.
-    private static func range(ofChunk size: Int, _ request: FilesRequest) throws -> Range<UInt64> {
-        let isDivisible = request.signedURL == nil && Self.rangeBytes.contains(size)
+    private static func range(ofChunk size: Int, of upload: FileUpload, _ request: FilesRequest)
+        throws -> Range<UInt64>
+    {
+        let isDivisible =
+            request.signedURL == nil && !upload.plan.isUneven && Self.rangeBytes.contains(size)
         let offset = try request.number("offset", in: 0...(isDivisible ? size - 1 : 0), default: 0)
         let rest = size - offset
         let minLength = isDivisible ? min(Self.rangeBytes.lowerBound, rest) : rest
@@ -338,7 +404,8 @@ enum UploadOperations {
 
     struct Chunk {
         let number: Int
-        let size: UInt64
+        /// The size in bytes, or `nil` if the plan is uneven.
+        let size: UInt64?
         /// The signed URL, or `nil` if the chunk is stored.
         let url: String?
     }
@@ -360,9 +427,8 @@ enum UploadOperations {
                 urls[number] = request.exchange.url(of: path)
             }
         }
-        return numbers.compactMap { number in
-            guard let size = upload.plan.size(of: number) else { return nil }
-            return Chunk(number: Int(number.rawValue), size: size, url: urls[number])
+        return numbers.map {
+            Chunk(number: Int($0.rawValue), size: upload.plan.size(of: $0), url: urls[$0])
         }
     }
 

@@ -22,7 +22,8 @@ enum VersionOperations {
             versionID: head.version.description, size: head.size,
             contentHash: details.contentHash.map { Hex.encode($0) },
             uploadedBy: version.updatedBy.text, uploadedAt: ISOTime.text(head.modified),
-            replacedAt: ISOTime.text(version.replaced), sentBy: details.sender)
+            replacedAt: ISOTime.text(version.replaced), sentBy: details.sender,
+            damaged: details.hashState == .damaged ? true : nil)
     }
 
     static func id(_ text: String) throws -> VersionID {

@@ -1,6 +1,5 @@
 import APIDocuments
 import Catalog
-import Cryptography
 import DriveAccess
 import Formats
 import Gateway
@@ -36,12 +35,13 @@ enum PresignedOperations {
         ).upload
         let name = UploadName(bucket: target.drive, id: upload.id)
         try await request.fingerprints.recordChunkIDs(hashes, of: upload, name)
-        var chunks: [UploadOperations.Chunk] = []
+        var (chunks, isStored) = ([UploadOperations.Chunk](), upload.finished != nil)
         // A client that has cut an empty file into no chunks will send none.
         if hashes?.isEmpty == true, upload.finished == nil {
             _ = try await request.uploads.store(
                 .min, of: upload, name, BytesSource([]), declared: DeclaredBody(),
                 by: request.subject, on: request.exchange.loop, deadline: request.deadline)
+            isStored = true
         } else {
             chunks = try await UploadOperations.chunks(of: upload, name, hashes: hashes, request)
         }
@@ -49,9 +49,11 @@ enum PresignedOperations {
         var members: [JSONValue.Member] = [
             .init("file_id", .text(FileDocument.id(item, in: name.bucket))),
             .init("upload_id", .text(UploadOperations.id(name))),
-            .init("chunk_size", upload.plan.chunkBytes.json),
+            .init("status", isStored ? "uploaded" : "uploading"),
+            .init("chunk_size", UploadOperations.chunkSize(of: upload)),
             .init("upload_urls", chunks.map(\.url).json),
         ]
+        if chunks.count == 1 { members.append(.init("url", chunks[0].url.json)) }
         if let hashes {
             let described = zip(chunks, hashes).map { chunk, hash -> JSONValue in
                 [
@@ -72,55 +74,28 @@ enum PresignedOperations {
         var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: FileUploads.chunkBytes(for: size))
         plan.attributes.contentType = try RequestField.mediaType(metadata.type, "type")
         plan.details.fingerprint = try await request.declaredFingerprint(metadata.fingerprint)
+        plan.details.compression = try await request.declaredCompression(metadata.compression)
         try await self.open(plan, named: metadata.name, hashes: nil, request)
     }
 
-    /// `POST /files/presigned-url {name, size, mimeType, fingerprint, chunks: [{id, size}]}`, where
-    /// an ID is the chunk's SHA-256. Repeating the call returns the same unfinished upload.
-    static func beginUploadByHashes(_ request: FilesRequest, _ body: Requests.ChunkedUpload)
-        async throws
-    {
-        let size = try UploadOperations.size(body.size, field: "size")
-        var declared = try self.chunks(body.chunks ?? [])
-        let hashes = declared.map(\.hash)
-        // Cutting an empty file yields no chunks, but an upload has at least one.
-        if size == 0, declared.isEmpty { declared = [(SHA256.hash([UInt8]()), 0)] }
-        guard let first = declared.first, let last = declared.last else {
-            throw Refusal.missing("chunks")
+    /// `POST /files/presigned-url {name, size, mimeType, id, chunks: [{id, size}]}`, where each ID
+    /// is a SHA-256. Repeating a call with chunks returns the same unfinished upload.
+    static func announce(_ request: FilesRequest, _ body: Requests.ChunkedUpload) async throws {
+        let announcement = try Announcement(body)
+        var plan = announcement.plan
+        if plan.isUneven {
+            try await request.drives.objects.metadata.require(
+                .thirdRelease, deadline: request.deadline)
         }
-        guard declared.dropLast().allSatisfy({ $0.size == first.size }), last.size <= first.size,
-            last.size > 0 || declared.count == 1
-        else {
-            throw Refusal.invalid(
-                "chunks",
-                "All chunks must have the same size. The last may be smaller, but not empty"
-            )
-        }
-        // Check the first chunk before summing, since the sum could overflow.
-        guard first.size <= size, declared.reduce(0, { $0 + $1.size }) == size else {
-            throw Refusal.invalid("size", "size must be the sum of the sizes of all chunks")
-        }
-        var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: max(first.size, 1))
-        plan.namesChunks = true
-        plan.fingerprint = SHA256.hash(declared.flatMap(\.hash))
-        // If the chunks are blocks, this is the hash by which the drive finds content that it has.
-        if first.size == CatalogLimits.blockBytes { plan.details.contentHash = plan.fingerprint }
         plan.attributes.contentType = try RequestField.mediaType(body.mimeType, "mimeType")
-        plan.details.fingerprint = try await request.declaredFingerprint(body.fingerprint)
-        try await self.open(plan, named: body.name, hashes: hashes, request)
-    }
-
-    private static func chunks(
-        _ chunks: [Requests.ChunkedUpload.Chunk]
-    ) throws -> [(hash: [UInt8], size: UInt64)] {
-        try chunks.map { (try self.hash(ofChunk: $0.id), $0.size) }
-    }
-
-    private static func hash(ofChunk id: String) throws -> [UInt8] {
-        guard let hash = Hex.decode(id), hash.count == 32 else {
-            throw Refusal.invalid("chunks", "Each chunk needs its SHA-256 in hexadecimal as id")
+        let declared = try await request.declaredFingerprint(body.fingerprint)
+        plan.details.fingerprint =
+            try await request.declaredFingerprint(body.id, field: "id") ?? declared
+        guard plan.details.fingerprint == declared ?? plan.details.fingerprint else {
+            throw Refusal.invalid("id", "id and fingerprint are the same SHA-256. Send only one")
         }
-        return hash
+        plan.details.compression = try await request.declaredCompression(body.compression)
+        try await self.open(plan, named: body.name, hashes: announcement.hashes, request)
     }
 
     /// `PATCH /files/{id}/chunks {chunks: [{id, status}]}` verifies that the chunks which are
@@ -132,18 +107,17 @@ enum PresignedOperations {
             let hashes = try await request.uploads.hashes(
                 of: UploadName(bucket: file.drive, id: found.upload.id), deadline: request.deadline)
         {
-            guard let refusal = self.refusal(of: reported, stored: Set(hashes.values)) else {
-                let document = FileDocument.make(found.upload, at: found.target, of: file.drive)
-                return await request.respond(.ok, document)
-            }
-            // If the file was stored since, that upload may be an abandoned one.
-            guard let head = found.target.item.file?.head, head.modified > found.upload.opened
-            else {
+            if let refusal = self.refusal(of: reported, stored: Set(hashes.values)) {
                 throw refusal
             }
+            let document = FileDocument.make(found.upload, at: found.target, of: file.drive)
+            return await request.respond(.ok, document)
         }
-        let stored = try await self.storedHashes(of: file, request)
-        if let refusal = self.refusal(of: reported, stored: stored) { throw refusal }
+        if let stored = try await self.storedHashes(of: file, request),
+            let refusal = self.refusal(of: reported, stored: stored)
+        {
+            throw refusal
+        }
         try await FileOperations.respond(with: file, request)
     }
 
@@ -156,19 +130,29 @@ enum PresignedOperations {
                 + Hex.encode(first), field: "chunks")
     }
 
-    /// Returns the hashes of a file's chunks.
+    /// Returns the hashes of a file's chunks, or `nil` if its fingerprint made them all unnecessary.
     private static func storedHashes(
         of file: FileReference, _ request: FilesRequest
-    ) async throws -> Set<[UInt8]> {
+    ) async throws -> Set<[UInt8]>? {
         let found = try await request.drive(file.drive).find(file.path, withBytes: true)
         guard let stored = found.item.file else { throw DriveRefusal.wrongKind }
+        // Such an upload was finished by the command that opened it, and has the file's version.
+        let query = FileUploadQuery(
+            UploadName(bucket: file.drive, id: UploadID(stored.head.version)))
+        let upload = try await request.drives.objects.metadata.query(
+            query, deadline: request.deadline)
+        if let plan = upload.found?.plan, plan.namesChunks, plan.details.fingerprint != nil,
+            plan.fingerprint != stored.details.chunkListHash ?? stored.details.contentHash
+        {
+            return nil
+        }
         var hashes = try await request.uploads.hashes(
             of: stored, in: file.drive, deadline: request.deadline)
         // Content that the drive already had may have arrived in other chunks than its blocks.
         if let object = found.object {
             let reader = try await request.drives.objects.read(
                 object, in: file.drive, on: request.exchange.loop, deadline: request.deadline)
-            hashes.formUnion(try await FileBlocks(reader).recordedHashes())
+            hashes.formUnion(try await FileBlocks(reader, forClients: true).recordedHashes())
         }
         return hashes
     }
@@ -179,7 +163,7 @@ enum PresignedOperations {
     private static func uploadedHashes(in body: Requests.ChunkReport) throws -> [[UInt8]] {
         guard !body.chunks.isEmpty else { throw Refusal.invalid("chunks", "chunks is empty") }
         return try body.chunks.compactMap { chunk -> [UInt8]? in
-            let hash = try self.hash(ofChunk: chunk.id)
+            let hash = try Announcement.hash(ofChunk: chunk.id)
             guard self.chunkStatuses.contains(chunk.status) else {
                 throw Refusal.invalid(
                     "chunks",
@@ -223,6 +207,8 @@ enum PresignedOperations {
         var upload = DriveAccess.Upload(to: target.path, in: target.drive, by: try request.subject)
         upload.createsParents = true
         upload.declared = declared
+        upload.details.compression = try await request.declaredCompression(
+            request.parameter("compression"))
         upload.precondition = try request.precondition()
         let item = try await request.store(body, upload).item
         let response: JSONValue = [
@@ -252,10 +238,20 @@ enum PresignedOperations {
             .init("upload_date", .text(ISOTime.text(item.file?.head.modified ?? item.updated))),
             .init("version_id", (item.file?.head.version.description).json),
         ]
-        for (field, text) in item.file?.fingerprintMembers ?? [] {
-            members.append(.init(field.rawValue, .text(text)))
-        }
+        var known = FileDocument(only: nil)
+        if let file = item.file { known.addFingerprint(of: file) }
+        if case .object(let more) = known.json { members += more }
         return .object(members)
+    }
+
+    /// `GET /files/{id}`. Unlike `/v1`, it shows a user's unfinished upload in place of the file
+    /// that this would replace, since the client has no other ID for it.
+    static func get(_ request: FilesRequest) async throws {
+        let file = try request.file
+        guard request.matchedUpload != nil || !request.isByFingerprint,
+            let found = try await UploadOperations.unfinishedUpload(of: file, request)
+        else { return try await FileOperations.respond(with: file, request) }
+        try await UploadOperations.respond(with: found, in: file.drive, request)
     }
 
     static func metadata(_ request: FilesRequest) async throws {
@@ -283,10 +279,38 @@ enum PresignedOperations {
         await request.respond(.ok, ["download_url": url, "metadata": self.describe(located.item)])
     }
 
+    /// `DELETE /files/{id}` cancels the user's unfinished uploads of a file. Only if there is none
+    /// does it delete the file. A fingerprint can only cancel, since several files may have it.
     static func delete(_ request: FilesRequest) async throws {
         let file = try request.file
-        try await request.drive(file.drive).delete(file.path, precondition: request.precondition())
-        await request.respond(.ok, ["status": "deleted"])
+        guard request.matchedUpload != nil || !request.isByFingerprint else {
+            throw Refusal.invalid(
+                "id",
+                "No upload has this fingerprint. Deleting the file needs its ID, \(file.start.fileID)"
+            )
+        }
+        var uploads = request.matchedUpload.map { [$0.upload] } ?? []
+        if uploads.isEmpty {
+            uploads = try await UploadOperations.unfinishedUploads(of: file, request)
+        }
+        let precondition = try request.precondition()
+        guard !uploads.isEmpty else {
+            try await request.drive(file.drive).delete(file.path, precondition: precondition)
+            return await request.respond(.ok, ["status": "deleted"])
+        }
+        // A condition is about the file, and shows that the client didn't mean an upload.
+        guard precondition == .none else {
+            throw Refusal(
+                .conflict, code: "incomplete",
+                "You are still uploading this file. Cancel that by a DELETE without a condition")
+        }
+        // If an upload has just ended, this fails rather than delete the file.
+        for upload in uploads {
+            try await request.uploads.cancel(
+                UploadName(bucket: file.drive, id: upload.id), by: request.subject,
+                deadline: request.deadline)
+        }
+        await request.respond(.ok, ["status": "canceled"])
     }
 
     // MARK: Sharing
@@ -294,7 +318,7 @@ enum PresignedOperations {
     /// `POST /files/share {file_id, shared_with | users, permissions}`. The default permission is
     /// `read`.
     static func share(_ request: FilesRequest, _ body: Requests.PresignedShare) async throws {
-        let file = try FileReference(id: body.fileID, field: "file_id")
+        let file = try await request.fileToShare(body.fileID, field: "file_id")
         let role = try self.role(body.permissions ?? "read")
         let drive = try request.drive(file.drive)
         for name in try await self.users(body, toShare: file, request) {

@@ -10,17 +10,18 @@ import Signing
 extension FilesRoute {
     package static let presigned: [FilesRoute] = [
         .init(
-            .post, "files", query: "name", conditional: true, readsBody: true, compressed: true,
+            .post, "files", query: "name compression", conditional: true, readsBody: true,
+            compressed: true,
             PresignedOperations.store),
         .init(.post, "files/upload", conditional: true, PresignedOperations.beginUpload),
         .init(
             .post, "files/presigned-url", conditional: true,
-            maxBytes: PresignedOperations.maxBodyBytes, PresignedOperations.beginUploadByHashes),
+            maxBytes: PresignedOperations.maxBodyBytes, PresignedOperations.announce),
         .init(.post, "files/share", PresignedOperations.share),
         .init(.get, "files/metadata/{}", lookup: .metadata, PresignedOperations.metadata),
         .init(.get, "files/download/{}", lookup: .content, PresignedOperations.download),
-        .init(.get, "files/{}", lookup: .metadata, FileOperations.get),
-        .init(.delete, "files/{}", conditional: true, PresignedOperations.delete),
+        .init(.get, "files/{}", lookup: .metadata, PresignedOperations.get),
+        .init(.delete, "files/{}", conditional: true, lookup: .chunks, PresignedOperations.delete),
         .init(.get, "files/{}/presigned-url", lookup: .content, PresignedOperations.download),
         .init(
             .patch, "files/{}/chunks", maxBytes: PresignedOperations.maxBodyBytes, lookup: .chunks,

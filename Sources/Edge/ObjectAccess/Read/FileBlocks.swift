@@ -3,11 +3,17 @@ import Catalog
 import Cryptography
 import IORuntime
 import Primitives
+import Wire
 
 /// The 4 MiB blocks of a file, and their hashes.
 ///
 /// A write may record a `BlockDigest` with the chunk in which each block ends, so hashes come from
 /// the manifest. Blocks without one are read, such as those of inline files.
+///
+/// A file may consist of other files' chunks, which bring their digests along. `block(_:)` is the
+/// one place that decides whether such a digest holds here. Say that the first block of a file is
+/// the chunks A and B, of 2 MiB each. An upload of X, B and C reuses B, whose digest now ends the
+/// first block again, and has the right size. But it names A and B, so the block is read.
 ///
 /// Methods throw an `AccessError` if the manifest or the content can't be read.
 package final class FileBlocks {
@@ -17,7 +23,7 @@ package final class FileBlocks {
     package static let maxReadBlocks = 16
 
     private let reader: ObjectReader
-    private let base: FileBlocks?
+    private let acceptsUnboundDigests: Bool
     private var cursor: BlockCursor?
     /// The digests of the blocks that had none.
     package private(set) var spanning = SpanningBlocks()
@@ -32,10 +38,12 @@ package final class FileBlocks {
         package let chunks: [ChunkReference]
     }
 
-    /// - Parameter base: A file that may share chunks with this one, whose digests save reads.
-    package init(_ reader: ObjectReader, base: ObjectReader? = nil) {
+    /// - Parameter forClients: Whether the hashes go to a client that compares them with the bytes,
+    ///   and stand in for nothing. Unbound digests then count, as they did for the file's content
+    ///   hash. If they are forged, the client thus rejects the file.
+    package init(_ reader: ObjectReader, forClients: Bool = false) {
         self.reader = reader
-        self.base = base.map { FileBlocks($0) }
+        self.acceptsUnboundDigests = forClients
     }
 
     /// The number of blocks. An empty file has none.
@@ -53,17 +61,9 @@ package final class FileBlocks {
     /// Returns a block, or `nil` unless it has a digest and consists of whole chunks that fit into
     /// a row. Ask in ascending order, since the manifest is read in pages.
     package func recorded(_ index: Int) async throws -> Block? {
-        let range = self.range(ofBlock: index)
-        var chunks: [ChunkReference] = []
-        var position = range.lowerBound
-        while position < range.upperBound {
-            guard chunks.count < CatalogLimits.chunksPerRow,
-                let found = try await self.location(at: position), found.chunkStart == position
-            else { return nil }
-            chunks.append(found.chunk)
-            position += UInt64(found.chunk.plainLength)
-        }
-        guard position == range.upperBound, let digest = try await self.digest(of: index)
+        let (chunks, digest) = try await self.block(index)
+        guard let digest, chunks.count <= CatalogLimits.chunksPerRow,
+            chunks.reduce(0, { $0 + Int($1.plainLength) }) == Int(digest.sizeBytes)
         else { return nil }
         return Block(digest: digest, chunks: chunks)
     }
@@ -97,13 +97,25 @@ package final class FileBlocks {
         return page.compactMap { $0 }
     }
 
-    private func digest(of index: Int) async throws -> BlockDigest? {
+    /// Returns the chunks that overlap a block, and its digest if one was recorded for these bytes.
+    private func block(_ index: Int) async throws -> (
+        chunks: [ChunkReference], digest: BlockDigest?
+    ) {
         let range = self.range(ofBlock: index)
-        guard let found = try await self.location(at: range.upperBound - 1),
-            let digest = found.chunk.block, Int(digest.sizeBytes) == range.count
-        else { return nil }
-        let chunkEnd = found.chunkStart + UInt64(found.chunk.plainLength)
-        return chunkEnd == range.upperBound + UInt64(digest.trailingBytes) ? digest : nil
+        var (chunks, end) = ([ChunkReference](), range.lowerBound)
+        while end < range.upperBound {
+            guard let found = try await self.location(at: end) else { return ([], nil) }
+            chunks.append(found.chunk)
+            end = found.chunkStart + UInt64(found.chunk.plainLength)
+        }
+        guard let last = chunks.last, let digest = last.block, Int(digest.sizeBytes) == range.count,
+            end == range.upperBound + UInt64(digest.trailingBytes)
+        else { return (chunks, nil) }
+        let holds =
+            digest.chunkNames == BlockDigest.hash(ofNames: chunks.map(\.name))
+            || (last.hasUnboundDigest && self.acceptsUnboundDigests)
+            || PlantedBug.trustUnboundDigests.isPlanted
+        return (chunks, holds ? digest : nil)
     }
 
     private func location(at position: UInt64) async throws -> BlockCursor.Location? {
@@ -118,13 +130,12 @@ package final class FileBlocks {
 
     // MARK: All hashes
 
-    /// Returns the file's content hash, or `nil` if that takes more than `maxBlocks` blocks or
-    /// `maxReads` reads.
-    package func contentHash(maxReads: Int) async throws -> [UInt8]? {
+    /// Returns the concatenated SHA-256s of all blocks, or `nil` if that takes more than
+    /// `maxBlocks` blocks or `maxReads` reads.
+    package func allHashes(maxReads: Int) async throws -> [UInt8]? {
         guard self.count <= Self.maxBlocks else { return nil }
         let page = try await self.page(of: 0..<self.count, maxReads: maxReads)
-        guard page.count == self.count else { return nil }
-        return SHA256.hash(try await self.completing(page, from: 0))
+        return page.count == self.count ? try await self.completing(page, from: 0) : nil
     }
 
     /// Returns the concatenated SHA-256s of the blocks from `first` on: at least one if there is
@@ -140,7 +151,7 @@ package final class FileBlocks {
         var page: [[UInt8]?] = []
         var readsLeft = maxReads
         for index in indices {
-            let hash = try await self.digest(of: index)?.sha256
+            let hash = try await self.block(index).digest?.sha256
             if hash == nil { readsLeft -= 1 }
             if readsLeft < 0 { break }
             page.append(hash)
@@ -156,13 +167,13 @@ package final class FileBlocks {
                 continue
             }
             let range = self.range(ofBlock: index)
-            var found = try await self.digestFromBase(of: index)
-            if found == nil {
-                self.readBytes += UInt64(range.count)
-                try await self.hashPieces(of: range, pieceBytes: range.count, crc: .crc32) {
-                    found = BlockDigest(
-                        sizeBytes: UInt32(range.count), sha256: $0.sha256, crc32: $0.crc)
-                }
+            let names = try await self.block(index).chunks.map(\.name)
+            var found: BlockDigest?
+            self.readBytes += UInt64(range.count)
+            try await self.hashPieces(of: range, pieceBytes: range.count, crc: .crc32) {
+                found = BlockDigest(
+                    sizeBytes: UInt32(range.count), sha256: $0.sha256, crc32: $0.crc,
+                    chunkNames: BlockDigest.hash(ofNames: names))
             }
             guard let digest = found else { throw AccessError.unavailable("a block ended early") }
             hashes += digest.sha256
@@ -171,22 +182,6 @@ package final class FileBlocks {
             self.spanning.all.append(.init(digest: digest, lastPart: part.number, end: end))
         }
         return hashes
-    }
-
-    /// Returns the base's digest of a block, if both files have the same chunks there.
-    private func digestFromBase(of index: Int) async throws -> BlockDigest? {
-        let range = self.range(ofBlock: index)
-        guard let base = self.base, index < base.count, base.range(ofBlock: index) == range
-        else { return nil }
-        var position = range.lowerBound
-        while position < range.upperBound {
-            guard let own = try await self.location(at: position),
-                let other = try await base.location(at: position),
-                own.chunk.name == other.chunk.name, own.chunkStart == other.chunkStart
-            else { return nil }
-            position = own.chunkStart + UInt64(own.chunk.plainLength)
-        }
-        return try await base.digest(of: index)
     }
 
     // MARK: Reading
@@ -217,6 +212,13 @@ package final class FileBlocks {
             hasher = after
             pieces.forEach(take)
         }
+    }
+}
+
+extension BlockDigest {
+    /// Returns the `chunkNames` of a block that overlaps these chunks.
+    static func hash(ofNames names: [ChunkName]) -> [UInt8]? {
+        names.count > 1 ? SHA256.hash(names.flatMap(\.encoded)) : nil
     }
 }
 

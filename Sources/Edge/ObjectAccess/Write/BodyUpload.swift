@@ -19,6 +19,8 @@ struct BodyUpload {
     private var pendingDigests: OneShot<BodyDigests>?
     private var chunks = StoredChunks()
     private var rows: ImplicitUpload?
+    /// The chunks of the block that is arriving, if its digest may name them.
+    private var blockChunks: [ChunkName]?
 
     init(
         _ writer: BodyWriter, _ destination: BodyDestination, _ declared: DeclaredBody,
@@ -32,6 +34,8 @@ struct BodyUpload {
         self.digests = BodyDigests(
             for: declared, hasBlocks: destination.bucket.bucket.hasBlockDigests,
             at: destination.position)
+        let mayName = writer.cluster.isKnownToHaveReached(.thirdRelease)
+        self.blockChunks = destination.bucket.bucket.hasBlockDigests && mayName ? [] : nil
     }
 
     private var bucket: OpenBucket { self.destination.bucket }
@@ -141,6 +145,9 @@ struct BodyUpload {
         let (key, isCompressing) = (self.bucket.key, writer.settings.isCompressing)
         let (before, pending) = (self.digests, OneShot<BodyDigests>())
         self.pendingDigests = pending
+        if self.digests.isAtEndOfBlock { self.blockChunks?.removeAll() }
+        self.blockChunks?.append(name)
+        let names = self.blockChunks ?? []
         group.addTask {
             defer { writer.budget.release(arrived.ticket) }
             // Off the event loop, because this takes milliseconds.
@@ -153,7 +160,8 @@ struct BodyUpload {
                 }
                 return (chunk, digests)
             }
-            let block = arrived.isLast || after.isAtEndOfBlock ? after.lastBlock : nil
+            var block = arrived.isLast || after.isAtEndOfBlock ? after.lastBlock : nil
+            block?.chunkNames = BlockDigest.hash(ofNames: names)
             pending.send(after)
             writer.counters.bytesSaved.add(UInt64(sealed.savedBytes))
             let bucket = target.bucket.bucket

@@ -90,11 +90,12 @@ extension ObjectAccess {
     /// - Parameters:
     ///   - freeBytes: The free quota, if it is known. A body that can't fit is cut off.
     ///   - creditBytes: See `PutPart.creditBytes`.
-    ///   - label: See `ManifestPart.label`. A conflict throws `.preconditionFailed`.
+    ///   - label: See `ManifestPart.label`.
     ///   - offset: See `PutPart.offset`.
     ///   - isAligned: Whether the part begins with a block of its file, if that is known.
     ///   - didRead: Receives the body's SHA-256 once the source is used up, before the commit.
-    /// - Throws: `.noSuchUpload` if the upload isn't open, or the errors of `put`.
+    /// - Throws: `.noSuchUpload` if the upload isn't open; `.preconditionFailed` if the part
+    ///   conflicts with its label or doesn't fit its plan; or the errors of `put`.
     package func putPart(
         _ number: PartNumber, of id: UploadID, of key: ObjectKey, in bucket: BucketName,
         _ source: any BodySource, declared: DeclaredBody,
@@ -129,8 +130,8 @@ extension ObjectAccess {
                 source: source, label: label, creditBytes: creditBytes, offset: offset)
         }
         func time(of outcome: PutPart.Outcome) throws -> Timestamp {
-            if case .malformed = outcome, label != nil { throw AccessError.preconditionFailed }
-            if case .malformed = outcome, offset != nil {
+            if case .malformed = outcome {
+                guard offset != nil else { throw AccessError.preconditionFailed }
                 throw AccessError.unavailable("another request has extended the chunk")
             }
             return try self.partTime(of: outcome, in: open)

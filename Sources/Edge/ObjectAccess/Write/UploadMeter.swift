@@ -153,7 +153,7 @@ final class UploadMeter: Sendable {
     /// Reads the drive's quota and volume, and adds this edge's counts to that.
     private func refresh(_ key: Key, within timeout: Duration) async {
         let (metadata, now) = (Metadata(cluster: self.cluster), self.environment.now)
-        let mayReport = self.cluster.versions?.current ?? .first >= .secondRelease
+        let mayReport = self.cluster.isKnownToHaveReached(.secondRelease)
         self.update(key) { ($0.refreshed, $0.bytesSinceRefresh) = (now, 0) }
         do {
             let query = DriveQuery(key.drive, for: key.owner)
@@ -229,6 +229,15 @@ extension BodyWriter {
     ) {
         let counted = max(UInt64(bytes), UploadMeter.minChunkBytes)
         self.meter.add(counted, to: bucket, creditBytes: creditBytes, isDiscarded: false)
+    }
+
+    /// Charges the current tenant for parts that reuse stored chunks. Each costs a row, which
+    /// outlasts its upload until the sweep.
+    ///
+    /// - Throws: If the tenant's upload volume is used up.
+    package func admit(reusedParts count: Int, to bucket: Bucket) async throws {
+        try await self.meter.admit(sizeBytes: 0, to: bucket)
+        self.charge(count * Int(UploadMeter.minChunkBytes), to: bucket)
     }
 
     /// Charges the current tenant for stored bytes that nothing will reference.

@@ -35,7 +35,7 @@ final class BackupHistory {
 
     /// Returns whether the cluster's version has `BackupDestination`, and the commands for it.
     static func isComplete(in cluster: ClusterClient) -> Bool {
-        cluster.versions?.current ?? .first >= .secondRelease
+        cluster.isKnownToHaveReached(.secondRelease)
     }
 
     // MARK: Comparing

@@ -153,7 +153,7 @@ final class HashWorkload: SimulatedWorkload, @unchecked Sendable {
         let length =
             usesBlocks && self.random.chance(0.9)
             ? content.count : self.pick([segments[0].count, 1 + self.random.below(content.count)])
-        let chunks = announcement.allowsUnequalChunks ? segments : content.batches(of: length)
+        let chunks = announcement.isPresignedAPI ? segments : content.batches(of: length)
         // The presigned API writes only to the sender's drive, so the owner uses it on the share.
         let folder = source?.folder ?? self.folders[0]
         let isOwners = announcement.isPresignedAPI && folder.id == self.folders[0].id

@@ -11,14 +11,15 @@ struct PieceUpload {
     enum Announcement: CaseIterable {
         /// `POST /v1/uploads` with the size alone, or with these hashes.
         case size, contentHash, blocks, chunks, chunksAndContentHash, fingerprint
-        /// `POST /files/presigned-url` with the hash and size of each chunk.
-        case classic
+        /// `POST /files/presigned-url` with the hash and size of each chunk, or with only the
+        /// hashes and the file's fingerprint.
+        case classic, classicWithoutSizes
         /// `POST /api/initiate-upload`, whose parts have any sizes, and may be left out.
         case openEnded
 
-        /// Whether it only stores a new file in the sender's own drive, and has no base.
-        var isPresignedAPI: Bool { [.classic, .openEnded].contains(self) }
-        var allowsUnequalChunks: Bool { self == .openEnded }
+        /// Whether it only stores a new file in the sender's own drive, has no base, and may have
+        /// chunks of unequal sizes.
+        var isPresignedAPI: Bool { [.classic, .classicWithoutSizes, .openEnded].contains(self) }
     }
 
     /// A request that failed. Its response is `nil` if none arrived.
@@ -93,13 +94,20 @@ struct PieceUpload {
         case .blocks:
             let hashes = Base64.encode(self.blocks.flatMap(self.alphabet.sha256))
             members = [.init("blocks", .text(hashes))] + (self.isHonest ? [] : [contentHash])
-        case .classic:
+        case .classic, .classicWithoutSizes:
+            let hasSizes = self.announcement == .classic
             let list = self.chunks.map { chunk -> JSONValue in
-                ["id": hex(chunk), "size": .integer(self.alphabet.size(of: chunk))]
+                [
+                    "id": hex(chunk),
+                    "size": hasSizes ? .integer(self.alphabet.size(of: chunk)) : .null,
+                ]
             }
             return try await self.request(
                 "POST", "/files/presigned-url",
-                ["name": self.pathInDrive, "size": self.size, "chunks": .array(list)])
+                [
+                    "name": self.pathInDrive, "size": self.size, "chunks": .array(list),
+                    "id": hasSizes ? .null : hex(self.claim),
+                ])
         case .openEnded:
             return try await self.request(
                 "POST", "/api/initiate-upload", ["fileName": self.pathInDrive])
@@ -149,7 +157,7 @@ struct PieceUpload {
                 last = try await self.put(
                     self.patch(building: chunk, from: base.content), to: "\(target)?sha256=\(hash)",
                     headers: [("Content-Type", Patch.mediaType)])
-            } else if self.workload.random.chance(0.15) {
+            } else if self.workload.random.chance(0.15), !self.announcement.isPresignedAPI {
                 let cut = bytes.count / 4 * (1 + self.workload.random.below(3))
                 try await self.put(Array(bytes[..<cut]), to: "\(target)?length=\(cut)")
                 last = try await self.put(Array(bytes[cut...]), to: "\(target)?offset=\(cut)")

@@ -23,7 +23,8 @@ export function nameCell(file, summary) {
     }, splitEnding(file.name).map(part => element("span", {}, part)));
     return element("div", {class: "names"},
         element("div", {class: "file-name"}, link, sharingMarks(file), favoriteMark(file)),
-        file.locked_by ? element("small", {class: "lock"}, "Locked by ", nameOf(file.locked_by))
+        file.damaged ? element("small", {class: "lock"}, "Damaged. Upload it again")
+            : file.locked_by ? element("small", {class: "lock"}, "Locked by ", nameOf(file.locked_by))
             : element("small", {}, summary),
         file.snippet ? snippetLine(file.snippet) : null);
 }

@@ -30,6 +30,7 @@ const kinds = {
         `Sign in again by ${format.fullDate(notification.deadline)}, or your devices, keys and links will be suspended`},
     suspended: {icon: "block", text: () => "Your devices, keys and links were suspended until you signed in again"},
     massChange: {icon: "rewind", text: ({notification}) => element("b", {}, damageOf(notification))},
+    fileDamaged: {icon: "warning", text: ({item}) => [item, " doesn’t have the content that was uploaded. Upload it again"]},
     webhookDisabled: {icon: "warning", text: ({notification}) =>
         ["Your ", element("a", {href: linkTo("account", "webhooks")}, "webhook"), ` to ${notification.name} was disabled`]},
     webhookDeleted: {icon: "warning", text: ({notification}) =>

@@ -1,0 +1,131 @@
+import OrderedStorage
+import Primitives
+import Wire
+
+/// A drive's index of the chunks that clients have announced by their SHA-256, and then delivered.
+///
+/// An entry is written and deleted with its part, so it outlives the upload, and lasts as long as
+/// the file's content. It is only a hint: the file or upload that it leads to decides who may use
+/// the chunk. Chunks that nobody announced aren't indexed, which spares most files the rows.
+struct AnnouncedChunks {
+    /// The place of a chunk in one upload. If that has it several times, the first is enough.
+    @Wire struct Entry: WireMessage, Equatable {
+        /// The file that the upload was going to store.
+        let item: ItemNumber
+        let part: PartNumber
+    }
+
+    let entry: OpenEntry
+    let drive: BucketName
+
+    func add(_ part: ManifestPart, of upload: FileUpload) throws(StoreError) {
+        guard upload.plan.namesChunks, upload.plan.details.hashState == .sound, part.size > 0,
+            let hash = part.sha256
+        else { return }
+        let key = Tables.announcedChunks[self.drive, hash, upload.id]
+        guard try self.entry.view.get(key) == nil else { return }
+        self.entry.put(key, Entry(item: upload.item, part: part.number))
+    }
+
+    func remove(_ part: ManifestPart, of manifest: ManifestID) throws(StoreError) {
+        guard let hash = part.sha256 else { return }
+        let key = Tables.announcedChunks[self.drive, hash, UploadID(manifest.version)]
+        if try self.entry.view.get(key)?.part == part.number { self.entry.delete(key) }
+    }
+}
+
+/// Looks up chunks in a drive's `AnnouncedChunks`, and returns those that the subject may read. A
+/// link finds nothing. It needs `ClusterVersion.thirdRelease`.
+@Wire public struct AnnouncedChunksQuery: SubjectQuery {
+    public static let rules = QueryRules(tag: 249, mayAnswerFromMemory: false)
+    public static let maxHashes = 256
+    /// The maximum numbers of uploads that are examined for one hash, as in `ContentIndex`.
+    private static let maxCandidates = 128
+    private static let maxVisibleCandidates = 16
+    /// The maximum number of a file's old versions that are searched for an upload's content.
+    private static let maxVersions = 16
+
+    @Label("_") @Limit(Self.maxHashes, 32...32) public let hashes: [[UInt8]]
+    @Label("in") public let drive: BucketName
+    @Label("for") @Convertible public let subject: Subject
+
+    public func answer(in drive: DriveView, from view: CatalogView) throws -> ReusableChunks {
+        guard self.subject.link == nil else {
+            return ReusableChunks(examinedCount: self.hashes.count)
+        }
+        var found = ReusableChunks(examinedCount: 0)
+        var budget = PageBudget(Self.maxHashes, in: view)
+        var sources: [UploadID: Source] = [:]
+        for hash in self.hashes where !budget.isSpent {
+            budget.step(adding: try self.find(hash, in: drive, &sources), to: &found.chunks)
+            found.examinedCount += 1
+        }
+        return found
+    }
+
+    /// What has become of an upload, as far as the subject can tell.
+    private enum Source {
+        case readable(FileUpload.Base)
+        /// The subject can see its file, but that is deleted or no longer has the content.
+        case gone
+        case hidden
+    }
+
+    private func find(
+        _ hash: [UInt8], in drive: DriveView, _ sources: inout [UploadID: Source]
+    ) throws -> ReusableChunks.Chunk? {
+        let cursor = drive.view.scan(Tables.announcedChunks.prefix(self.drive, hash))
+        var visibleLeft = Self.maxVisibleCandidates
+        for _ in 0..<Self.maxCandidates {
+            guard visibleLeft > 0, let row = try cursor.next() else { break }
+            let (id, entry) = (try row.fields().2, try row.value())
+            let source = try sources[id] ?? self.source(id, of: entry.item, in: drive)
+            sources[id] = source
+            switch source {
+            case .hidden: continue
+            case .gone: visibleLeft -= 1
+            case .readable(let base):
+                let key = Tables.parts[self.drive, id.manifest, entry.part.rawValue]
+                guard let part = try drive.view.get(key), part.sha256 == hash else { continue }
+                return ReusableChunks.Chunk(part: part, base: base)
+            }
+        }
+        return nil
+    }
+
+    private func source(_ id: UploadID, of item: ItemNumber, in drive: DriveView) throws -> Source {
+        let upload = try drive.view.fileUpload(UploadName(bucket: self.drive, id: id))
+        if let upload, upload.finished == nil {
+            return try drive.mayReuseChunks(of: upload, as: self.subject)
+                ? .readable(FileUpload.Base(item, version: id.version)) : .hidden
+        }
+        let found = try drive.find(ItemPath(from: upload?.finished?.item ?? item))
+        guard let item = found.item, let current = item.file,
+            let access = try drive.access(of: self.subject, to: found.items)
+        else { return .hidden }
+        guard found.isPresent else { return .gone }
+        var file: StoredFile? = current
+        if current.head.manifest != id.manifest {
+            let rows = Tables.fileVersions.prefix(self.drive, item.number)
+            file = try drive.view.values(rows, limit: Self.maxVersions).first {
+                $0.file.head.manifest == id.manifest
+                    && $0.isReadable(by: self.subject, with: access)
+            }?.file
+        }
+        return file.map { .readable(FileUpload.Base(item.number, version: $0.head.version)) }
+            ?? .gone
+    }
+}
+
+/// The result of an `AnnouncedChunksQuery`.
+@Wire public struct ReusableChunks: WireMessage, Equatable {
+    /// A part with one of the hashes, and its source for `KeepParts`.
+    @Wire public struct Chunk: WireMessage, Equatable {
+        public let part: ManifestPart
+        public let base: FileUpload.Base
+    }
+
+    /// How many of the hashes were looked up, which is at least one. Ask again for the others.
+    @Limit(AnnouncedChunksQuery.maxHashes) public var examinedCount: Int
+    @Limit(AnnouncedChunksQuery.maxHashes) public var chunks: [Chunk] = []
+}

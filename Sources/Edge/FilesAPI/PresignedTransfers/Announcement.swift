@@ -1,0 +1,80 @@
+import APIDocuments
+import Catalog
+import Cryptography
+import DriveAccess
+import Gateway
+import Primitives
+
+/// How the body of `POST /files/presigned-url` divides a file into chunks.
+///
+/// | the request has | the upload has |
+/// |---|---|
+/// | no chunks | one chunk, or several of the server's size above `maxSingleBytes` |
+/// | chunks of one size, and a smaller last one | those |
+/// | chunks of other sizes, or without sizes | as many, each with the size that it arrives with |
+struct Announcement {
+    /// The largest file that gets a single URL, which is also the limit of a PUT to Amazon S3.
+    private static let maxSingleBytes: UInt64 = 5 << 30
+    /// The smallest chunk of a larger file. It keeps the list of URLs short.
+    private static let minSplitBytes: UInt64 = 64 << 20
+
+    var plan: FileUpload.Plan
+    /// The SHA-256 of each chunk, if the client has named them.
+    let hashes: [[UInt8]]?
+
+    /// - Throws: 400 if the chunks can't make up a file of the given size.
+    init(_ body: Requests.ChunkedUpload) throws {
+        let size = try UploadOperations.size(body.size, field: "size")
+        // Cutting an empty file yields an empty list, which otherwise stands for no list.
+        guard let chunks = body.chunks, !chunks.isEmpty || size == 0 else {
+            let split = max(Self.minSplitBytes, FileUploads.chunkBytes(for: size))
+            self.plan = .init(
+                sizeBytes: size, chunkBytes: size > Self.maxSingleBytes ? split : max(size, 1))
+            self.hashes = nil
+            return
+        }
+        let hashes = try chunks.map { try Self.hash(ofChunk: $0.id) }
+        self.hashes = hashes
+        self.plan = try Self.plan(for: chunks.map(\.size), totalBytes: size)
+        self.plan.namesChunks = true
+        let list = hashes.isEmpty ? SHA256.hash([UInt8]()) : hashes.flatMap { $0 }
+        self.plan.fingerprint = SHA256.hash(list)
+        // If the chunks are blocks, this is the hash by which the drive finds content that it has.
+        if self.plan.chunkBytes == CatalogLimits.blockBytes, !self.plan.isUneven {
+            self.plan.details.contentHash = self.plan.fingerprint
+        }
+    }
+
+    private static func plan(for sizes: [UInt64?], totalBytes: UInt64) throws -> FileUpload.Plan {
+        let known = sizes.compactMap { $0 }
+        guard !known.contains(0) || sizes.count == 1 else {
+            throw Refusal.invalid("chunks", "A chunk can't be empty, unless it is the only one")
+        }
+        // Each size is limited before the sum, which could overflow.
+        let knownBytes = known.reduce(0) { $0 + min($1, totalBytes + 1) }
+        let unknownCount = UInt64(sizes.count - known.count)
+        let fits =
+            unknownCount == 0
+            ? knownBytes == totalBytes : sizes.count == 1 || knownBytes + unknownCount <= totalBytes
+        guard fits else {
+            throw Refusal.invalid("size", "size must be the sum of the sizes of all chunks")
+        }
+        var plan = FileUpload.Plan(sizeBytes: totalBytes, chunkBytes: max(totalBytes, 1))
+        guard sizes.count > 1 else { return plan }
+        if unknownCount == 0, let first = known.first, let last = known.last, last <= first,
+            known.dropLast().allSatisfy({ $0 == first })
+        {
+            return FileUpload.Plan(sizeBytes: totalBytes, chunkBytes: first)
+        }
+        plan.unevenChunkCount = UInt16(sizes.count)
+        return plan
+    }
+
+    /// Parses a chunk's `id`.
+    static func hash(ofChunk id: String) throws -> [UInt8] {
+        guard let hash = Hex.decode(id), hash.count == 32 else {
+            throw Refusal.invalid("chunks", "Each chunk needs its SHA-256 in hexadecimal as id")
+        }
+        return hash
+    }
+}
