@@ -404,6 +404,9 @@ let package = Package(
         .target(
             name: "StoreContract", dependencies: ["OrderedStorage", "Primitives"],
             path: "Tests/Support/StoreContract"),
+        .target(
+            name: "APISchema", dependencies: ["Formats", "TestSupport"],
+            path: "Tests/Support/APISchema"),
         .target(name: "TestSupport", path: "Tests/Support/TestSupport"),
 
         // MARK: Tests
@@ -421,7 +424,7 @@ let package = Package(
             name: "WireTests", dependencies: ["Primitives", "TestSupport", "Wire"],
             path: "Tests/Base/WireTests"),
         .testTarget(
-            name: "APIDocumentsTests", dependencies: ["APIDocuments", "Formats", "TestSupport"],
+            name: "APIDocumentsTests", dependencies: ["APIDocuments", "APISchema", "Formats"],
             path: "Tests/Core/APIDocumentsTests"),
         .testTarget(
             name: "CachePolicyTests",
@@ -542,7 +545,8 @@ let package = Package(
         .testTarget(
             name: "FilesAPITests",
             dependencies: [
-                "APIDocuments", "Backup", "CacheNode", "Catalog", "ClusterClient", "Compression",
+                "APIDocuments", "APISchema", "Backup", "CacheNode", "Catalog", "ClusterClient",
+                "Compression",
                 "Cryptography", "Delta", "DriveAccess", "EdgeNode", "FileClient", "FilesAPI",
                 "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "Health", "IORuntime", "Mail",
                 "MetaNode", "Node", "ObjectAccess", "OrderedStorage", "Primitives", "Signing",

@@ -61,8 +61,9 @@ tags:
       S3's XML error remains for a form without the parameter `name`, and for a malformed ID.
 
       Unknown fields get 400, as under `/v1`. The calls that upload accept and ignore these descriptive ones:
-      `uploadedBy`, `createdAt`, `updatedAt` and `lastModified`, and in a chunk `index`, `url` and `eTag`, and the `size`
-      of a reported chunk. `auth_token` is ignored if the request has a bearer token.
+      `uploadedBy`, `createdAt`, `updatedAt` and `lastModified`, and in a chunk `index`, `url` and `eTag`. A report of
+      chunks may also repeat the announced `name`, `size`, `mimeType` and `fingerprint`.
+      `auth_token` is ignored if the request has a bearer token.
 security:
   - session: []
 paths:

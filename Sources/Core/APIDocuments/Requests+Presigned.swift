@@ -49,6 +49,9 @@ extension Requests {
 
     /// `PATCH /files/{id}/chunks`.
     @Memberwise public struct ChunkReport: PresignedRequest {
+        /// A client may send the record that it announced again.
+        public static let ignoredNames =
+            Requests.descriptiveNames + ["name", "size", "mimeType", "fingerprint"]
         public let chunks: [Chunk]
 
         @Memberwise public struct Chunk: PresignedRequest {

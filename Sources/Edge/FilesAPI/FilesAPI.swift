@@ -119,7 +119,7 @@ package struct FilesAPI: EdgeAPI {
         }
         // Without a token, these calls must not fall back to a cookie.
         guard let token, token != .null else { throw Refusal.notSignedIn }
-        try RequestField.checkLimits(of: token, named: "auth_token")
+        try RequestValue.checkLimits(of: token, named: "auth_token")
         guard let token = token.text else {
             throw Refusal.invalid("auth_token", "auth_token must be a string")
         }

@@ -71,7 +71,7 @@ extension FilesRequest {
     }
 
     static func decode<Body: RequestDocument>(_ members: [JSONValue.Member]) throws -> Body {
-        try RequestField.checkLimits(of: .object(members))
+        try RequestValue.checkLimits(of: .object(members))
         do { return try Body(request: .object(members)) } catch let error as RequestError {
             throw Refusal.invalid(error)
         }

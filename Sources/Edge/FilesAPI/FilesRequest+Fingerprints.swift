@@ -105,7 +105,7 @@ extension FilesRequest {
         guard let sha256 = Self.fingerprint(id) else {
             return (try FileReference(id: id, field: "id"), try version.map(VersionOperations.id))
         }
-        try RequestField.refuse(version, "version_id", "with a fingerprint")
+        try RequestValue.refuse(version, "version_id", "with a fingerprint")
         return try await self.verifiedFile(sha256, in: drive)
     }
 

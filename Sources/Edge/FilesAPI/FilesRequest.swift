@@ -136,7 +136,7 @@ struct FilesRequest: DriveRequest {
         get throws {
             let text = self.parameter("version_id")
             guard let matchedVersion else { return try text.map(VersionOperations.id) }
-            try RequestField.refuse(text, "version_id", "with a fingerprint")
+            try RequestValue.refuse(text, "version_id", "with a fingerprint")
             return matchedVersion
         }
     }
@@ -268,6 +268,20 @@ struct FilesRequest: DriveRequest {
             // An ETag that this server didn't issue matches no change.
             return .change(FileETag.change(tags[0]) ?? VersionID(rawValue: 0))
         }
+    }
+
+    /// Like `precondition`, but throws 412 at once if an existing file violates it. An upload is
+    /// checked when it completes, which would be after the client has sent all of it.
+    func precondition(checkedAt file: FileReference) async throws -> ItemPrecondition {
+        let precondition = try self.precondition()
+        guard precondition != .none else { return precondition }
+        let query = ItemQuery(file.path, in: file.drive, for: try self.subject)
+        let found = try await self.drives.objects.metadata.query(query, deadline: self.deadline)
+            .found
+        if let found, found.located.isPresent, !precondition.holds(for: found.item) {
+            throw DriveRefusal.changed
+        }
+        return precondition
     }
 
     // MARK: Response

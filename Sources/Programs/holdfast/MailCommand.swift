@@ -25,11 +25,10 @@ enum MailCommand {
         parser: ClientCommand.parser(
             flags: ["json"], values: Self.topics, operands: 0...0, operandName: ""),
         run: { options, environment in
-            var changes: [(name: String, isOn: Bool)] = []
-            for topic in Self.topics {
-                guard let isOn = try SettingSources(options: options).isOn(topic) else { continue }
-                changes.append((topic == "sign-ins" ? "sign_ins" : topic, isOn))
-            }
+            let given = SettingSources(options: options)
+            let changes = try Requests.MailPreferences(
+                shares: given.isOn("shares"), files: given.isOn("files"),
+                signIns: given.isOn("sign-ins"), health: given.isOn("health"))
             let drives = try await ClientCommand.drives(options, environment, for: "mail")
             let found = try await drives.mailPreferences(changing: changes)
             if !found.available { ErrorLine.note("this server isn't set up to send email") }

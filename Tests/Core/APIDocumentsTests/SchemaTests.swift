@@ -1,4 +1,5 @@
 import APIDocuments
+import APISchema
 import Formats
 import Testing
 
@@ -163,13 +164,13 @@ import Testing
         }.map(\.change)
     }
 
-    private static func hasNil(_ value: Any) -> Bool {
+    static func hasNil(_ value: Any) -> Bool {
         let mirror = Mirror(reflecting: value)
         if mirror.displayStyle == .optional, mirror.children.isEmpty { return true }
         return !(value is FileDocument) && mirror.children.contains { self.hasNil($0.value) }
     }
 
-    private static func sorted(_ value: JSONValue) -> JSONValue {
+    static func sorted(_ value: JSONValue) -> JSONValue {
         if case .array(let values) = value { return .array(values.map(self.sorted)) }
         guard let names = value.names else { return value }
         return .object(names.sorted().map { .init($0, self.sorted(value[$0] ?? .null)) })

@@ -76,7 +76,7 @@ enum RoleTable {
         Row("PATCH me", #"{"display_name": "Name"}"#, unscoped),
         Row("PUT me/password", #"{"password": "long enough"}"#, unscoped, 400),
         Row("GET me/mail", unscoped),
-        Row("PATCH me/mail", #"{"to": []}"#, unscoped),
+        Row("PATCH me/mail", "{}", unscoped),
         Row("POST me/email-confirmation", unscoped, 409),
         Row("PUT me/email-confirmation", #"{"token": "x"}"#, unscoped, 410),
         Row("POST password-reset", #"{"username": "guest"}"#, everyone, 409),
@@ -222,7 +222,7 @@ enum RoleTable {
         Row("DELETE files/<file>/links/<0123>", managers, 404),
         Row("POST files/<file>/links/<0123>/reveal", managers, 404),
         Row(
-            "POST files/<file>/links/<0123>/mail", "{}",
+            "POST files/<file>/links/<0123>/mail", #"{"to": []}"#,
             [401, 404, 404, 404, 403, 403, 404, 403, 404, 403, 403]),
         Row("GET mounts", unscoped),
         Row("GET shares/with-me", signedIn),

@@ -1,4 +1,4 @@
-import Formats
+import APIDocuments
 import Synchronization
 
 /// Downloads many small files of one drive into memory.
@@ -66,9 +66,7 @@ struct BatchDownload: Sendable {
             let count = self.client.edges.sizes.withLock { $0.scaled(BatchRequest.maxChanges) }
             let wanted = files[results.count...].prefix(count)
             let response = try await FetchResponse(
-                wanted.map {
-                    ["id": .text($0.remote.file), "version_id": .text($0.remote.version)]
-                },
+                wanted.map { .init(id: $0.remote.file, versionID: $0.remote.version) },
                 restoreGeneration: wanted.first?.remote.restoreGeneration, about: self.subject,
                 through: self.client.edges,
                 &attempts)

@@ -1,6 +1,5 @@
 import APIDocuments
 import Delta
-import Formats
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
@@ -41,11 +40,10 @@ struct BlockUpload: Sendable {
     /// Returns the API's description of the stored file. After a lost response, that can be a
     /// later version by somebody else.
     ///
-    /// - Parameter destination: The members of `POST /v1/uploads` that give the file's place,
-    ///   attributes and conditions.
+    /// - Parameter request: The file's place, size, attributes and conditions.
     /// - Throws: `.changedWhileSent` if the file doesn't match `hashes`.
-    func run(to destination: [JSONValue.Member]) async throws(FileClientError) -> FileDocument {
-        let upload = try await self.open(destination)
+    func run(_ request: Requests.NewUpload) async throws(FileClientError) -> FileDocument {
+        let upload = try await self.open(request)
         let missingBytes = upload.missing.reduce(0) { $0 + upload.chunks.range($1).count }
         self.tally.finished(keptBytes: self.hashes.sizeBytes - UInt64(missingBytes))
         do throws(FileClientError) {
@@ -60,32 +58,26 @@ struct BlockUpload: Sendable {
     }
 
     /// Starts the upload, or finds the one from an earlier run.
-    private func open(_ destination: [JSONValue.Member]) async throws(FileClientError) -> Opened {
+    private func open(_ request: Requests.NewUpload) async throws(FileClientError) -> Opened {
         let (size, count) = (self.hashes.sizeBytes, self.hashes.blocks.count)
-        var members: [JSONValue.Member] = [
-            .init("size", .text("\(size)")), .init("signed_urls", false),
-            .init("content_hash", .text(Hex.encode(self.hashes.contentHash))),
-        ]
+        var request = request
+        request.signedURLs = false
+        request.contentHash = Hex.encode(self.hashes.contentHash)
         if let base {
-            let version: JSONValue = [
-                "file_id": .text(base.file), "version_id": .text(base.version),
-            ]
-            members.append(.init("base", version))
+            request.base = .init(fileID: base.file, versionID: base.version)
             // Base64 takes 43 bytes for a hash. Patches copy the blocks that aren't announced.
             if count <= min(Self.maxAnnouncedBlocks, self.client.edges.maxBodyBytes / 43) {
-                members.append(
-                    .init("blocks", .text(Base64.encode(self.hashes.blocks.flatMap { $0 }))))
+                request.blocks = Base64.encode(self.hashes.blocks.flatMap { $0 })
             }
         } else {
             // With a base the default is best, because a chunk is kept only as a whole.
             let blocks = self.client.blocksPerRequest(of: count)
             if count <= blocks * Int(PartPlan.maxParts) {
-                members.append(
-                    .init("chunk_size", .integer(UInt64(blocks) * BlockHashes.blockBytes)))
+                request.chunkSize = UInt64(blocks) * BlockHashes.blockBytes
             }
         }
         let response = try await self.client.objects.drives.send(
-            .post, ["uploads"], .object(destination + members), about: self.subject)
+            .post, ["uploads"], request, about: self.subject)
         guard let upload = Self.opened(try response.decode(), sizeBytes: size)
         else { throw .malformedResponse(subject: self.subject) }
         return upload

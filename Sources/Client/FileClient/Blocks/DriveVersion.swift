@@ -1,6 +1,5 @@
 import APIDocuments
 import Delta
-import Formats
 import HTTPSyntax
 import Primitives
 
@@ -88,16 +87,9 @@ struct DriveVersion: Sendable {
         var attempts = self.client.edges.attempts()
         while !rest.isEmpty {
             let wanted = Array(rest.prefix(Self.maxRanges))
-            let pairs = wanted.map {
-                JSONValue.array([.integer($0.lowerBound), .integer($0.count)])
-            }
+            let pairs = wanted.map { [$0.lowerBound, UInt64($0.count)] }
             let response = try await FetchResponse(
-                [
-                    [
-                        "id": .text(self.file), "version_id": .text(self.version),
-                        "ranges": .array(pairs),
-                    ]
-                ],
+                [.init(id: self.file, versionID: self.version, ranges: pairs)],
                 restoreGeneration: self.restoreGeneration, about: self.subject,
                 through: self.client.edges, &attempts)
             defer { response.close() }

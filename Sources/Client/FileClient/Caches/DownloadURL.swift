@@ -43,12 +43,10 @@ struct DownloadURL: Sendable {
         _ versions: [DriveVersion], with request: EdgeRequest
     ) async throws(FileClientError) -> [Result<DownloadURL, EdgeRefusal>] {
         let first = versions[0]
-        let document: JSONValue = [
-            "restore_generation": first.restoreGeneration.json,
-            "files": .array(
-                versions.map { ["id": .text($0.file), "version_id": .text($0.version)] }),
-        ]
-        let response = try await first.client.edges.fetch(request, body: document.bytes)
+        let document = Requests.DownloadURLs(
+            restoreGeneration: first.restoreGeneration,
+            files: versions.map { .init(id: $0.file, versionID: $0.version) })
+        let response = try await first.client.edges.fetch(request, body: document.json.bytes)
         let files = try response.decode(DownloadURLsDocument.self).files
         guard files.count == versions.count else {
             throw .malformedResponse(subject: first.subject)

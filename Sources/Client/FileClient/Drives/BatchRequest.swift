@@ -10,14 +10,13 @@ struct BatchRequest: Sendable {
     /// The maximum total size of the files in a request.
     static let maxContentBytes = 8 << 20
 
-    private var changes: [(document: JSONValue, content: [UInt8])] = []
+    private var changes: [(document: Requests.Change, content: [UInt8])] = []
 
-    mutating func add(_ action: String, _ members: [JSONValue.Member], content: [UInt8] = []) {
-        self.changes.append((.object([.init("action", .text(action))] + members), content))
-    }
-
-    mutating func put(_ content: [UInt8], _ members: [JSONValue.Member]) {
-        self.add("put", members + [.init("size", .integer(content.count))], content: content)
+    /// - Parameter content: The file, if the change is a `put`.
+    mutating func add(_ change: Requests.Change, content: [UInt8]? = nil) {
+        var change = change
+        change.size = content.map { UInt64($0.count) }
+        self.changes.append((change, content ?? []))
     }
 
     /// Sends the request, and returns each change's `file`, which is `nil` for a deletion.
@@ -33,11 +32,9 @@ struct BatchRequest: Sendable {
         request.acceptsCompression = true
         return try await edges.inBatches(self.changes, of: request, sizeBytes: \.content.count) {
             (changes, request) async throws(FileClientError) in
-            let document: JSONValue = [
-                "restore_generation": restoreGeneration.json,
-                "changes": .array(changes.map(\.document)),
-            ]
-            var body = document.line
+            var body = Requests.Batch(
+                restoreGeneration: restoreGeneration, changes: changes.map(\.document)
+            ).json.line
             body.reserveCapacity(changes.reduce(body.count) { $0 + $1.content.count })
             for change in changes { body += change.content }
             let response = try await edges.fetch(request, body: body)

@@ -1,5 +1,4 @@
 import APIDocuments
-import Formats
 import HTTPSyntax
 import Primitives
 
@@ -13,7 +12,8 @@ extension DriveClient {
         let words = path.splitBytes(separator: "/")
         guard words.count > 1 else { return }
         _ = try await self.send(
-            .post, ["folders"], ["path": .text(words.joined(separator: "/")), "parents": true],
+            .post, ["folders"],
+            Requests.NewFolder(path: words.joined(separator: "/"), parents: true),
             about: path, accepting: [.conflict])
     }
 
@@ -26,7 +26,7 @@ extension DriveClient {
         }
         _ = try await self.send(
             .post, ["files", file.id, "copy"],
-            ["path": .text(path), "parents": true, "replace": true], about: file.path)
+            Requests.MoveOrCopy(path: path, parents: true, replace: true), about: file.path)
     }
 
     /// Moves or renames a file or folder. A file at the target path gets a new version.
@@ -41,7 +41,7 @@ extension DriveClient {
         }
         _ = try await self.send(
             .patch, ["files", file.id],
-            ["path": .text(path), "parents": true, "replace": .bool(!file.isFolder)],
+            Requests.MoveOrCopy(path: path, parents: true, replace: !file.isFolder),
             about: file.path)
     }
 
@@ -53,7 +53,7 @@ extension DriveClient {
         try await self.createFolder(DrivePath(path).parent)
         do throws(FileClientError) {
             let response = try await self.send(
-                method, endpoint, ["path": .text(path)], about: file.path,
+                method, endpoint, Requests.MoveOrCopy(path: path), about: file.path,
                 headers: [("prefer", "respond-async")])
             try await self.finish(response, about: file.path)
             return true

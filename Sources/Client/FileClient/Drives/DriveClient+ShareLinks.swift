@@ -1,5 +1,4 @@
 import APIDocuments
-import Formats
 import HTTPSyntax
 
 /// The settings of a new link, or the changes to an existing one.
@@ -21,18 +20,14 @@ package struct ShareLinkSettings: Sendable {
 
     package init() {}
 
-    var document: JSONValue {
-        let members: [JSONValue.Member] = [
-            .init("lifetime_seconds", self.expiresInSeconds.map { Int($0) }.json),
-            .init("password", self.password.json), .init("label", self.label.json),
-            .init("max_downloads", self.maxDownloads.json),
-            .init("role", self.collectsFiles ? .text(ShareRole.uploader.rawValue) : .null),
-        ]
-        let caching = self.publicCacheSeconds.map {
-            [JSONValue.Member("public_cache_seconds", ($0 > 0 ? Int($0) : nil).json)]
-        }
-        // A null would reset the setting.
-        return .object(members.filter { $0.value != .null } + (caching ?? []))
+    /// The settings that aren't set are left out, since a null would reset them.
+    var document: Requests.ShareLink {
+        Requests.ShareLink(
+            label: self.label.map(Optional.some), password: self.password.map(Optional.some),
+            role: self.collectsFiles ? ShareRole.uploader.rawValue : nil,
+            lifetimeSeconds: self.expiresInSeconds.map { .some(UInt64(clamping: $0)) },
+            maxDownloads: self.maxDownloads.map { .some(UInt64(clamping: $0)) },
+            publicCacheSeconds: self.publicCacheSeconds.map { $0 > 0 ? UInt64($0) : nil })
     }
 }
 
@@ -84,11 +79,11 @@ extension DriveClient {
     ) async throws(FileClientError) {
         _ = try await self.send(
             .post, ["files", file.id, "links", id, "mail"],
-            ["to": .array(addresses.map { .text($0) })], about: file.path)
+            Requests.LinkMail(to: StringList(addresses)), about: file.path)
     }
 
     private func linkURL(
-        from endpoint: [String], _ document: JSONValue?, to file: FileDocument
+        from endpoint: [String], _ document: Requests.ShareLink?, to file: FileDocument
     ) async throws(FileClientError) -> String {
         let response = try await self.send(.post, endpoint, document, about: file.path)
         let path = try response.decode(ShareLinkURLDocument.self).path

@@ -78,20 +78,18 @@ extension DriveClient {
     package func share(
         _ file: FileDocument, with user: String, as role: ShareRole, expires: Timestamp?? = nil
     ) async throws(FileClientError) {
-        var members: [JSONValue.Member] = [
-            .init("username", .text(user)), .init("role", .text(role.rawValue)),
-        ]
-        if let expires {
-            members.append(.init("expires_at", expires.map { .text(ISOTime.text($0)) } ?? .null))
-        }
+        let grant = Requests.Grant(
+            username: user, role: role.rawValue,
+            expiresAt: expires.map { $0.map { ISOTime.text($0) } })
         _ = try await self.send(
-            .post, ["files", file.id, "grants"], .object(members), about: file.path)
+            .post, ["files", file.id, "grants"], grant, about: file.path)
     }
 
     /// Accepts or declines a share. Only accepted ones appear in the user's sync clients.
     package func answerShare(of id: String, isAccepted: Bool) async throws(FileClientError) {
         _ = try await self.send(
-            .patch, ["shares", "with-me", id], ["state": isAccepted ? "accepted" : "declined"],
+            .patch, ["shares", "with-me", id],
+            Requests.ShareAnswer(state: isAccepted ? "accepted" : "declined"),
             about: id)
     }
 

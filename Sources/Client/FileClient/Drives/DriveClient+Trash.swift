@@ -1,5 +1,4 @@
 import APIDocuments
-import Formats
 import HTTPSyntax
 import Primitives
 
@@ -82,7 +81,7 @@ extension DriveClient {
         // The API doesn't recreate parent folders that were also deleted.
         do throws(FileClientError) {
             let response = try await self.send(
-                .patch, ["files", file.id], ["path": .text(path), "parents": true],
+                .patch, ["files", file.id], Requests.MoveOrCopy(path: path, parents: true),
                 about: file.path)
             return try response.decode()
         } catch .refused { return restored }
@@ -94,7 +93,7 @@ extension DriveClient {
         let response: EdgeResponse
         do throws(FileClientError) {
             response = try await self.send(
-                .post, ["trash", file.id, "restore"], name.map { ["name": .text($0)] },
+                .post, ["trash", file.id, "restore"], Requests.Restore(name: name),
                 about: file.path)
         } catch .refused(let refusal, let subject) where refusal.code == "name-taken" {
             let message = "this name is in use; add --name NAME to restore it under another name"

@@ -18,7 +18,8 @@ package struct DriveClient: Sendable {
     ///   - accepted: Error statuses to return as responses instead of throwing.
     func send(
         _ method: HTTPSyntax.Method, _ path: [String], query: [(String, String)] = [],
-        _ document: JSONValue? = nil, about subject: String, accepting accepted: [Status] = [],
+        _ document: (any RequestDocument)? = nil, about subject: String,
+        accepting accepted: [Status] = [],
         headers: [(name: String, value: String)] = []
     ) async throws(FileClientError) -> EdgeResponse {
         var request = EdgeRequest(method, filesAPI: path, query: query, subject: subject)
@@ -26,7 +27,7 @@ package struct DriveClient: Sendable {
         request.headers = headers
         request.acceptsCompression = true
         if document != nil { request.headers.append(("content-type", "application/json")) }
-        return try await self.fetchConfirming(request, body: document?.bytes ?? [])
+        return try await self.fetchConfirming(request, body: document?.json.bytes ?? [])
     }
 
     /// Sends a request of any API, and repeats it if the password had to be confirmed.
@@ -51,7 +52,7 @@ package struct DriveClient: Sendable {
             .post, filesAPI: ["me", "reauthenticate"], subject: "confirming your password")
         request.headers = [("content-type", "application/json")]
         request.hasPassword = true
-        let document: JSONValue = ["password": .text(password), "code": code.json]
+        let document = Requests.Reauthentication(password: password, code: code).json
         do throws(FileClientError) {
             _ = try await self.edges.fetch(request, body: document.bytes)
         } catch {
@@ -101,12 +102,12 @@ package struct DriveClient: Sendable {
     }
 
     /// Turns kinds of email on or off, and returns which the user then gets.
-    package func mailPreferences(changing changes: [(name: String, isOn: Bool)])
+    package func mailPreferences(changing changes: Requests.MailPreferences)
         async throws(FileClientError) -> MailPreferencesDocument
     {
-        let body = JSONValue.object(changes.map { .init($0.name, .bool($0.isOn)) })
+        let isRead = changes.json == [:]
         return try await self.send(
-            changes.isEmpty ? .get : .patch, ["me", "mail"], changes.isEmpty ? nil : body,
+            isRead ? .get : .patch, ["me", "mail"], isRead ? nil : changes,
             about: "your email preferences"
         ).decode(MailPreferencesDocument.self)
     }
@@ -116,7 +117,7 @@ package struct DriveClient: Sendable {
         let subject = "creating a session"
         do throws(FileClientError) {
             let response = try await self.send(
-                .post, ["me", "file-sessions"], ["label": .text(label)], about: subject)
+                .post, ["me", "file-sessions"], Requests.FileSession(label: label), about: subject)
             return try response.decode(NewSessionDocument.self).token
         } catch .refused(let refusal, _) where refusal.code == "forbidden" { return nil }
     }

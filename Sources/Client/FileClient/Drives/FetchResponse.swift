@@ -18,7 +18,7 @@ final class FetchResponse {
     private var outage: EdgeRefusal?
 
     init(
-        _ files: [JSONValue], restoreGeneration: String?, about subject: String,
+        _ files: [Requests.Fetch.File], restoreGeneration: String?, about subject: String,
         through edges: EdgeClient,
         _ attempts: inout EdgeAttempts
     ) async throws(FileClientError) {
@@ -26,10 +26,7 @@ final class FetchResponse {
         request.headers = [("content-type", "application/json")]
         request.acceptsCompression = true
         request.isBatch = true
-        let document: JSONValue = [
-            "restore_generation": restoreGeneration.json, "files": .array(files),
-        ]
-        let body = document.bytes
+        let body = Requests.Fetch(restoreGeneration: restoreGeneration, files: files).json.bytes
         self.response = try await edges.send(request, &attempts, bodyBytes: UInt64(body.count)) {
             .bytes(body)
         }

@@ -1,5 +1,4 @@
 import APIDocuments
-import Formats
 import HTTPSyntax
 import Primitives
 
@@ -35,7 +34,7 @@ package struct RewindClient: Sendable {
         to time: String, onStart: (String) -> Void
     ) async throws(FileClientError) -> Bool {
         let response = try await self.drives.send(
-            .post, self.path, ["to": .text(time)], about: self.folder.path)
+            .post, self.path, Requests.Rewind(to: time), about: self.folder.path)
         let job = try response.decode(JobDocument.self)
         guard let undoTime = job.undoTo else {
             throw .malformedResponse(subject: self.folder.path)

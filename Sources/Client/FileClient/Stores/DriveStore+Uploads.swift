@@ -1,5 +1,4 @@
 import APIDocuments
-import Formats
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
@@ -104,7 +103,9 @@ extension DriveStore {
             base: replaced.flatMap { DriveVersion($0, self.client) }, subject: path,
             tally: PartTally(progress))
         _ = try await upload.run(
-            to: [.init("path", .text(object.description)), .init("parents", true)]
-                + attributes.members)
+            Requests.NewUpload(
+                path: object.description, parents: true, size: hashes.sizeBytes,
+                modifiedAt: attributes.modifiedAt, executable: attributes.flags.isExecutable,
+                ownerOnly: attributes.flags.isOwnerOnly))
     }
 }

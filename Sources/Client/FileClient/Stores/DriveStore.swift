@@ -1,5 +1,4 @@
 import APIDocuments
-import Formats
 import HTTPSyntax
 import Synchronization
 
@@ -92,7 +91,7 @@ struct DriveStore: RemoteStore {
             return try await self.drives.delete(folder)
         }
         var request = BatchRequest()
-        request.add("delete", [.init("id", .text(file.id)), .init("if_version", .text(version))])
+        request.add(.init(action: "delete", id: file.id, ifVersion: version))
         let results = try await request.send(about: path.description, through: self.client.edges)
         // Another client may have removed it already.
         guard case .failure(let refusal) = results[0], !refusal.isMissingFile else { return }

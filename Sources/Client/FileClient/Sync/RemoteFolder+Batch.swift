@@ -1,3 +1,4 @@
+import APIDocuments
 import Formats
 import Primitives
 
@@ -72,62 +73,72 @@ extension RemoteFolder {
         return results
     }
 
-    typealias Members = [JSONValue.Member]
-
     private func add(_ change: RemoteChange, to request: inout BatchRequest) {
-        func item(_ number: UInt64, at place: RemotePlace? = nil) -> Members {
-            let condition: Members = place.map { [.init("if_at", .object(self.members($0)))] } ?? []
-            return [.init("id", .text(self.id(number)))] + condition
+        func item(_ action: String, _ number: UInt64, at place: RemotePlace?) -> Requests.Change {
+            Requests.Change(
+                action: action, id: self.id(number),
+                ifAt: place.map { .init(parentID: self.id($0.parent), name: $0.name) })
         }
+        var entry: Requests.Change
+        var content: [UInt8]?
         switch change {
-        case .createFolder(let place): request.add("create-folder", self.members(place))
+        case .createFolder(let place):
+            entry = .init(
+                action: "create-folder", parentID: self.id(place.parent), name: place.name)
         case .put(let destination, let bytes, let attributes):
-            request.put(bytes, self.members(destination, idName: "id") + Self.members(attributes))
+            entry = self.change("put", storing: attributes, at: destination, id: \.id)
+            content = bytes
         case .copy(let number, let version, let destination, let attributes):
-            let source: Members = item(number) + [.init("version_id", .text(version))]
-            let target = self.members(destination, idName: "target_id")
-            request.add("copy", source + target + Self.members(attributes))
+            entry = self.change("copy", storing: attributes, at: destination, id: \.targetID)
+            (entry.id, entry.versionID) = (self.id(number), version)
         case .move(let number, let from, let to):
-            request.add("move", item(number, at: from) + self.members(to))
+            entry = item("move", number, at: from)
+            (entry.parentID, entry.name) = (self.id(to.parent), to.name)
         case .deleteFile(let number, let place, let version):
-            request.add("delete", item(number, at: place) + [.init("if_version", .text(version))])
+            entry = item("delete", number, at: place)
+            entry.ifVersion = version
         case .deleteFolder(let number, let place, let change):
-            request.add(
-                "delete", item(number, at: place) + [.init("if_change", .text("\(change)"))])
+            entry = item("delete", number, at: place)
+            entry.ifChange = "\(change)"
         case .setAttributes(let number, let version, let old, let new):
-            var target = item(number)
-            if !version.isEmpty { target.append(.init("if_version", .text(version))) }
-            request.add("set-attributes", target + Self.members(new, differingFrom: old))
+            entry = item("set-attributes", number, at: nil)
+            if !version.isEmpty { entry.ifVersion = version }
+            entry.state(new, differingFrom: old)
         }
+        request.add(entry, content: content)
     }
 
-    private func members(_ place: RemotePlace) -> Members {
-        [.init("parent_id", .text(self.id(place.parent))), .init("name", .text(place.name))]
-    }
-
-    func members(_ destination: Destination, idName: String) -> Members {
+    /// - Parameter id: The field for the ID of a file that gets a new version.
+    func change(
+        _ action: String, storing attributes: FileAttributes, at destination: Destination,
+        id: WritableKeyPath<Requests.Change, String?>
+    ) -> Requests.Change {
+        var change = Requests.Change(action: action)
         switch destination {
-        case .new(let place): self.members(place) + [.init("if_absent", true)]
+        case .new(let place):
+            (change.parentID, change.name, change.ifAbsent) = (
+                self.id(place.parent), place.name, true
+            )
         case .version(let number, let version):
-            [.init(idName, .text(self.id(number))), .init("if_version", .text(version))]
+            (change[keyPath: id], change.ifVersion) = (self.id(number), version)
         }
+        change.state(attributes, differingFrom: nil)
+        return change
     }
+}
 
-    /// Returns the attributes that differ from `old`, or else the time and the flags that are set.
+extension Requests.Change {
+    /// States the attributes that differ from `old`, or else the time and the flags that are set.
     /// A new version keeps the flags that it doesn't state.
-    static func members(_ new: FileAttributes, differingFrom old: FileAttributes? = nil) -> Members
-    {
-        var members: Members = []
+    fileprivate mutating func state(_ new: FileAttributes, differingFrom old: FileAttributes?) {
+        func flag(_ read: (FileAttributes) -> Bool) -> Bool? {
+            read(new) == old.map(read) ?? false ? nil : read(new)
+        }
         if new.modifiedNanoseconds != old?.modifiedNanoseconds {
-            let modified = ISOTime.text(nanoseconds: new.modifiedNanoseconds)
-            members.append(.init("modified_at", .text(modified)))
+            self.modifiedAt = ISOTime.text(nanoseconds: new.modifiedNanoseconds)
         }
-        let flags: KeyValuePairs<String, (FileAttributes) -> Bool> = [
-            "executable": \.isExecutable, "owner_only": \.isOwnerOnly, "symlink": \.isSymbolicLink,
-        ]
-        for (name, flag) in flags where flag(new) != old.map(flag) ?? false {
-            members.append(.init(name, .bool(flag(new))))
-        }
-        return members
+        self.executable = flag(\.isExecutable)
+        self.ownerOnly = flag(\.isOwnerOnly)
+        self.symlink = flag(\.isSymbolicLink)
     }
 }

@@ -1,5 +1,4 @@
 import APIDocuments
-import Formats
 import HTTPSyntax
 import IORuntime
 import Primitives
@@ -23,13 +22,18 @@ extension RemoteFolder {
         let upload = BlockUpload(
             client: self.client, file: file, hashes: hashes, base: base, subject: subject,
             tally: PartTally(progress))
-        let members = self.members(destination, idName: "file_id") + Self.members(attributes)
+        let change = self.change("put", storing: attributes, at: destination, id: \.id)
+        let request = Requests.NewUpload(
+            parentID: change.parentID, name: change.name, fileID: change.id,
+            ifAbsent: change.ifAbsent,
+            ifVersion: change.ifVersion, restoreGeneration: self.restoreGeneration,
+            size: hashes.sizeBytes, modifiedAt: change.modifiedAt, executable: change.executable,
+            ownerOnly: change.ownerOnly)
         let fence = self.client.edges.fence
         let token = fence.token
         let document: FileDocument
         do throws(FileClientError) {
-            document = try await upload.run(
-                to: members + [.init("restore_generation", .text(self.restoreGeneration))])
+            document = try await upload.run(request)
         } catch {
             if case .refused(let refusal, _) = error { fence.note(refusal, of: token) }
             throw error

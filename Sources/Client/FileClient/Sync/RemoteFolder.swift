@@ -1,5 +1,4 @@
 import APIDocuments
-import Formats
 import HTTPSyntax
 import Primitives
 
@@ -42,7 +41,7 @@ import Primitives
             guard createsMissing, error.isNotFound else { throw error }
             // Another device, or an attempt whose response was lost, may have just created it.
             _ = try await api.send(
-                .post, ["folders"], ["path": .text(resolved), "parents": true], about: path,
+                .post, ["folders"], Requests.NewFolder(path: resolved, parents: true), about: path,
                 accepting: [.conflict])
             file = try await api.existing(resolved)
         }
@@ -166,8 +165,7 @@ import Primitives
         return hashes
     }
 
-    /// Requests a JSON document. The listing and the change feed check the restore generation that
-    /// it adds.
+    /// Requests a JSON document, unless the drive has another restore generation.
     func get<Document: JSONConvertible>(
         _ path: [String], _ query: [(String, String)] = []
     ) async throws(FileClientError) -> Document {

@@ -1,5 +1,4 @@
 import APIDocuments
-import Formats
 import IORuntime
 import Primitives
 
@@ -57,8 +56,11 @@ struct BatchUpload: Sendable {
                 return nil
             }
             let attributes = UploadAttributes(status, keepsTime: self.keepsTimes)
-            let path = self.drive.with(key: upload.key).description
-            request.put(content, [.init("path", .text(path))] + attributes.members)
+            let change = Requests.Change(
+                action: "put", path: self.drive.with(key: upload.key).description,
+                modifiedAt: attributes.modifiedAt, executable: attributes.flags.isExecutable,
+                ownerOnly: attributes.flags.isOwnerOnly)
+            request.add(change, content: content)
             return Hex.encode(BlockHashes(bytes: content).contentHash)
         } catch { return nil }
     }

@@ -31,6 +31,8 @@ extension FileDocument {
     /// The owner's execute permission.
     private static let executableBit: UInt16 = 0o100
 
+    var modifiedAt: String? { self.modified.map { ISOTime.text($0) } }
+
     /// The attributes as S3 headers.
     var headers: [(name: String, value: String)] {
         self.modified.map { [ObjectMetadata.header(modified: $0)] } ?? []
@@ -39,18 +41,10 @@ extension FileDocument {
     /// The attributes as files API query parameters.
     var query: [(name: String, value: String)] {
         var query = [(name: "parents", value: "true")]
-        if let modified { query.append(("modified_at", ISOTime.text(modified))) }
+        if let modifiedAt { query.append(("modified_at", modifiedAt)) }
         query.append(("executable", "\(self.flags.isExecutable)"))
         query.append(("owner_only", "\(self.flags.isOwnerOnly)"))
         return query
     }
 
-    /// The attributes as members of a files API request.
-    var members: [JSONValue.Member] {
-        [
-            .init("modified_at", self.modified.map { .text(ISOTime.text($0)) } ?? .null),
-            .init("executable", .bool(self.flags.isExecutable)),
-            .init("owner_only", .bool(self.flags.isOwnerOnly)),
-        ]
-    }
 }

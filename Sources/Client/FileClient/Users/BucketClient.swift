@@ -1,5 +1,4 @@
 import APIDocuments
-import Formats
 import HTTPSyntax
 
 /// Manages the signed-in user's buckets and access keys.
@@ -23,7 +22,7 @@ package struct BucketClient {
     }
 
     package func create(_ name: String) async throws(FileClientError) {
-        _ = try await self.api.send(.post, ["buckets"], ["name": .text(name)], about: name)
+        _ = try await self.api.send(.post, ["buckets"], Requests.NewBucket(name: name), about: name)
     }
 
     /// Deletes a bucket, or returns `false` if it has objects, versions or delete markers.
@@ -43,14 +42,15 @@ package struct BucketClient {
 
     package func setPublic(_ isPublic: Bool, _ name: String) async throws(FileClientError) {
         _ = try await self.api.send(
-            .put, ["buckets", name, "access"], ["public": .bool(isPublic)], about: name)
+            .put, ["buckets", name, "access"], Requests.BucketAccess(public: isPublic), about: name)
     }
 
     /// Sets the expiry for a prefix, or removes it if `days` is `nil`.
     package func setExpiry(days: Int?, prefix: String, in name: String)
         async throws(FileClientError)
     {
-        let document: JSONValue = ["days": days.json, "prefix": .text(prefix)]
+        let document = Requests.BucketExpiry(
+            days: .some(days.map { UInt64(clamping: $0) }), prefix: prefix)
         _ = try await self.api.send(.put, ["buckets", name, "expiry"], document, about: name)
     }
 
@@ -61,10 +61,9 @@ package struct BucketClient {
     package func createKey(bucket: String, prefix: String, access: String, lifetimeSeconds: Int?)
         async throws(FileClientError) -> NewAccessKeyDocument
     {
-        let document: JSONValue = [
-            "bucket": .text(bucket), "prefix": .text(prefix), "access": .text(access),
-            "lifetime_seconds": lifetimeSeconds.json,
-        ]
+        let document = Requests.NewAccessKey(
+            bucket: bucket, prefix: prefix, access: access,
+            lifetimeSeconds: lifetimeSeconds.map { UInt64(clamping: $0) })
         return try await self.api.send(.post, ["access-keys"], document, about: bucket).decode()
     }
 

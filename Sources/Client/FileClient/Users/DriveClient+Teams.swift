@@ -1,5 +1,4 @@
 import APIDocuments
-import Formats
 import HTTPSyntax
 
 extension DriveClient {
@@ -25,19 +24,21 @@ extension DriveClient {
         _ name: String, quotaBytes: UInt64?
     ) async throws(FileClientError) {
         _ = try await self.send(
-            .post, ["teams"], Self.document(name, quotaBytes), about: "team \(name)")
+            .post, ["teams"], Requests.NewTeam(name: name, quotaBytes: quotaBytes),
+            about: "team \(name)")
     }
 
     /// Sets a team's display name.
     package func renameTeam(_ name: String, to displayName: String) async throws(FileClientError) {
         _ = try await self.send(
-            .patch, ["teams", name], ["display_name": .text(displayName)], about: "team \(name)")
+            .patch, ["teams", name], Requests.TeamChange(displayName: displayName),
+            about: "team \(name)")
     }
 
     /// Sets whether a team's editors may create share links.
     package func allowMemberLinks(_ isOn: Bool, inTeam team: String) async throws(FileClientError) {
         _ = try await self.send(
-            .patch, ["teams", team], ["member_links": isOn ? true : false], about: "team \(team)")
+            .patch, ["teams", team], Requests.TeamChange(memberLinks: isOn), about: "team \(team)")
     }
 
     /// Creates an additional drive for a team.
@@ -45,14 +46,8 @@ extension DriveClient {
         _ name: String, ofTeam team: String, quotaBytes: UInt64?
     ) async throws(FileClientError) {
         _ = try await self.send(
-            .post, ["teams", team, "drives"], Self.document(name, quotaBytes),
+            .post, ["teams", team, "drives"], Requests.NewDrive(name: name, quotaBytes: quotaBytes),
             about: "drive \(name)")
-    }
-
-    private static func document(_ name: String, _ quotaBytes: UInt64?) -> JSONValue {
-        var members = [JSONValue.Member("name", .text(name))]
-        if let quotaBytes { members.append(.init("quota_bytes", .text("\(quotaBytes)"))) }
-        return .object(members)
     }
 
     /// Adds a user to a team, or changes their role.
@@ -60,7 +55,7 @@ extension DriveClient {
         _ role: ShareRole, of user: String, inTeam team: String
     ) async throws(FileClientError) {
         _ = try await self.send(
-            .put, ["teams", team, "members", user], ["role": .text(role.rawValue)],
+            .put, ["teams", team, "members", user], Requests.Membership(role: role.rawValue),
             about: "\(user) in the team \(team)")
     }
 

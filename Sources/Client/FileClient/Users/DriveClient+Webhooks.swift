@@ -1,5 +1,4 @@
 import APIDocuments
-import Formats
 import HTTPSyntax
 
 extension DriveClient {
@@ -12,7 +11,7 @@ extension DriveClient {
         -> NewWebhookDocument
     {
         try await self.send(
-            .post, ["webhooks"], ["folder_id": .text(folder.id), "url": .text(url)],
+            .post, ["webhooks"], Requests.NewWebhook(folderID: folder.id, url: url),
             about: folder.path
         ).decode()
     }

@@ -35,10 +35,8 @@ package struct SignIn {
         var request = EdgeRequest(.post, filesAPI: ["sessions"], subject: self.subject)
         request.headers = [("content-type", "application/json")]
         request.hasPassword = true
-        let body: JSONValue = [
-            "username": .text(username), "password": .text(password), "label": .text(label),
-            "code": code.json,
-        ]
+        let body = Requests.SignIn(username: username, password: password, code: code, label: label)
+            .json
         let new: NewSessionDocument = try await self.edges.fetch(request, body: body.bytes).decode()
         return (new.token, new.user.username)
     }

@@ -55,7 +55,7 @@ enum OwnBucketOperations {
 
     static func create(_ request: FilesRequest, _ body: Requests.NewBucket) async throws {
         let (name, principal) = (
-            try RequestField.bucket(body.name, "name"), Principal(of: try request.caller)
+            try RequestValue.bucket(body.name, "name"), Principal(of: try request.caller)
         )
         let (authorizer, deadline) = (BucketAuthorizer(request.drives.objects), request.deadline)
         try await authorizer.authorizeCreation(of: name, by: principal, deadline: deadline)
@@ -80,7 +80,7 @@ enum OwnBucketOperations {
     }
 
     static func setExpiry(_ request: FilesRequest, _ body: Requests.BucketExpiry) async throws {
-        let prefix = Array(try RequestField.keyPrefix(body.prefix).utf8)
+        let prefix = Array(try RequestValue.keyPrefix(body.prefix).utf8)
         let days = (body.days ?? nil).map { Int(clamping: $0) }
         guard body.days != nil, (1...LifecycleRule.maxDays).contains(days ?? 1) else {
             throw Refusal.invalid("days", "Enter 1 to \(LifecycleRule.maxDays) days")

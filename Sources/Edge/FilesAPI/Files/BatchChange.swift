@@ -90,7 +90,7 @@ struct BatchChange: Sendable {
                 || change.executable ?? change.ownerOnly ?? change.symlink != nil
         else { return nil }
         var details = FileDetails()
-        details.modifiedNanoseconds = try RequestField.time(change.modifiedAt, "modified_at")
+        details.modifiedNanoseconds = try RequestValue.time(change.modifiedAt, "modified_at")
         details.isExecutable = change.executable
         details.isOwnerOnly = change.ownerOnly
         details.isSymbolicLink = change.symlink == true

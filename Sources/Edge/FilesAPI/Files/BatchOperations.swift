@@ -69,11 +69,12 @@ struct BatchOperations: Sendable {
                 checkedDrive = change.drive
                 changes.append(.success(change))
             } catch {
-                // A missing name, or one beside a path, is the client's mistake and not a user's.
-                let field = Refusal(of: error).field
-                let isName = field == "name" && member.name != nil && member.path == nil
-                let isPath = field == "path" && member.path != nil
-                guard isName || isPath else { throw error }
+                // A name that is missing or out of place is the client's mistake, not a user's.
+                let field = Refusal(of: error).field ?? ""
+                guard field == (member.path == nil ? "name" : "path"),
+                    member.path ?? member.name != nil,
+                    BatchChange.Verb(rawValue: member.action)?.fields.contains(field) == true
+                else { throw error }
                 changes.append(.failure(error))
             }
         }

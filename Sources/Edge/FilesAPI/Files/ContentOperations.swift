@@ -58,7 +58,7 @@ enum ContentOperations {
         upload.details.isOwnerOnly = try request.choice("owner_only")
         upload.details.compression = try await request.declaredCompression(
             request.parameter("compression"))
-        upload.details.modifiedNanoseconds = try RequestField.time(
+        upload.details.modifiedNanoseconds = try RequestValue.time(
             request.parameter("modified_at"), "modified_at")
         let stored = try await request.perform(as: .editor, on: file) {
             try await request.store(ExchangeBody(request.exchange), upload)

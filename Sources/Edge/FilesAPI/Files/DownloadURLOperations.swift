@@ -107,12 +107,12 @@ enum DownloadURLOperations {
             let file: FileReference
             let version: VersionID?
             if let path = entry.path {
-                try RequestField.refuse(entry.id, "id", "together with path")
+                try RequestValue.refuse(entry.id, "id", "together with path")
                 file = try FileReference(path: path, field: "path")
                 version = try entry.versionID.map(VersionOperations.id)
             } else {
                 (file, version) = try await request.content(
-                    id: RequestField.required(entry.id, "id"), version: entry.versionID,
+                    id: RequestValue.required(entry.id, "id"), version: entry.versionID,
                     in: files.first?.file.drive)
             }
             files.append(

@@ -65,7 +65,7 @@ enum DriveOperations {
         guard let drive = BucketName(request.captures[0]) else {
             throw Refusal(.notFound, code: "no-such-drive", "Invalid drive name")
         }
-        let quota = try RequestField.required(body.quotaBytes, "quota_bytes")
+        let quota = try RequestValue.required(body.quotaBytes, "quota_bytes")
         try await request.accounts.setQuota(quota, of: drive)
         await request.respond(.noContent)
     }

@@ -23,7 +23,7 @@ enum FileOperations {
         }
         guard request.parameter("children") != nil else {
             for name in ["cursor", "fields"] {
-                try RequestField.refuse(request.parameter(name), name, "without children")
+                try RequestValue.refuse(request.parameter(name), name, "without children")
             }
             return try await self.respond(with: file, request)
         }
@@ -126,7 +126,7 @@ enum FileOperations {
         let item = try await request.findPresent(source).item
         let target: FileReference
         if body.path == nil, body.parentID == nil {
-            let name = try ItemName(RequestField.required(body.name, "name"), field: "name")
+            let name = try ItemName(RequestValue.required(body.name, "name"), field: "name")
             target = FileReference(source.drive, ItemPath(from: .none, [name]))
         } else {
             target = try FileReference(target: body, defaultName: item.name)

@@ -16,7 +16,7 @@ import Primitives
 
     /// - Parameter field: The parameter or member that the ID came from, for error messages.
     init(id: String?, field: String) throws {
-        let id = try RequestField.required(id, field)
+        let id = try RequestValue.required(id, field)
         guard let item = DriveItem(id: id) else {
             guard FilesRequest.fingerprint(id) == nil else {
                 throw Refusal.invalid(
@@ -50,8 +50,8 @@ import Primitives
     /// - Parameter defaultName: The name to use if the body gives only a folder.
     init(target body: some DestinationRequest, defaultName: ItemName? = nil) throws {
         if let path = body.path {
-            try RequestField.refuse(body.parentID, "parent_id", "together with path")
-            try RequestField.refuse(body.name, "name", "together with path")
+            try RequestValue.refuse(body.parentID, "parent_id", "together with path")
+            try RequestValue.refuse(body.name, "name", "together with path")
             try self.init(path: path, field: "path")
             return
         }
@@ -66,7 +66,7 @@ import Primitives
     /// Reads a destination that may also be an existing file, whose ID is in `field`.
     init(target body: some DestinationRequest, orID id: String?, field: String) throws {
         if body.path ?? body.parentID ?? body.name != nil {
-            try RequestField.refuse(id, field, "together with path, parent_id or name")
+            try RequestValue.refuse(id, field, "together with path, parent_id or name")
         }
         self = try id == nil ? Self(target: body) : Self(id: id, field: field)
     }

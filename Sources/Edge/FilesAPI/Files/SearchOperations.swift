@@ -87,7 +87,7 @@ enum SearchOperations {
     }
 
     private static func time(_ name: String, of request: FilesRequest) throws -> Timestamp? {
-        try RequestField.time(request.parameter(name), name).map {
+        try RequestValue.time(request.parameter(name), name).map {
             Timestamp(milliseconds: $0 / 1_000_000)
         }
     }

@@ -21,7 +21,7 @@ enum SumOperations {
         let length = try self.blocks("length", in: 1...FileBlocks.maxReadBlocks, request)
         let pieceBytes = try self.pieceBytes(request)
         if pieceBytes == nil {
-            try RequestField.refuse(request.parameter("length"), "length", "without piece_size")
+            try RequestValue.refuse(request.parameter("length"), "length", "without piece_size")
         }
         let found = try await request.find(file, version: version, withBytes: true)
         guard found.located.isPresent else { throw DriveRefusal.noSuchItem }

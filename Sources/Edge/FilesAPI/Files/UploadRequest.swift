@@ -75,10 +75,10 @@ struct UploadRequest {
         guard chunkCount ?? plan.chunkCount == plan.chunkCount else {
             throw Refusal.invalid("chunks", "A file of this size has \(plan.chunkCount) chunks")
         }
-        plan.attributes.contentType = try RequestField.mediaType(body.mimeType, "mime_type")
+        plan.attributes.contentType = try RequestValue.mediaType(body.mimeType, "mime_type")
         plan.details.isExecutable = body.executable
         plan.details.isOwnerOnly = body.ownerOnly
-        plan.details.modifiedNanoseconds = try RequestField.time(body.modifiedAt, "modified_at")
+        plan.details.modifiedNanoseconds = try RequestValue.time(body.modifiedAt, "modified_at")
         plan.keepsBoth = body.keepBoth == true
         return plan
     }

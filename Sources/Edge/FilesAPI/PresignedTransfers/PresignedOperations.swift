@@ -28,7 +28,7 @@ enum PresignedOperations {
     ) async throws {
         let target = try self.place(path, request)
         var plan = plan
-        plan.precondition = try request.precondition()
+        plan.precondition = try await request.precondition(checkedAt: target)
         let upload = try await request.uploads.open(
             plan, chunkHashes: hashes, to: target.path, in: target.drive, by: request.subject,
             createsParents: true, on: request.exchange.loop
@@ -72,7 +72,7 @@ enum PresignedOperations {
         let metadata = body.metadata
         let size = try UploadOperations.size(metadata.size, field: "metadata.size")
         var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: FileUploads.chunkBytes(for: size))
-        plan.attributes.contentType = try RequestField.mediaType(metadata.type, "type")
+        plan.attributes.contentType = try RequestValue.mediaType(metadata.type, "type")
         plan.details.fingerprint = try await request.declaredFingerprint(metadata.fingerprint)
         plan.details.compression = try await request.declaredCompression(metadata.compression)
         try await self.open(plan, named: metadata.name, hashes: nil, request)
@@ -87,7 +87,7 @@ enum PresignedOperations {
             try await request.drives.objects.metadata.require(
                 .thirdRelease, deadline: request.deadline)
         }
-        plan.attributes.contentType = try RequestField.mediaType(body.mimeType, "mimeType")
+        plan.attributes.contentType = try RequestValue.mediaType(body.mimeType, "mimeType")
         let declared = try await request.declaredFingerprint(body.fingerprint)
         plan.details.fingerprint =
             try await request.declaredFingerprint(body.id, field: "id") ?? declared
@@ -177,7 +177,7 @@ enum PresignedOperations {
     /// form field before the file, or the `filename` parameter.
     static func store(_ request: FilesRequest) async throws {
         let head = request.exchange.head
-        try RequestField.refuse(head.headers.text("content-range"), "Content-Range", "here")
+        try RequestValue.refuse(head.headers.text("content-range"), "Content-Range", "here")
         let body: any BodySource
         var declared = DeclaredBody()
         var names = [request.parameter("name")]

@@ -63,8 +63,8 @@ enum GrantOperations {
     static func set(_ request: FilesRequest, _ body: Requests.Grant) async throws {
         let file = try request.file
         let recipient = try await DirectoryOperations.recipient(body.username, request)
-        let role = try RequestField.role(body.role)
-        let expires = try RequestField.time(body.expiresAt ?? nil, "expires_at").map {
+        let role = try RequestValue.role(body.role)
+        let expires = try RequestValue.time(body.expiresAt ?? nil, "expires_at").map {
             Timestamp(milliseconds: $0 / 1_000_000)
         }
         if let expires, expires <= request.drives.clusterTime {

@@ -217,7 +217,7 @@ enum ShareLinkOperations {
     }
 
     private static func role(_ body: Requests.ShareLink) throws -> DriveRole? {
-        let role = try body.role.map(RequestField.role)
+        let role = try body.role.map(RequestValue.role)
         guard role != .manager else {
             throw Refusal.invalid("role", "A link's role must be viewer, uploader or editor")
         }

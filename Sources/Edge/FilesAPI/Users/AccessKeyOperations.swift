@@ -38,10 +38,10 @@ enum AccessKeyOperations {
         guard let access = KeyScope.Access.named(body.access ?? "read-write") else {
             throw Refusal.invalid("access", "access must be read, write or read-write")
         }
-        let bucket = try RequestField.required(body.bucket ?? nil, "bucket")
+        let bucket = try RequestValue.required(body.bucket ?? nil, "bucket")
         var scope = KeyScope(
-            bucket: try RequestField.bucket(bucket, "bucket"),
-            prefix: try RequestField.keyPrefix(body.prefix), access: access)
+            bucket: try RequestValue.bucket(bucket, "bucket"),
+            prefix: try RequestValue.keyPrefix(body.prefix), access: access)
         if let seconds = body.lifetimeSeconds.map({ Int64(clamping: $0) }) {
             guard KeyScope.lifetimeSeconds.contains(seconds) else {
                 throw Refusal.invalid("lifetime_seconds", "A key can last 1 second to 10 years")

@@ -19,7 +19,7 @@ enum BrandingOperations {
     }
 
     static func set(_ request: FilesRequest, _ body: Requests.Branding) async throws {
-        var branding = Branding(name: try RequestField.label(body.name, "name") ?? "")
+        var branding = Branding(name: try RequestValue.label(body.name, "name") ?? "")
         if let text = body.color, !text.isEmpty {
             guard text.first == "#", let rgb = Hex.decode(String(text.dropFirst())), rgb.count == 3
             else { throw Refusal.invalid("color", "color must have the form #0b6e6a") }

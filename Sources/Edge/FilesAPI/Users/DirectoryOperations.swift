@@ -29,7 +29,7 @@ enum DirectoryOperations {
     /// Returns the user or team that a body's `username` names, which may be an email address.
     static func recipient(_ name: String, _ request: FilesRequest) async throws -> UserName {
         guard let address = EmailAddress(name) else {
-            return try RequestField.user(name)
+            return try RequestValue.user(name)
         }
         let user = try await request.users.directory.user(with: address)
         guard let user else {

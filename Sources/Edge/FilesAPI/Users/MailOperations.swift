@@ -79,7 +79,7 @@ enum MailOperations {
     static func completeReset(_ request: FilesRequest, _ body: Requests.PasswordReset) async throws
     {
         try await request.accounts.resetPassword(
-            of: RequestField.user(body.username), token: body.token, to: body.password)
+            of: RequestValue.user(body.username), token: body.token, to: body.password)
         await request.respond(.noContent)
     }
 }

@@ -59,7 +59,7 @@ enum SessionOperations {
 
     private static func scope(_ scope: Requests.Scope) throws -> AccessScope {
         let item = try scope.folder.map { try FileReference(id: $0, field: "scope.folder") }
-        return AccessScope(try scope.role.map(RequestField.role) ?? .manager, on: item?.start)
+        return AccessScope(try scope.role.map(RequestValue.role) ?? .manager, on: item?.start)
     }
 
     /// Signs a user in, and responds with the new session.

@@ -26,10 +26,10 @@ enum SignOnOperations {
     static func begin(_ request: FilesRequest, _ body: Requests.SignOn) async throws {
         var purpose = SignOnFlow.Purpose.browser
         if let secret = body.invitation {
-            let name = try RequestField.required(body.username, "username")
-            purpose = .invitation(token: secret, of: try RequestField.user(name))
+            let name = try RequestValue.required(body.username, "username")
+            purpose = .invitation(token: secret, of: try RequestValue.user(name))
         } else {
-            try RequestField.refuse(body.username, "username", "without invitation")
+            try RequestValue.refuse(body.username, "username", "without invitation")
         }
         let label = SessionOperations.label(body.label, request)
         try await self.begin(purpose, label: label, route: body.route, request)

@@ -61,8 +61,8 @@ enum TeamOperations {
     }
 
     static func create(_ request: FilesRequest, _ body: Requests.NewTeam) async throws {
-        let name = try RequestField.user(body.name, "name")
-        let title = try RequestField.label(body.displayName, "display_name") ?? ""
+        let name = try RequestValue.user(body.name, "name")
+        let title = try RequestValue.label(body.displayName, "display_name") ?? ""
         do {
             try await request.accounts.createTeam(name, quotaBytes: body.quotaBytes)
             if !title.isEmpty {
@@ -79,7 +79,7 @@ enum TeamOperations {
     /// Changes the team's display name, or whether its members may create links.
     static func change(_ request: FilesRequest, _ body: Requests.TeamChange) async throws {
         let (name, memberLinks) = (try self.name(request), body.memberLinks)
-        let title = try RequestField.label(body.displayName, "display_name")
+        let title = try RequestValue.label(body.displayName, "display_name")
         guard title != nil || memberLinks != nil else {
             throw Refusal.invalid("display_name", "display_name or member_links is required")
         }
@@ -98,7 +98,7 @@ enum TeamOperations {
     /// Adds a member, or changes their role. Members are editors by default.
     static func setMember(_ request: FilesRequest, _ body: Requests.Membership) async throws {
         let (team, user) = (try self.name(request), try request.username(at: 1))
-        let role = try body.role.map(RequestField.role) ?? .editor
+        let role = try body.role.map(RequestValue.role) ?? .editor
         try await self.set(role, of: user, in: team, request)
     }
 

@@ -61,7 +61,7 @@ enum UserOperations {
 
     /// Creates a user, and an invitation unless the body has a password.
     static func create(_ request: FilesRequest, _ body: Requests.NewUser) async throws {
-        var user = Accounts.NewUser(try RequestField.user(body.username))
+        var user = Accounts.NewUser(try RequestValue.user(body.username))
         user.isAdministrator = body.administrator == true
         user.quotaBytes = body.quotaBytes
         user.password = body.password
@@ -77,8 +77,8 @@ enum UserOperations {
 
     private static func changes(_ displayName: String?, email: String?) throws -> UserChanges {
         var changes = UserChanges()
-        changes.displayName = try RequestField.label(displayName, "display_name")
-        changes.email = try RequestField.label(email, "email")
+        changes.displayName = try RequestValue.label(displayName, "display_name")
+        changes.email = try RequestValue.label(email, "email")
         return changes
     }
 
@@ -142,7 +142,7 @@ enum UserOperations {
     /// Sets the password of an invited user, and signs them in.
     static func acceptInvitation(_ request: FilesRequest, _ body: Requests.Invitation) async throws
     {
-        let name = try RequestField.user(body.username)
+        let name = try RequestValue.user(body.username)
         let label = SessionOperations.label(body.label, request)
         try await request.accounts.accept(invitation: body.token, of: name, password: body.password)
         try await SessionOperations.respond(

@@ -76,7 +76,7 @@ enum WebhookOperations {
 
     static func create(_ request: FilesRequest, _ body: Requests.NewWebhook) async throws {
         let url = body.url
-        try RequestField.check(url, "url", maxBytes: Webhook.maxURLBytes)
+        try RequestValue.check(url, "url", maxBytes: Webhook.maxURLBytes)
         guard HTTPURL(url) != nil else { throw Refusal.invalid("url", "Enter \(HTTPURL.rule)") }
         let file = try FileReference(id: body.folderID, field: "folder_id")
         let folder = try await request.findPresent(file).item

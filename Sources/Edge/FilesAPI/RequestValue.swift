@@ -6,7 +6,7 @@ import Gateway
 import Primitives
 
 /// Validates the values in requests. Each function throws 400 with the field's name.
-enum RequestField {
+enum RequestValue {
     private static let defaultMaxBytes = 4_096
 
     /// The limits of strings that differ from the default. A name has one limit in all requests.

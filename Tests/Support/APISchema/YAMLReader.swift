@@ -2,10 +2,10 @@ import Formats
 
 /// Reads the part of YAML that `openapi.yaml` uses. All scalars become strings, and those that
 /// span lines are cut short.
-enum YAMLReader {
+package enum YAMLReader {
     private typealias Line = (indent: Int, text: Substring)
 
-    static func read(_ text: String) -> JSONValue {
+    package static func read(_ text: String) -> JSONValue {
         let lines = text.split(separator: "\n").map { line -> Line in
             (line.prefix { $0 == " " }.count, line.drop { $0 == " " })
         }
