@@ -323,24 +323,24 @@ def test_one_container_grows_to_five_with_its_files(bundle, tmp_path):
 
 
 @pytest.fixture(scope="module")
-def first_release(tmp_path_factory):
-    """The unpacked archive of release 0.1.0, with its Compose files."""
-    directory = tmp_path_factory.mktemp("first-release")
+def last_release(tmp_path_factory):
+    """The unpacked archive of release 0.2.0, with its Compose files."""
+    directory = tmp_path_factory.mktemp("last-release")
     program = subprocess.check_output(ROOT / "ops/setup/build-last-release", text=True).strip()
     run("tar", "-xf", run(ROOT / "ops/packaging/build-archive", program, directory).strip(), cwd=directory)
     for name in "one-node.yaml", "five-nodes.yaml", "haproxy.cfg":
-        (directory / "holdfast-0.1.0" / name).write_text(run("git", "show", f"c2e6397c0d28:ops/compose/{name}", cwd=ROOT))
-    return directory / "holdfast-0.1.0"
+        (directory / "holdfast-0.2.0" / name).write_text(run("git", "show", f"cb0c4c4b5559:ops/compose/{name}", cwd=ROOT))
+    return directory / "holdfast-0.2.0"
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", ["one-node.yaml", "five-nodes.yaml"])
-def test_the_volumes_of_the_first_release_start_and_can_go_back(bundle, first_release, tmp_path, name):
-    with Compose(first_release / name, bundle, tmp_path, first_release) as old:
+def test_the_volumes_of_the_last_release_start_and_can_go_back(bundle, last_release, tmp_path, name):
+    with Compose(last_release / name, bundle, tmp_path, last_release) as old:
         bring_up(old).upload_image()
     with Compose(ROOT / "ops/compose" / name, bundle, tmp_path) as new:
         admin = bring_up(new)
         assert admin.has_image()
         admin.upload_image("new.png")
-    with Compose(first_release / name, bundle, tmp_path, first_release) as old:
+    with Compose(last_release / name, bundle, tmp_path, last_release) as old:
         assert bring_up(old).has_image("new.png")
