@@ -30,10 +30,10 @@ info:
     A large file that is uploaded in chunks gets its fingerprint in the background, unless the upload declares it.
     Until the server has verified a declared one, it finds only the user's own upload or file. Downloads wait up to 5 seconds for
     that, and then return 409 `fingerprint-unverified` with `Retry-After`. During the upload, downloads and
-    `/files/metadata` return 409 `incomplete`.
+    `/files/metadata` by fingerprint return 409 `incomplete`.
 
     Nothing in a request is silently ignored. An unknown field or query parameter gets 400, and the problem's `field`
-    names it, as in `base.file_id`. So do fields that exclude each other, such as `path` and `parent_id`, a body other
+    names it. So do fields that exclude each other, such as `path` and `parent_id`, a body other
     than `{}` where none is expected, and `If-Match`, `If-None-Match` or `If-Unmodified-Since` on a write that doesn't
     support it. Only download URLs and the endpoints that an identity provider calls accept any parameter. In a query,
     `+` is a space, and `%2B` is a plus sign.
@@ -1795,6 +1795,7 @@ paths:
                         uploaded_by: {type: string}
                         sent_by: {type: string}
                         damaged: {$ref: "#/components/schemas/Damaged"}
+                        unchecked: {$ref: "#/components/schemas/Unchecked"}
                         uploaded_at: {type: string, format: date-time}
                         replaced_at: {type: string, format: date-time}
         default: {$ref: "#/components/responses/Problem"}
@@ -3324,7 +3325,7 @@ paths:
                 fingerprint: {$ref: "#/components/schemas/Fingerprint"}
                 id: {$ref: "#/components/schemas/Fingerprint"}
                 compression: {$ref: "#/components/schemas/Compression"}
-                mimeType: {type: string, maxLength: 255, nullable: true}
+                mimeType: {type: string, maxLength: 255, nullable: true, description: The media type if the name's extension has none}
                 chunks:
                   type: array
                   maxItems: 10000
@@ -3942,6 +3943,9 @@ components:
     Damaged:
       type: boolean
       description: Present if the content doesn't have its hashes. Release 0.2.0 let editors forge such files. Upload it again
+    Unchecked:
+      type: boolean
+      description: Present until a file that was stored before the upgrade from 0.2.0 has been compared with its hashes
     RelativePath: {type: string, maxLength: 4096, description: "A name or path in the user's own drive, such as docs/a.txt"}
     PartNumber:
       oneOf:
@@ -4389,6 +4393,7 @@ components:
         deleted_at: {type: string, format: date-time}
         deleted_by: {type: string}
         compression: {$ref: "#/components/schemas/Compression"}
+        unchecked: {$ref: "#/components/schemas/Unchecked"}
         damaged: {$ref: "#/components/schemas/Damaged"}
         fingerprint: {type: string, description: "The file's SHA-256, unless a declared one proved false"}
         fingerprint_status: {$ref: "#/components/schemas/FingerprintStatus"}

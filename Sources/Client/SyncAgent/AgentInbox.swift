@@ -6,7 +6,7 @@ import Synchronization
 
 /// What has happened since the previous round.
 struct InboxContents: Sendable {
-    var requests = Requests()
+    var requests = UserRequests()
     var events: [FolderEvent] = []
     var results: [JobResult] = []
     /// The lanes of the jobs that have ended. Their results may have to wait for the feed.
@@ -20,7 +20,7 @@ struct InboxContents: Sendable {
     var feedAsOf: Instant?
 
     var isEmpty: Bool {
-        self.requests == Requests() && self.events.isEmpty && self.results.isEmpty
+        self.requests == UserRequests() && self.events.isEmpty && self.results.isEmpty
             && self.freedLanes.isEmpty && !self.hasRemoteChanged && self.queries.isEmpty
             && self.askedAt == nil && self.feedAsOf == nil
     }
@@ -73,7 +73,7 @@ final class AgentInbox: Sendable {
         let sleeper = self.state.withLock { state in
             change(&state.arrivals)
             if state.arrivals.events.count > Self.maxEvents { state.arrivals.events = [.overflow] }
-            if state.arrivals.requests != Requests() {
+            if state.arrivals.requests != UserRequests() {
                 (state.status.state, state.pass) = (.scanning, .requested)
             }
             // A pass that followed a co-editor's constant changes would never end.
@@ -85,7 +85,7 @@ final class AgentInbox: Sendable {
         sleeper?.cancel()
     }
 
-    func request(_ change: (inout Requests) -> Void) { self.post { change(&$0.requests) } }
+    func request(_ change: (inout UserRequests) -> Void) { self.post { change(&$0.requests) } }
 
     /// Leaves the results beyond those whose writes one pass of the feed can check.
     func take() -> InboxContents {
@@ -157,7 +157,7 @@ final class AgentInbox: Sendable {
             state.status = status
             state.roundBegan = nil
             state.status.verified = verified
-            if state.arrivals.requests != Requests() { state.status.state = .scanning }
+            if state.arrivals.requests != UserRequests() { state.status.state = .scanning }
             guard state.status.state != .scanning, state.status.state != .syncing else { return }
             state.pass = .complete
             if isBehind, status.state == .upToDate { state.status.state = .syncing }

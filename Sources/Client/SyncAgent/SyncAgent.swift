@@ -131,7 +131,9 @@ package final class SyncAgent: Sendable {
     /// server's. The state is `scanning` or `syncing` until that is done.
     package func verify() { self.request(at: "") { requests, _ in requests.verifies = true } }
 
-    func request(at path: String, _ change: @escaping @Sendable (inout Requests, String) -> Void) {
+    func request(
+        at path: String, _ change: @escaping @Sendable (inout UserRequests, String) -> Void
+    ) {
         if let shares { return shares.request(at: path, change) }
         self.setup.inbox.request { change(&$0, path) }
     }

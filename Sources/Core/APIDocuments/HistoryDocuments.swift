@@ -11,6 +11,7 @@ import Primitives
     public let replacedAt: String
     @Omittable public var sentBy: String?
     @Omittable public var damaged: Bool?
+    @Omittable public var unchecked: Bool?
 }
 
 /// A page of deleted items, newest first.

@@ -9,11 +9,11 @@ extension PresignedRequest {
 }
 
 extension Requests {
-    /// The fields that describe a file and ask for nothing. The server records these facts itself.
+    /// The fields that describe a file and ask for nothing. The server records all this itself.
     public static let descriptiveNames = [
         "status", "uploadedBy", "createdAt", "updatedAt", "lastModified",
     ]
-    /// The same for a chunk.
+    /// The fields that describe a chunk and ask for nothing.
     public static let descriptiveChunkNames = ["status", "index", "url", "eTag"]
 
     /// `POST /files/upload`.

@@ -270,7 +270,7 @@ struct FilesRequest: DriveRequest {
         }
     }
 
-    /// Like `precondition`, but throws 412 at once if an existing file violates it. An upload is
+    /// Like `precondition`, but throws 412 at once if the file violates it. An upload is
     /// checked when it completes, which would be after the client has sent all of it.
     func precondition(checkedAt file: FileReference) async throws -> ItemPrecondition {
         let precondition = try self.precondition()
@@ -278,7 +278,7 @@ struct FilesRequest: DriveRequest {
         let query = ItemQuery(file.path, in: file.drive, for: try self.subject)
         let found = try await self.drives.objects.metadata.query(query, deadline: self.deadline)
             .found
-        if let found, found.located.isPresent, !precondition.holds(for: found.item) {
+        guard precondition.holds(for: found?.located.isPresent == true ? found?.item : nil) else {
             throw DriveRefusal.changed
         }
         return precondition

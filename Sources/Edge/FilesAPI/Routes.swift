@@ -17,7 +17,8 @@ extension FilesRoute {
         // Identity providers add parameters, which must be ignored (RFC 6749 §4.1.2).
         .init(.get, "sso/callback", for: .anyone, query: nil, SignOnOperations.finish),
         .init(
-            .post, "sso/logout", for: .anyone, query: nil, readsBody: true, SignOnOperations.logOut),
+            .post, "sso/logout", for: .anyone, query: nil, readsBody: true,
+            SignOnOperations.logOut),
         .init(.post, "me/sso", for: .users, SignOnOperations.confirm),
         .init(.delete, "users/{}/sso", for: .administrators, SignOnOperations.unlink),
         .init(.get, "me", setup: true, UserOperations.me),

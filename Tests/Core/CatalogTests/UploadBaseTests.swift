@@ -229,6 +229,26 @@ import Wire
         #expect(try self.upload(try world.send(open)).finished != nil)
     }
 
+    @Test func `nor does it if the guest has hidden copies from one of their sessions`() throws {
+        let world = try DriveWorld()
+        let inbox = try world.change(world.makeFolder(path("in"))).item.number
+        let inner = try world.change(world.makeFolder(path("in/inner"))).item.number
+        try world.change(SetGrant(.editor, to: self.bob, on: path("in"), in: world.drive, by: ada))
+        try world.change(world.put(path("in/inner/a"), block: 1))
+        for number in 1...127 {
+            try world.change(
+                CopyFile(
+                    path("a", from: inner), to: path("\(number)", from: inbox), in: world.drive,
+                    by: self.bob))
+        }
+        try world.change(CopyFile(path("in/inner/a"), to: path("secret"), in: world.drive, by: ada))
+        let plan = self.open(path("b", from: inner), hash: 1, world).plan
+        let scope = AccessScope(.editor, on: DriveItem(inner, in: world.drive))
+        let open = OpenFileUpload(
+            plan, to: path("b", from: inner), in: world.drive, by: Subject(self.bob, scope: scope))
+        #expect(try self.upload(try world.send(open)).finished != nil)
+    }
+
     @Test func `a preflight foresees refusals, but tells an uploader nothing of a file`() throws {
         let world = try DriveWorld(quotaBytes: Self.blockBytes)
         try world.change(world.makeFolder(path("in")))

@@ -18,7 +18,8 @@ struct RunCoreTests {
         }
 
         func round(
-            _ requests: Requests = Requests(), isAnnounced: Bool = false, hasResults: Bool = false,
+            _ requests: UserRequests = UserRequests(), isAnnounced: Bool = false,
+            hasResults: Bool = false,
             after seconds: Int = 0
         ) -> String {
             self.now = self.now + .seconds(seconds)
@@ -38,7 +39,7 @@ struct RunCoreTests {
         #expect(script.round() == "withoutFeed wait")
         #expect(script.round(isAnnounced: true) == "withFeed wait")
         #expect(script.round(hasResults: true) == "withFeed wait")
-        #expect(script.round(Requests(decision: .confirm)) == "withFeed wait")
+        #expect(script.round(UserRequests(decision: .confirm)) == "withFeed wait")
     }
 
     @Test func `rounds go on during a long pass, except for the first`() throws {
@@ -52,7 +53,7 @@ struct RunCoreTests {
     @Test func `a single pass ends after its work, a full scan and a digest`() throws {
         let script = try Script(isContinuous: false)
         script.progress.state = .syncing
-        #expect(script.round(Requests(verifies: true)) == "withFeed wait")
+        #expect(script.round(UserRequests(verifies: true)) == "withFeed wait")
         script.progress.state = .upToDate
         script.progress.hasScannedAll = false
         #expect(script.round() == "withoutFeed again")
@@ -63,7 +64,7 @@ struct RunCoreTests {
     @Test func `a single pass gives up verifying a folder that keeps changing`() throws {
         let script = try Script(isContinuous: false)
         script.isChanging = true
-        #expect(script.round(Requests(verifies: true)) == "withFeed digest again")
+        #expect(script.round(UserRequests(verifies: true)) == "withFeed digest again")
         for _ in 2...4 { #expect(script.round() == "withFeedAndFullScan digest again") }
         #expect(script.round() == "withFeedAndFullScan digest end(isVerified: false)")
     }

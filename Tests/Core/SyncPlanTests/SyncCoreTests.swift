@@ -54,7 +54,7 @@ struct SyncCoreTests {
         let script = try CoreScript()
         try script.round(SyncRound(feed: script.feed(1)))
         let round = SyncRound(
-            requests: Requests(uploads: ["b"]),
+            requests: UserRequests(uploads: ["b"]),
             jobs: [[(script.started[0], .success(.downloaded(hash: [1])))]])
         #expect(try script.round(round) == "allowUpload install scan commit")
     }

@@ -186,6 +186,36 @@ import Testing
         }
     }
 
+    @Test func `cleaning up after a multipart or a refused upload keeps the file`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            let id = try await ben.create("ben/a")
+            try await ben.expect(200, "POST /api/initiate-upload", ["fileName": "a"])
+            try await ben.get("/files/\(id)").has(["status": "uploading"])
+            try await ben.expect(200, "DELETE /files/\(id)").has(["status": "canceled"])
+            let request = Self.request(Array(Self.pieces[..<2])).with(["size": 13_001])
+            let begun = try await Self.announce(request, ben)
+            for (index, status) in [200, 400].enumerated() {
+                let url = begun.string("chunks.\(index).url")
+                try await ben.anonymous.expect(status, "PUT \(url)", body: Self.pieces[index])
+            }
+            try await ben.expect(200, "DELETE /files/\(id)").has(["status": "canceled"])
+        }
+    }
+
+    @Test func `a condition on a version fails if the file is missing, or is deleted meanwhile`()
+        throws
+    {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            let (line, request) = ("POST /files/presigned-url", Self.request([bytes(5)]))
+            try await ben.expect(412, line, request, headers: ["If-Match": "*"])
+            let id = try await ben.create("ben/a")
+            let etag = try await ben.get("content/\(id)").requiredHeader("etag")
+            let begun = try await ben.expect(201, line, request, headers: ["If-Match": etag])
+            try await ben.request("DELETE files/\(id)")
+            try await ben.anonymous.expect(412, "PUT \(begun.string("url"))", body: bytes(5))
+        }
+    }
+
     @Test func `a fingerprint shares the only such file in one's own drive`() throws {
         try APIClient.run(nodeCount: 1) { ada, ben in
             let hash = Self.content.sha256

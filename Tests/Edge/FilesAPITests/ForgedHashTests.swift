@@ -136,12 +136,23 @@ import Testing
                     owner.upload("XYZAB", chunkLength: 3, namesChunks: true, base: listed),
                 ]
                 for file in honest { expectEqual(try await owner.read(file), file?.string("name")) }
+                // A sync client copies a file that has the right hash, or keeps a conflict copy.
+                for name in ["twin", "a (conflict, ada on pc, 2027-01-04 1000)"] {
+                    let copy: JSONValue = [
+                        "action": "copy", "id": forged.value("id"), "executable": false,
+                        "version_id": forged.value("version_id"), "path": .text("ada/\(name)"),
+                    ]
+                    let result = try await ada.expect(200, "POST batch", ["changes": [copy]])
+                        .value("results.0")
+                    expectEqual(result["file"] == nil, name == "twin")
+                }
+                try await ada.get("files/\(forged.string("id"))").has(["unchecked": true])
                 let move: JSONValue = ["path": "ben/copy"]
                 try await editor.user.expect(501, "POST files/\(forged.string("id"))/copy", move)
 
                 try await Self.confirmUpgrade(ada)
                 try await ada.eventually {
-                    try await ada.get("me/notifications").rows("notifications", "kind").count == 3
+                    try await ada.get("me/notifications").rows("notifications", "kind").count == 4
                 }
                 for file in [forged, part, listed] {
                     try await ada.get("files/\(file.string("id"))")

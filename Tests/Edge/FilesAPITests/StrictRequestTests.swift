@@ -138,6 +138,7 @@ import Testing
                     "fileName": "a", "uploadId": upload,
                     "parts": [["PartNumber": "1", "ETag": .text(etag)]],
                 ], headers: absent)
+            try await ada.expect(200, "DELETE /files/\(id)").has(["status": "canceled"])
             try await ada.expect(412, "DELETE /files/\(id)", headers: ["If-Match": "\"other\""])
             expectEqual(try await ada.get("content/ada/a").text, "old")
             try await ada.expect(201, "POST /files?name=b", text: "new", headers: absent)

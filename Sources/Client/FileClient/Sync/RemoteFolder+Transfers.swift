@@ -68,7 +68,7 @@ extension RemoteFolder {
             let (file, hash) = content
             do throws(FileClientError) {
                 let current: FileDocument = try await self.get(["files", self.id(file)])
-                if current.contentHash == Hex.encode(hash), !current.isDamaged { return true }
+                if current.contentHash == Hex.encode(hash), current.hasTrustedHash { return true }
                 return try await self.contentHashes(ofVersionsOf: file, wanted: hash)
                     .contains { $0.hash == hash }
             } catch .refused {}

@@ -57,7 +57,9 @@ final class ShareSupervisor: Sendable {
     }
 
     /// Passes a request to the agent that syncs `path`, or to all if that is empty.
-    func request(at path: String, _ change: @escaping @Sendable (inout Requests, String) -> Void) {
+    func request(
+        at path: String, _ change: @escaping @Sendable (inout UserRequests, String) -> Void
+    ) {
         let deferred: Void? = self.state.withLock {
             $0.deferred?.append { self.request(at: path, change) }
         }

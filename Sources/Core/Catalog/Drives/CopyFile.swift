@@ -27,6 +27,7 @@ import Wire
         let source = try tree.view.require(self.source, for: self.subject)
         guard !source.item.isFolder else { throw DriveRefusal.wrongKind }
         let file = try tree.view.requireFile(of: source, version: self.version)
+        guard file.hasTrustedHashes || !self.standsInForUpload else { throw DriveRefusal.changed }
         let target = try self.destination(in: tree)
         try tree.requireSpace(for: file.head.size, at: target)
         try entry.manifests.retain(file.head.manifest, in: self.drive)
@@ -38,9 +39,23 @@ import Wire
         // A restored version keeps its author. A copy is credited to the user who copies.
         details.author = target.item?.number == source.item.number ? file.details.author : nil
         // Editors that save by copying don't supply details.
-        return try tree.store(
+        let outcome = try tree.store(
             StoredFile(head: head, details: details), at: target, self.missingFolders,
             by: self.subject, mayBeAtomicSave: self.details == nil)
+        if case .itemChanged(let copy) = outcome {
+            try entry.notifications.reportDamage(of: copy.item, in: tree)
+        }
+        return outcome
+    }
+
+    /// Whether a sync client has chosen the source by its content hash, to save an upload. If that
+    /// is refused, it uploads the file.
+    ///
+    /// Clients of release 0.2.0 don't say so, but only they state both a version and details. Their
+    /// other use of this is a conflict copy, which must keep the version whatever its content is.
+    private var standsInForUpload: Bool {
+        self.version != nil && self.details != nil
+            && self.target.names.last?.description.containsBytes(" (conflict, ") != true
     }
 
     private func destination(in tree: DriveTree) throws -> FoundPath {

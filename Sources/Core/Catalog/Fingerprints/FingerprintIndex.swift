@@ -7,10 +7,8 @@ import Primitives
 /// verified file is listed a second time, for everyone. The files of the drive's own user, which
 /// are most, save that row: a lookup by anybody else searches their list too.
 struct FingerprintIndex {
-    /// The maximum number of entries that a lookup examines in one list.
+    /// The maximum number of entries that a lookup examines in a list of the subject's own.
     private static let maxCandidates = 128
-    /// The maximum number in another list than their own that the subject can see, as in `ContentIndex`.
-    private static let maxVisibleCandidates = 16
     private static let everyone: [UInt8] = []
 
     let drive: DriveView
@@ -56,16 +54,14 @@ struct FingerprintIndex {
         let rows = Tables.filesByFingerprint.prefix(self.drive.name, (self.sha256, list))
         let cursor = self.drive.view.scan(rows)
         let isOwn = list == Self.list(of: self.subject.user)
-        var visibleLeft = isOwn ? Self.maxCandidates : Self.maxVisibleCandidates
-        for _ in 0..<Self.maxCandidates {
-            guard visibleLeft > 0, files.count < limit, let key = try cursor.next()?.key else {
-                break
-            }
+        var candidates = isOwn ? Candidates(maxVisible: Self.maxCandidates) : Candidates()
+        while !candidates.isSpent, files.count < limit, let key = try cursor.next()?.key {
             let number = ItemNumber(atEndOf: key.bytes)
-            guard !files.contains(where: { $0.item.number == number }),
-                let found = try self.locate(number)
-            else { continue }
-            visibleLeft -= 1
+            if files.contains(where: { $0.item.number == number }) { continue }
+            let path = try self.drive.find(ItemPath(from: number))
+            candidates.count(
+                try self.drive.kind(of: path, by: path.item?.author, for: self.subject))
+            guard let found = try self.locate(path) else { continue }
             guard found.isPresent, let file = found.item.file, file.fingerprint == self.sha256
             else { continue }
             if (file.head.sha256 != nil) == isVerified { files.append(found) }
@@ -80,7 +76,8 @@ struct FingerprintIndex {
             guard let id = try cursor.next()?.fields().2 else { break }
             guard let upload = try view.get(Tables.fileUploads[name, id]) else { continue }
             for number in [upload.item, upload.folder] {
-                if let target = try self.locate(number), target.isPresent, target.role >= .editor {
+                let path = try self.drive.find(ItemPath(from: number))
+                if let target = try self.locate(path), target.isPresent, target.role >= .editor {
                     return LocatedUpload(upload: upload, target: target)
                 }
             }
@@ -89,8 +86,7 @@ struct FingerprintIndex {
     }
 
     /// Returns an item if the subject may read it.
-    private func locate(_ number: ItemNumber) throws -> LocatedItem? {
-        let found = try self.drive.find(ItemPath(from: number))
+    private func locate(_ found: FoundPath) throws -> LocatedItem? {
         guard let item = found.item,
             let access = try self.drive.access(of: self.subject, to: found.items)
         else { return nil }

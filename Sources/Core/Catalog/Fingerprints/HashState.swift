@@ -23,7 +23,7 @@ public enum HashState: UInt8, WireMessage {
     @Limit(CatalogLimits.objectBytes) public let offset: UInt64
     /// The SHA-256 if `offset` is the content's size, and otherwise its intermediate state.
     @Limit(32...32) public let state: [UInt8]
-    /// The same for the content hash, if that is being checked.
+    /// The content hash or its intermediate state, if that is being checked.
     @Limit(32...32) public var contentHashState: [UInt8]?
 }
 

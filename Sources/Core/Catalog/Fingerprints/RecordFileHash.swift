@@ -19,7 +19,7 @@ import Wire
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.file.drive),
             let before = try tree.view.item(self.file.number), let stored = before.file,
-            stored.head.manifest == self.progress.content, self.isNews(about: stored)
+            stored.head.manifest == self.progress.content, self.isProgress(for: stored)
         else { return .workRecorded }
         var (item, head, details) = (before, stored.head, stored.details)
         let isDone = self.progress.offset == head.size
@@ -43,7 +43,7 @@ import Wire
         return .workRecorded
     }
 
-    private func isNews(about file: StoredFile) -> Bool {
+    private func isProgress(for file: StoredFile) -> Bool {
         let isCheck = self.progress.contentHashState != nil && file.mayBeForged
         guard file.head.sha256 == nil || isCheck, file.details.hashState != .damaged,
             self.progress.offset <= file.head.size

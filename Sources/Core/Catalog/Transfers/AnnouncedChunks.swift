@@ -13,6 +13,7 @@ struct AnnouncedChunks {
         /// The file that the upload was going to store.
         let item: ItemNumber
         let part: PartNumber
+        let sender: UserName
     }
 
     let entry: OpenEntry
@@ -24,7 +25,7 @@ struct AnnouncedChunks {
         else { return }
         let key = Tables.announcedChunks[self.drive, hash, upload.id]
         guard try self.entry.view.get(key) == nil else { return }
-        self.entry.put(key, Entry(item: upload.item, part: part.number))
+        self.entry.put(key, Entry(item: upload.item, part: part.number, sender: upload.user))
     }
 
     func remove(_ part: ManifestPart, of manifest: ManifestID) throws(StoreError) {
@@ -39,9 +40,6 @@ struct AnnouncedChunks {
 @Wire public struct AnnouncedChunksQuery: SubjectQuery {
     public static let rules = QueryRules(tag: 249, mayAnswerFromMemory: false)
     public static let maxHashes = 256
-    /// The maximum numbers of uploads that are examined for one hash, as in `ContentIndex`.
-    private static let maxCandidates = 128
-    private static let maxVisibleCandidates = 16
     /// The maximum number of a file's old versions that are searched for an upload's content.
     private static let maxVersions = 16
 
@@ -66,25 +64,23 @@ struct AnnouncedChunks {
     /// What has become of an upload, as far as the subject can tell.
     private enum Source {
         case readable(FileUpload.Base)
-        /// The subject can see its file, but that is deleted or no longer has the content.
-        case gone
-        case hidden
+        /// Its file is hidden, is deleted, or no longer has the content.
+        case unusable(Candidates.Kind)
     }
 
     private func find(
         _ hash: [UInt8], in drive: DriveView, _ sources: inout [UploadID: Source]
     ) throws -> ReusableChunks.Chunk? {
         let cursor = drive.view.scan(Tables.announcedChunks.prefix(self.drive, hash))
-        var visibleLeft = Self.maxVisibleCandidates
-        for _ in 0..<Self.maxCandidates {
-            guard visibleLeft > 0, let row = try cursor.next() else { break }
+        var candidates = Candidates()
+        while !candidates.isSpent, let row = try cursor.next() {
             let (id, entry) = (try row.fields().2, try row.value())
-            let source = try sources[id] ?? self.source(id, of: entry.item, in: drive)
+            let source = try sources[id] ?? self.source(id, of: entry, in: drive)
             sources[id] = source
             switch source {
-            case .hidden: continue
-            case .gone: visibleLeft -= 1
+            case .unusable(let kind): candidates.count(kind)
             case .readable(let base):
+                candidates.count(.visible)
                 let key = Tables.parts[self.drive, id.manifest, entry.part.rawValue]
                 guard let part = try drive.view.get(key), part.sha256 == hash else { continue }
                 return ReusableChunks.Chunk(part: part, base: base)
@@ -93,17 +89,25 @@ struct AnnouncedChunks {
         return nil
     }
 
-    private func source(_ id: UploadID, of item: ItemNumber, in drive: DriveView) throws -> Source {
+    private func source(_ id: UploadID, of entry: AnnouncedChunks.Entry, in drive: DriveView) throws
+        -> Source
+    {
+        func unusable(_ found: FoundPath) throws -> Source {
+            .unusable(try drive.kind(of: found, by: entry.sender, for: self.subject))
+        }
         let upload = try drive.view.fileUpload(UploadName(bucket: self.drive, id: id))
         if let upload, upload.finished == nil {
-            return try drive.mayReuseChunks(of: upload, as: self.subject)
-                ? .readable(FileUpload.Base(item, version: id.version)) : .hidden
+            if try drive.mayReuseChunks(of: upload, as: self.subject) {
+                return .readable(FileUpload.Base(entry.item, version: id.version))
+            }
+            // Another user's unfinished upload is private, even in a shared folder.
+            guard upload.user == self.subject.user else { return .unusable(.foreign) }
+            return try unusable(drive.find(ItemPath(from: upload.folder)))
         }
-        let found = try drive.find(ItemPath(from: upload?.finished?.item ?? item))
-        guard let item = found.item, let current = item.file,
+        let found = try drive.find(ItemPath(from: upload?.finished?.item ?? entry.item))
+        guard let item = found.item, let current = item.file, found.isPresent,
             let access = try drive.access(of: self.subject, to: found.items)
-        else { return .hidden }
-        guard found.isPresent else { return .gone }
+        else { return try unusable(found) }
         var file: StoredFile? = current
         if current.head.manifest != id.manifest {
             let rows = Tables.fileVersions.prefix(self.drive, item.number)
@@ -113,7 +117,7 @@ struct AnnouncedChunks {
             }?.file
         }
         return file.map { .readable(FileUpload.Base(item.number, version: $0.head.version)) }
-            ?? .gone
+            ?? .unusable(.visible)
     }
 }
 

@@ -56,7 +56,9 @@ import Wire
             try entry.view.progress(of: name)?.revision == self.revision
         else { throw DriveRefusal.changed }
         if self.contradicts(upload.plan) {
-            try entry.uploads.abort(name)
+            // A client that learns of a wrong size cleans up by `DELETE /files/ID`. Without the
+            // upload, that would delete the file which it was going to replace.
+            if !upload.plan.isUneven { try entry.uploads.abort(name) }
             throw DriveRefusal.contentMismatch
         }
         let place = try upload.place(at: self.path, for: self.subject, in: tree)
@@ -122,7 +124,12 @@ extension FileUpload {
         if override == nil, self.plan.forbids(replacing: found.item) {
             throw DriveRefusal.changed
         }
-        guard let item = found.item else { return found }
+        guard let item = found.item else {
+            // A condition on a version fails if the file has been deleted since.
+            guard override != nil || self.plan.keepsBoth || self.plan.precondition.holds(for: nil)
+            else { throw DriveRefusal.changed }
+            return found
+        }
         let isExpected = override != nil || item.number == self.item
         if !item.isFolder, isExpected, self.plan.precondition.holds(for: item) {
             return found

@@ -8,11 +8,6 @@ enum ContentIndex {
     /// Smaller files are sent quickly enough, and are most of a drive's files. They are indexed
     /// only if they were uploaded in chunks.
     static let minFileBytes: UInt64 = 1 << 20
-    /// The maximum number of files that one lookup examines.
-    private static let maxCandidates = 128
-    /// The maximum number of those that the subject can see. With a single limit, a guest could
-    /// use it up with deleted copies, and detect a hidden copy by the lookup that it makes fail.
-    private static let maxVisibleCandidates = 16
 
     /// Returns the item's index keys.
     static func keys(of item: Item, in drive: BucketName) -> [RowKey<Void>] {
@@ -37,15 +32,12 @@ enum ContentIndex {
         withHash hash: [UInt8], sizeBytes: UInt64, for subject: Subject, in tree: DriveTree
     ) throws(StoreError) -> StoredFile? {
         let cursor = tree.entry.view.scan(Tables.filesByContent.prefix(tree.name, hash))
-        var visibleCount = 0
-        for _ in 0..<Self.maxCandidates {
-            guard visibleCount < Self.maxVisibleCandidates, let key = try cursor.next()?.key else {
-                break
-            }
-            let number = ItemNumber(atEndOf: key.bytes)
-            let found = try tree.view.find(ItemPath(from: number))
-            guard try tree.view.access(of: subject, to: found.items) != nil else { continue }
-            visibleCount += 1
+        var candidates = Candidates()
+        while !candidates.isSpent, let key = try cursor.next()?.key {
+            let found = try tree.view.find(ItemPath(from: ItemNumber(atEndOf: key.bytes)))
+            let kind = try tree.view.kind(of: found, by: found.item?.author, for: subject)
+            candidates.count(kind)
+            guard kind == .visible else { continue }
             if found.isPresent, let file = found.item?.file, Self.hashes(of: file).contains(hash),
                 file.head.size == sizeBytes, file.hasTrustedHashes
             {

@@ -30,7 +30,7 @@ import Wire
         var upload = try self.open(in: tree)
         // If the file can't be stored yet, the upload stays open.
         try DriveRefusal.catching(as: { _ in }) { try self.finishIfKnown(&upload, in: tree) }
-        try tree.holdDescription(of: upload)
+        try upload.holdDescription(in: tree)
         return .fileUploadOpened(upload)
     }
 
@@ -185,8 +185,6 @@ import Wire
         var details = upload.plan.details
         details.contentHash = known.details.contentHash
         details.chunkListHash = known.details.chunkListHash
-        // A fingerprint vouches for the bytes, but not for the other hashes that come with them.
-        if known.mayBeForged { details.hashState = .unchecked }
         _ = try entry.uploads.finish(
             &upload, as: StoredFile(head: head, details: details), at: place, in: tree,
             by: self.subject, sharedBytes: sharedBytes)
@@ -205,7 +203,8 @@ import Wire
             file = try index.matches().verified?.item.file
             if let found = file, try self.namesOtherChunks(than: found, in: tree) { return nil }
         }
-        guard let file, file.head.size == size,
+        // A fingerprint vouches for the bytes, but not for the other hashes that come with them.
+        guard let file, file.head.size == size, file.hasTrustedHashes,
             content == nil || content == file.details.contentHash
         else { return nil }
         // The file may be a damaged one, which this upload is meant to replace.

@@ -44,13 +44,13 @@ public struct RunCore {
 
     /// - Parameter hasResults: Whether a job has ended for which `JobLane.needsFeed`.
     public mutating func begin(
-        _ requests: Requests, hasRemoteChanged: Bool, hasResults: Bool, at now: Instant
+        _ requests: UserRequests, hasRemoteChanged: Bool, hasResults: Bool, at now: Instant
     ) -> Start {
         self.began = now
         if requests.verifies { self.verificationsLeft = Self.maxVerifications }
         if exchange(&self.rescans, with: false) { return .withFeedAndFullScan }
         let pulls = self.lastRound == nil || hasRemoteChanged || hasResults
-        return pulls || requests != Requests() ? .withFeed : .withoutFeed
+        return pulls || requests != UserRequests() ? .withFeed : .withoutFeed
     }
 
     /// Returns when a round is due during a pass of the feed, or `nil` if none may run yet. The

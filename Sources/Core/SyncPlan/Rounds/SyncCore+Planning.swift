@@ -38,7 +38,7 @@ extension SyncCore {
     }
 
     /// Approves the `due` deletions that the scan has confirmed, or does as the user has decided.
-    mutating func approve(_ due: [EntryID], _ decision: Requests.Decision?) {
+    mutating func approve(_ due: [EntryID], _ decision: UserRequests.Decision?) {
         if self.trees.position.mayBeIncomplete, decision == nil {
             let missing = self.deletions(among: self.trees.openIDs)
             self.trees.position.mayBeIncomplete = !missing.isEmpty

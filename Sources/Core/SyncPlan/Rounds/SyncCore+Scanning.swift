@@ -11,7 +11,7 @@ extension SyncCore {
     /// Decides what to scan, and whether this round plans.
     mutating func scan(into effects: inout [SyncEffect]) {
         let requests = self.round.requests
-        let isRequested = requests != Requests()
+        let isRequested = requests != UserRequests()
         // Files that change during each download would otherwise keep their lane forever.
         self.trees.postpone(
             self.round.jobs.joined().compactMap {

@@ -56,7 +56,7 @@ public enum SyncEffect {
     case publishUnsent(Set<Content>, MoveReport, asOf: Instant)
     /// The answer is `movesReported`, and another round follows if it changes.
     case askAboutMoves(asOf: Instant)
-    /// Requests a round with a new pass of the feed, and with this time as its `feedAsOf`.
+    /// UserRequests a round with a new pass of the feed, and with this time as its `feedAsOf`.
     case readFeed(asOf: Instant)
     /// Durably replaces the trees with empty ones that record a revocation.
     case commitRevocation

@@ -40,7 +40,7 @@ public enum SyncInput {
 
     public typealias Ended = (intent: Intent, result: Result<Outcome, ItemError>)
 
-    public var requests: Requests = Requests()
+    public var requests: UserRequests = UserRequests()
     /// The lanes of the jobs that have ended. Their results may come in a later round.
     public var freedLanes: [JobLane] = []
     /// The results of each job. `feed` must include what they have changed on the server.
@@ -55,7 +55,7 @@ public enum SyncInput {
 }
 
 /// What the user has asked for.
-@Memberwise public struct Requests: Equatable, Sendable {
+@Memberwise public struct UserRequests: Equatable, Sendable {
     public enum Decision: Sendable { case confirm, restore }
 
     public var decision: Decision?

@@ -160,6 +160,7 @@ extension FileDocument {
     mutating func addFingerprint(of file: StoredFile) {
         if let compression = file.details.compression { self.add(.compression, .text(compression)) }
         if file.details.hashState == .damaged { return self.add(.damaged, .bool(true)) }
+        if file.mayBeForged { self.add(.unchecked, .bool(true)) }
         guard let status = file.fingerprintStatus else { return }
         self.add(.fingerprintStatus, .text(status.rawValue))
         if status != .mismatch, let hash = file.fingerprint {

@@ -85,7 +85,7 @@ enum UploadOperations {
     /// Returns the user's uploads that their session may resume.
     private static func uploads(
         of subject: Subject, in drive: BucketName, _ request: FilesRequest,
-        where isWanted: (FileUpload) -> Bool = { _ in true }
+        where isWanted: (FileUpload) -> Bool = { !$0.plan.isOpenEnded }
     ) async throws -> [FileUpload] {
         let deadline = request.deadline
         func unlessRefused<Value>(_ work: () async throws -> Value) async throws -> Value? {
@@ -96,7 +96,7 @@ enum UploadOperations {
         let known = try await unlessRefused {
             try await request.drive(drive).uploads()
                 // The senders of a file request upload in the name of its creator.
-                .filter { $0.plan.details.sender == nil && !$0.plan.isOpenEnded && isWanted($0) }
+                .filter { $0.plan.details.sender == nil && isWanted($0) }
         }
         guard drive != subject.user.drive || subject.scope != nil else { return known ?? [] }
         var uploads: [FileUpload] = []
@@ -134,8 +134,14 @@ enum UploadOperations {
     static func unfinishedUploads(
         of file: FileReference, _ request: FilesRequest
     ) async throws -> [FileUpload] {
-        let uploads = try await self.uploads(of: request.subject, in: file.drive, request) {
+        var uploads = try await self.uploads(of: request.subject, in: file.drive, request) {
             $0.item == file.path.start
+        }
+        // An open-ended upload names the file that it replaces, or else a folder.
+        if uploads.contains(where: \.plan.isOpenEnded),
+            try await request.drive(file.drive).find(file.path).item.isFolder
+        {
+            uploads = []
         }
         return uploads.sorted { $0.id < $1.id }
     }
@@ -146,12 +152,13 @@ enum UploadOperations {
         with found: LocatedUpload, in drive: BucketName, _ request: FilesRequest
     ) async throws {
         let (upload, name) = (found.upload, UploadName(bucket: drive, id: found.upload.id))
-        let numbers = try await self.reserveChunkList(of: upload, request)
+        let planned =
+            upload.plan.isOpenEnded ? nil : try await self.reserveChunkList(of: upload, request)
         let ids = try await request.fingerprints.chunkIDs(
             of: upload, name, deadline: request.deadline)
         guard let parts = try await request.uploads.parts(of: name, deadline: request.deadline)
         else {
-            // If it was just canceled, the file that it would have replaced must not stand in for it.
+            // If it was just canceled, the file that it would have replaced mustn't stand in.
             guard let item = try await self.upload(name, request).finished?.item else {
                 throw DriveRefusal.noSuchItem
             }
@@ -159,9 +166,10 @@ enum UploadOperations {
                 with: FileReference(drive, ItemPath(from: item)), request)
         }
         let stored = Dictionary(uniqueKeysWithValues: parts.kept.map { ($0.number, $0) })
-        let chunks = numbers.enumerated().map { index, number -> JSONValue in
+        let chunks = (planned ?? parts.kept.map(\.number)).map { number -> JSONValue in
+            let index = Int(number.rawValue) - 1
             let id: String? = (stored[number]?.sha256 ?? ids[index + 1]).map { Hex.encode($0) }
-            let status: JSONValue = upload.received.contains(number) ? "uploaded" : "not-uploaded"
+            let status: JSONValue = stored[number] != nil ? "uploaded" : "not-uploaded"
             let size: UInt64? = upload.plan.size(of: number) ?? stored[number]?.size
             return ["index": .integer(index), "id": id.json, "size": size.json, "status": status]
         }
@@ -179,7 +187,7 @@ enum UploadOperations {
 
     /// Returns the size of all chunks but the last, or null if they are uneven.
     static func chunkSize(of upload: FileUpload) -> JSONValue {
-        upload.plan.isUneven ? .null : upload.plan.chunkBytes.json
+        upload.plan.isUneven || upload.plan.isOpenEnded ? .null : upload.plan.chunkBytes.json
     }
 
     static func get(_ request: FilesRequest) async throws {

@@ -23,7 +23,8 @@ enum VersionOperations {
             contentHash: details.contentHash.map { Hex.encode($0) },
             uploadedBy: version.updatedBy.text, uploadedAt: ISOTime.text(head.modified),
             replacedAt: ISOTime.text(version.replaced), sentBy: details.sender,
-            damaged: details.hashState == .damaged ? true : nil)
+            damaged: details.hashState == .damaged ? true : nil,
+            unchecked: version.file.mayBeForged ? true : nil)
     }
 
     static func id(_ text: String) throws -> VersionID {

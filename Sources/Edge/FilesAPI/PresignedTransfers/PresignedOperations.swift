@@ -130,7 +130,7 @@ enum PresignedOperations {
                 + Hex.encode(first), field: "chunks")
     }
 
-    /// Returns the hashes of a file's chunks, or `nil` if its fingerprint made them all unnecessary.
+    /// Returns the hashes of a file's chunks, or `nil` if its fingerprint made them unnecessary.
     private static func storedHashes(
         of file: FileReference, _ request: FilesRequest
     ) async throws -> Set<[UInt8]>? {
@@ -286,7 +286,7 @@ enum PresignedOperations {
         guard request.matchedUpload != nil || !request.isByFingerprint else {
             throw Refusal.invalid(
                 "id",
-                "No upload has this fingerprint. Deleting the file needs its ID, \(file.start.fileID)"
+                "No upload has this fingerprint. To delete the file, use \(file.start.fileID)"
             )
         }
         var uploads = request.matchedUpload.map { [$0.upload] } ?? []

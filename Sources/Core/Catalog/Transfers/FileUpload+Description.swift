@@ -1,7 +1,7 @@
 import OrderedStorage
 import Primitives
 
-extension DriveTree {
+extension FileUpload {
     /// Makes an unfinished upload hold at least the bytes of its `ChunkIDs` and `deferredFolders`,
     /// whoever sends it. Otherwise 10,000 chunks of one byte would store 320 KB and hold 10 KB.
     ///
@@ -10,21 +10,21 @@ extension DriveTree {
     /// `heldBytes`, so a leader of any release refunds it.
     ///
     /// - Throws: `StoreError.aborted`, which rolls the command back, if the quota is exceeded.
-    func holdDescription(of upload: FileUpload) throws(StoreError) {
-        let hasIDs = upload.plan.namesChunks && !ChunkIDs.pages(of: upload).isEmpty
-        let bytes = upload.deferredFolders.reduce(hasIDs ? 32 * upload.plan.chunkCount : 0) {
+    func holdDescription(in tree: DriveTree) throws(StoreError) {
+        let hasIDs = self.plan.namesChunks && !ChunkIDs.pages(of: self).isEmpty
+        let bytes = self.deferredFolders.reduce(hasIDs ? 32 * self.plan.chunkCount : 0) {
             $0 + $1.description.utf8.count
         }
-        let (entry, key) = (self.entry, Tables.uploadProgress[self.name, upload.id])
+        let (entry, key) = (tree.entry, Tables.uploadProgress[tree.name, self.id])
         guard ItemQuota.weight(metadataBytes: bytes) > 1, var progress = try entry.view.get(key),
-            progress.heldBytes < bytes, let bucket = try entry.anyBucket(self.name)
+            progress.heldBytes < bytes, let bucket = try entry.anyBucket(tree.name)
         else { return }
         let growth = Int64(bytes) - Int64(progress.heldBytes)
-        let replaced = upload.isNewItem ? nil : upload.item
+        let replaced = self.isNewItem ? nil : self.item
         guard try entry.quotas.hasQuota(for: growth, in: bucket, replacing: replaced) else {
-            throw self.abort(.quotaExceeded)
+            throw tree.abort(.quotaExceeded)
         }
-        try entry.quotas.addUsage(growth, to: self.name)
+        try entry.quotas.addUsage(growth, to: tree.name)
         progress.heldBytes = UInt64(bytes)
         entry.put(key, progress)
     }
