@@ -350,8 +350,8 @@ let package = Package(
             dependencies: [
                 "APIDocuments", "APITesting", "Backup", "Catalog", "ClusterClient", "Cryptography",
                 "Delta", "Export", "FileClient", "Formats", "HTTPSyntax", "Health", "IORuntime",
-                "MetaNode", "Node", "ObjectAccess", "Primitives", "SimulatedRuntime", "Simulation",
-                "SyncAgent", "Telemetry",
+                "MetaNode", "Node", "ObjectAccess", "OrderedStorage", "Primitives",
+                "SimulatedRuntime", "Simulation", "SyncAgent", "Telemetry",
             ], path: "Sources/Testing/Workloads"),
         .executableTarget(
             name: "holdfast-bench",

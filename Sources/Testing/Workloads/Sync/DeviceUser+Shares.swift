@@ -57,6 +57,21 @@ extension DeviceUser {
         }
     }
 
+    /// Creates the folders that a `ShareViewer` reads, each with a subfolder.
+    func createSharedFolders() {
+        self.change { tree throws(FileError) in
+            for path in ShareViewer.folders.flatMap({ [Array($0.utf8), Array("\($0)/old".utf8)] }) {
+                try tree.createFolder(path)
+                try tree.sync([path])
+            }
+        }
+    }
+
+    /// Returns whether an entry is a shared folder, which ordinary actions leave where it is.
+    static func isFixed(_ entry: Entry) -> Bool {
+        Self.isShare(entry) || ShareViewer.folders.contains(Self.text(entry.path))
+    }
+
     static func isShare(_ entry: Entry) -> Bool {
         SyncItem.isShared(Self.text(entry.path)) && Self.split(entry.path).parent.isEmpty
     }

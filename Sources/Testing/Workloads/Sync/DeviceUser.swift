@@ -65,6 +65,9 @@ final class DeviceUser {
                 let content = self.model.nextHeader + pattern.utf8
                 return try self.write(content, to: Self.ignoreFile, in: tree)
             }
+            if self.scenario.hasViewer, self.random.chance(0.3) {
+                return try self.reorganize(in: tree)
+            }
             try self.perform(
                 self.random.pick(self.scenario.actions) ?? .create, isRacing: isRacing, in: tree)
         }
@@ -143,7 +146,14 @@ final class DeviceUser {
         } catch { self.model.fail("\(self.machine.name) can't list its folder: \(error)") }
         for (_, edit) in self.unsynced where !survivors.contains(edit) { self.model.release(edit) }
         self.unsynced = []
-        if self.isOnlyWriter { self.expected = self.items() }
+        self.reviewOwnFolder()
+    }
+
+    /// Records what the only writer has on their disk.
+    private func reviewOwnFolder() {
+        guard self.isOnlyWriter else { return }
+        self.expected = self.items()
+        self.model.show(self.expected ?? [])
     }
 
     /// Runs an action, which may fail as a user's do: the name is taken, or the folder is gone.
@@ -162,7 +172,7 @@ final class DeviceUser {
         self.machine.disk.capacityBytes = .max
         do throws(FileError) { try body(try self.machine.openFolder(self.folder)) } catch {}
         self.machine.disk.capacityBytes = capacity
-        if self.isOnlyWriter { self.expected = self.items() }
+        self.reviewOwnFolder()
     }
 }
 
@@ -174,7 +184,7 @@ extension DeviceUser {
     {
         var entries = try self.entries(in: tree).filter { $0.path != Self.ignoreFile }
         let folders = entries.filter { $0.status.kind == .directory }.map { $0.path + [Self.slash] }
-        entries.removeAll(where: Self.isShare)
+        entries.removeAll(where: Self.isFixed)
         let name = self.random.pick(self.scenario.names) ?? ""
         let place = (self.random.pick(folders + [[]]) ?? []) + name.utf8
         let file = self.random.pick(entries.filter { $0.status.kind == .file })
@@ -224,6 +234,41 @@ extension DeviceUser {
             let content = header + self.random.bytes(max(0, size - header.count))
             try self.write(self.random.chance(0.05) ? [] : content, to: place, in: tree)
         }
+    }
+
+    /// Moves an item into another folder, which may be new. Just before or after that, the user
+    /// deletes, edits or takes out a file that moves, too quickly for an agent to see the order.
+    private func reorganize(in tree: SimulatedFolderTree) throws(FileError) {
+        let entries = try self.entries(in: tree)
+        let folders = entries.filter { $0.status.kind == .directory }.map { $0.path + [Self.slash] }
+        guard let file = self.random.pick(entries.filter { $0.status.kind == .file }),
+            let item = self.random.pick(
+                entries.filter {
+                    !Self.isFixed($0)
+                        && (file.path + [Self.slash]).starts(with: $0.path + [Self.slash])
+                })
+        else { return }
+        var target = (self.random.pick(folders + [[]]) ?? []) + self.uniqueName()
+        if self.random.chance(0.4) {
+            try tree.createFolder(target)
+            target += [Self.slash] + self.uniqueName()
+        }
+        var path = file.path
+        let movesFirst = self.random.chance(0.4)
+        if movesFirst {
+            try self.move(item.path, to: target, in: tree)
+            path = target + file.path.dropFirst(item.path.count)
+            self.reviewOwnFolder()
+        }
+        switch self.random.below(3) {
+        case 0: try self.delete((path, file.status), in: tree)
+        case 1: try self.write(self.revision(of: (path, file.status), in: tree), to: path, in: tree)
+        default:
+            let place = (self.random.pick(folders + [[]]) ?? []) + self.uniqueName()
+            try self.move(path, to: place, in: tree)
+        }
+        self.reviewOwnFolder()
+        if !movesFirst { try self.move(item.path, to: target, in: tree) }
     }
 
     /// Returns a new edit that keeps most of a file, at the same offsets or shifted.

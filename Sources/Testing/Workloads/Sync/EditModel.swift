@@ -37,6 +37,8 @@ final class EditModel {
     private var editsByHash = [HashedContent.hash(of: []): 0]
     /// Whether users have put each edit in the share, outside it, or both.
     private var places: [Int: Set<Bool>] = [0: [false, true]]
+    /// The edits that users have had below each folder at the top.
+    private var shown: [String: Set<Int>] = [:]
     private(set) var violations: [String] = []
 
     var editCount: Int { self.origins.count - 1 }
@@ -81,6 +83,18 @@ final class EditModel {
                 self.fail("\(item) has leaked from another drive")
             }
         }
+    }
+
+    /// Records below which folder at the top a user's disk has each edit now.
+    func show(_ items: [SyncItem]) {
+        for item in items {
+            guard let edit = item.edit else { continue }
+            self.shown[String(item.path.prefix { $0 != "/" }), default: []].insert(edit)
+        }
+    }
+
+    func wasShown(_ edit: Int, in folder: String) -> Bool {
+        self.shown[folder]?.contains(edit) == true
     }
 
     func fail(_ violation: String) {

@@ -70,6 +70,7 @@ final class SimulatedDevice: @unchecked Sendable {
             try root.createFolder(Self.name(Self.folder))
             try root.createFolder(Self.name(Self.stateFolder))
         }
+        if scenario.hasViewer, self.writes { self.user.createSharedFolders() }
         for _ in 0..<(self.writes ? self.random.below(6) : 0) { self.user.act() }
         self.user.finish()
     }

@@ -12,6 +12,8 @@ struct SyncScenario {
     /// Whether only the first device's user writes. Its agent must then never change the folder,
     /// which rules out false conflicts and deleted files that return.
     let hasOneWriter: Bool
+    /// Whether the only writer reorganizes files across shares, which a `ShareViewer` watches.
+    let hasViewer: Bool
     /// Whether a program also changes the drive through the API.
     let hasDriveWriter: Bool
     /// Whether the devices sync a folder that is shared between two users, or else a whole drive.
@@ -42,11 +44,14 @@ struct SyncScenario {
     let faults: FaultPlan
 
     init(span: Duration, _ random: inout SeededGenerator) {
+        // A separate generator leaves the other seeds' scenarios as they were.
+        var copy = random
+        self.hasViewer = StableHash.mix(copy.next()).isMultiple(of: 4)
         self.nodeCount = random.chance(0.8) ? 1 : 3
         self.devices = (0..<2 + random.below(2)).map { _ in Self.fileSystem(&random) }
-        self.hasOneWriter = random.chance(0.25)
+        self.hasOneWriter = random.chance(0.25) || self.hasViewer
         self.hasDriveWriter = !self.hasOneWriter && random.chance(0.5)
-        self.isShared = random.chance(0.4)
+        self.isShared = random.chance(0.4) && !self.hasViewer
         self.hasShareInside = !self.isShared && !self.hasOneWriter && random.chance(0.5)
         self.changesRules = !self.hasOneWriter && random.chance(0.2)
         self.unmounts = random.chance(0.2)

@@ -1,5 +1,6 @@
 import APIDocuments
 import APITesting
+import Catalog
 import FileClient
 import IORuntime
 import Primitives
@@ -19,6 +20,7 @@ import Telemetry
 /// 6. The local trashes have only synced content, and know where it came from.
 /// 7. A device that only receives never creates a conflict copy, however often it crashes.
 /// 8. With a share inside the folder, no edit gets into a drive in which no user has put it.
+/// 9. A share never has, even for one commit, an edit that its only writer hasn't put there.
 ///
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
@@ -86,6 +88,24 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
             try await self.simulator.loop.sleep(for: .milliseconds(100))
         }
         self.writer = DriveWriter(drive, in: self.simulator, self.scenario, self.model)
+        if self.scenario.hasViewer, let drives = client.drives { try await self.addViewer(drives) }
+    }
+
+    /// Shares the folders that the first device has uploaded with a `ShareViewer`.
+    private func addViewer(_ drives: DriveClient) async throws {
+        _ = try await self.signUp(Self.guest)
+        var shares: [(name: String, number: ItemNumber)] = []
+        for (remote, item) in try await self.writer?.list() ?? []
+        where ShareViewer.folders.contains(item.path) {
+            let folder = try await drives.existing("\(Self.owner)/\(item.path)")
+            try await drives.share(folder, with: Self.guest, as: .viewer)
+            shares.append((item.path, ItemNumber(rawValue: remote.number)))
+        }
+        guard shares.count == ShareViewer.folders.count, let viewer = UserName(Self.guest),
+            let drive = BucketName(Self.owner)
+        else { throw APIClient.StepError(step: "sharing \(ShareViewer.folders)") }
+        self.simulator.observers.append(
+            ShareViewer(viewer, of: shares, in: drive, self.model, self.simulator))
     }
 
     /// Has the guest share a folder with the owner.
