@@ -258,7 +258,8 @@ let package = Package(
             name: "FileClient",
             dependencies: [
                 "APIDocuments", "Compression", "Cryptography", "Delta", "Formats", "HTTPSyntax",
-                "HTTPTransport", "Health", "IORuntime", "Primitives", "Signing", "Telemetry",
+                "HTTPTransport", "Health", "IORuntime", "Primitives", "Signing", "SyncPlan",
+                "Telemetry",
             ], path: "Sources/Client/FileClient"),
         .target(
             name: "SyncAgent",

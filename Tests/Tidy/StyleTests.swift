@@ -41,9 +41,7 @@ let bans: [Ban] = [
     Ban(
         pattern: #"\.(split\(separator: |(first|last)Index\(of: |contains\()"[/.]""#
             + #"|\.hasPrefix\("([^"]*/"|\.)|\.hasSuffix\("[/.]|(\$0|first|last) [!=]= "/""#,
-        reason: "a slash or dot can be part of a longer Character: use String+Bytes.swift",
-        // It compares Unicode scalars.
-        allowedIn: ["Sources/Client/FileClient/Transfers/PathPattern.swift"]),
+        reason: "a slash or dot can be part of a longer Character: use String+Bytes.swift"),
     Ban(
         pattern: #"(^\s*|return )\([\w.]+, [^=]*\bawait "#,
         reason: "with -O, Swift 6.3 can lose the tuple elements before an await: await first"),

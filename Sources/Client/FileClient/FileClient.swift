@@ -97,7 +97,7 @@ package final class FileClient: Sendable {
         at path: RemotePath, _ transfer: Transfer, folderError: FileClientError? = nil,
         _ work: @escaping @Sendable (RemoteObject) async throws(FileClientError) -> Void
     ) async throws(FileClientError) {
-        try await self.forEachPage(at: path, transfer, folderError: folderError) { objects in
+        try await self.forEachPage(at: path, transfer, folderError: folderError) { objects, _ in
             await self.inParallel(objects, until: transfer.stop) { object in
                 await transfer.attempt(sizeBytes: object.sizeBytes) {
                     () async throws(FileClientError) in
@@ -108,25 +108,32 @@ package final class FileClient: Sendable {
     }
 
     /// Finds the object `path.key` and every object in the folder of that name. Counts those that
-    /// the transfer's filter selects, and passes them to `work` page by page.
+    /// the transfer's filter selects, and passes them to `work` page by page, along with
+    /// `ListingPage.folders`.
     ///
     /// - Parameter folderError: An error to throw if the folder has any objects.
     /// - Throws: An error that would affect all objects, or `.noSuchObject` if nothing matches and
     ///   `path` is not a bucket.
     func forEachPage(
         at path: RemotePath, _ transfer: Transfer, folderError: FileClientError? = nil,
-        _ work: ([RemoteObject]) async -> Void
+        _ work: ([RemoteObject], _ folders: [RemoteObject]) async -> Void
     ) async throws(FileClientError) {
         let (store, progress) = (self.store(of: path), transfer.progress)
         var foundAny = false
-        func take(_ objects: [RemoteObject], isLast: Bool) async throws(FileClientError) {
+        func take(
+            _ objects: [RemoteObject], folders: [RemoteObject] = [], isLast: Bool
+        ) async throws(FileClientError) {
             foundAny = foundAny || !objects.isEmpty
-            let wanted = objects.filter {
-                transfer.options.filter.wants(CopyPlan.filteredName(of: $0.key, below: path))
+            let wanted = objects.filter { object in
+                let name = CopyPlan.filteredName(of: object.key, below: path)
+                guard transfer.options.filter.wants(name) else { return false }
+                let isIgnored = transfer.options.filter.ignores(name)
+                if isIgnored { progress.ignored() }
+                return !isIgnored
             }
             progress.found(files: wanted.count, bytes: wanted.reduce(0) { $0 &+ $1.sizeBytes })
             if isLast { progress.foundAll() }
-            await work(wanted)
+            await work(wanted, folders)
             if let failure = transfer.stop.error { throw failure }
         }
         if !path.isBucket, !path.isFolder, let object = try await store.object(at: path) {
@@ -135,7 +142,7 @@ package final class FileClient: Sendable {
         try await store.list(path.with(key: path.folderPrefix), isDeep: true) {
             (page) async throws(FileClientError) in
             if !page.objects.isEmpty, let folderError { throw folderError }
-            try await take(page.objects, isLast: page.next == nil)
+            try await take(page.objects, folders: page.folders, isLast: page.next == nil)
             return true
         }
         // An empty bucket is fine, but a misspelled key is an error.

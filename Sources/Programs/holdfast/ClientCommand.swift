@@ -31,11 +31,11 @@ enum ClientCommand {
     static func filter(_ options: ParsedOptions) throws -> PathFilter {
         var rules: [PathFilter.Rule] = []
         for (name, value) in options.repeated {
-            do throws(PathPattern.Failure) {
-                rules.append(
-                    PathFilter.Rule(try PathPattern(value), includes: name == "include"))
+            do throws(PathFilter.PatternError) {
+                rules.append(try PathFilter.Rule(value, includes: name == "include"))
             } catch {
-                throw CommandError.usage("--\(name): \(error) (see holdfast help patterns)")
+                throw CommandError.usage(
+                    "--\(name) '\(value)': \(error.rawValue) (see holdfast help patterns)")
             }
         }
         return PathFilter(rules)

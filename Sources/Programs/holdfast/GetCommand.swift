@@ -15,6 +15,8 @@ enum GetCommand {
             In a bucket, DST is always a directory, and BUCKET/PREFIX/a/b becomes DST/a/b.
 
             Each file is verified and then renamed into place, replacing an existing one.
+            As with sync, a drive's symbolic links stay links and are never followed, and
+            its temporary files are ignored; see holdfast help patterns.
 
               --include PATTERN  download only matching objects; see holdfast help patterns
               --exclude PATTERN  skip matching objects

@@ -102,18 +102,26 @@ struct HelpTopic: Sendable {
             first matching pattern wins. A file that matches no pattern is included, unless
             there is an --include.
 
-              *            any characters except /        **    any characters
-              ?  [a-z]     one character except /         [!a]  one character except a
-              {jpg,png}    any of the alternatives        \\*    a literal asterisk
+            Patterns are those of gitignore, as in .holdfastignore, but without a leading !.
 
-            A pattern can start matching after any / in a path. A leading / anchors it to
-            the folder on the command line, and a trailing / matches only folders. **/
-            matches zero or more folders. A pattern that matches a folder also matches
-            everything in it.
+              *            any characters except /        **/   zero or more folders
+              ?  [a-z]     one byte except /              [!a]  one byte except a
+              \\*           a literal asterisk             /**   everything in a folder
+
+            A pattern with a / at the start or in the middle is relative to the folder on
+            the command line. Any other matches a name at any depth. A trailing / matches
+            only folders. A pattern that matches a folder also matches everything in it.
 
               --exclude .git --exclude '*.o'             skip .git and object files
               --include '*.jpg' --include '*.png'        only images
               --exclude /build --include '*.swift'       Swift files, except in build
+              --exclude '**/.git/config'                 skip it in every repository
+
+            In a drive's folders, put and get ignore the temporary and system files that
+            sync ignores, such as .DS_Store. put also obeys the .holdfastignore at the top
+            of SRC. To transfer such a file, name it as SRC, or --include both it and any
+            ignored folder above it. --include '*' transfers them all. Sync's own files,
+            such as .holdfast, are always ignored, even in a bucket.
 
             """)
 

@@ -63,6 +63,7 @@ final class ProgressDisplay: Sendable {
         case .skipped(let path, let kind):
             let what = kind == .symbolicLink ? "a symbolic link" : "not a regular file"
             if !self.isQuiet { self.say("skipped \(path): \(what)") }
+        case .notPrivate(let path): self.say("warning: couldn't make \(path) owner-only")
         }
     }
 
@@ -78,7 +79,7 @@ final class ProgressDisplay: Sendable {
         // If nothing was transferred or skipped, the error message is enough.
         let total = counts.filesDone + counts.filesUnchanged + counts.filesSkipped
         let isEmpty = counts.files == 0 || (total == 0 && counts.filesFailed <= 1)
-        self.say(self.isQuiet || isEmpty ? nil : summary)
+        self.say(self.isQuiet || (isEmpty && counts.itemsIgnored == 0) ? nil : summary)
         if showsResumeHint, !self.isQuiet, let hint = self.resumeHint { self.say(hint) }
     }
 

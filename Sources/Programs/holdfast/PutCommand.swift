@@ -11,13 +11,15 @@ enum PutCommand {
 
             Upload files and folders to DST, by default your drive. As with cp -r, they go
             into DST if it is a folder; otherwise DST is the name of the copy. SRC/. means a
-            folder's contents. Missing folders are created, and symbolic links and special
-            files are skipped. See also holdfast help paths, and holdfast help resume.
+            folder's contents. Missing folders are created. As with sync, symbolic links in
+            a folder stay links, and temporary files and those in its .holdfastignore are
+            ignored. See also holdfast help paths, patterns and resume.
             Long input for a team's or shared drive is buffered in ~/.local/state/holdfast.
 
             In a bucket, DST is BUCKET[/PREFIX], and an access key creates the bucket if
             necessary. A folder's files go to PREFIX/…, without the folder's own name. A
             file goes to PREFIX/NAME, or to PREFIX if it is alone and PREFIX has no final /.
+            Symbolic links are skipped, and only sync's own files are ignored.
 
               --include PATTERN  upload only matching files; see holdfast help patterns
               --exclude PATTERN  skip matching files
@@ -52,7 +54,7 @@ enum PutCommand {
                 "uploaded", progress, isQuiet: options.flag("quiet"), environment)
             try await ClientCommand.runTransfer(client, environment, display) {
                 if let drives = client.drives, destination.home != .bucket {
-                    wanted.keepsFolders = wanted.filter.choosesAll
+                    wanted.keepsFolders = true
                     wanted.keepsFolderNames = try await Self.goInto(
                         destination, sources, drives, display, environment)
                     if wanted.keepsFolderNames {

@@ -286,8 +286,8 @@ import Testing
 
     @Test func `only files that the filter selects are transferred`() throws {
         let filter = PathFilter([
-            PathFilter.Rule(try PathPattern("skipped"), includes: false),
-            PathFilter.Rule(try PathPattern("*.txt"), includes: true),
+            try PathFilter.Rule("skipped", includes: false),
+            try PathFilter.Rule("*.txt", includes: true),
         ])
         var wanted = TransferOptions()
         wanted.filter = filter

@@ -29,7 +29,7 @@ def checkout(tmp_path):
     shutil.copytree(ROOT / "cluster", mirror / "cluster", ignore=shutil.ignore_patterns("run", "restored"))
     for source in ROOT.iterdir():
         if source.is_file():
-            shutil.copy(source, mirror)  # `holdfast put` skips symbolic links.
+            shutil.copy(source, mirror)  # `holdfast put` follows no symbolic links.
         elif source.name == "Sources":
             shutil.copytree(source, mirror / source.name)
         elif source.name not in ("cluster", ".build", ".git"):

@@ -33,6 +33,8 @@ import Primitives
 /// One page of a bucket's keys (S3's ListObjectsV2).
 package struct ListingPage: Equatable, Sendable {
     package var objects: [RemoteObject] = []
+    /// In a deep listing of a drive, the folders that aren't empty. None follows its contents.
+    var folders: [RemoteObject] = []
     /// The common prefixes of keys up to the delimiter.
     package var commonPrefixes: [String] = []
     /// The continuation token, or `nil` on the last page.

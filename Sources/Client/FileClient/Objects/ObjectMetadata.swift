@@ -1,3 +1,4 @@
+import APIDocuments
 import Formats
 import HTTPSyntax
 import Primitives
@@ -15,6 +16,8 @@ package struct ObjectMetadata: Sendable {
     /// upload time.
     let modified: Timestamp?
     var stamp: SizeAndTime?
+    /// The item in a drive, or `nil` in a bucket.
+    var file: FileDocument?
     /// See `FileDocument.isDamaged`.
     var isDamaged = false
     /// Only drives record these.

@@ -10,6 +10,8 @@ extension FileClientError: CustomStringConvertible {
                 + (last.advice.map { "; \($0)" } ?? "")
         case .refused(let refusal, let subject): "\(subject): \(refusal)"
         case .file(let error): error.sentence
+        case .notUploadable(let path, .symbolicLink):
+            "\(path): cannot upload a symbolic link by itself; name its target or its folder"
         case .notUploadable(let path, let kind):
             "\(path): cannot upload \(kind.noun); only files and folders are supported"
         case .noSuchFile(let path): "\(path): no such file or folder"
@@ -185,6 +187,8 @@ extension DownloadName.Refusal {
         case .emptySegment: "has an empty path component"
         case .dotSegment: "contains '.' or '..' and could escape the target directory"
         case .nulByte: "contains a NUL byte"
+        case .reservedName: "has a name that sync reserves; give it another name as DST"
+        case .linkAsDestination: "names a symbolic link; give an existing directory as DST"
         case .segmentTooLong(let sizeBytes):
             "has a component of \(sizeBytes) bytes; the limit is \(DownloadName.segmentLimitBytes)"
         }

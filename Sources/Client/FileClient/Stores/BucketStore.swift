@@ -101,7 +101,9 @@ struct BucketStore: RemoteStore {
         }
         let environment = self.client.environment
         let modified = options.keepsTimes ? metadata.modified : nil
-        if options.skipsUnchanged, try await self.isSame(file.path, as: metadata, options) {
+        if options.skipsUnchanged, file.hasLocalFile,
+            try await self.isSame(file.path, as: metadata, options)
+        {
             try await environment.setModified(file.path, to: modified)
             return progress.foundUnchanged(bytes: metadata.sizeBytes)
         }

@@ -38,6 +38,68 @@ extension DriveStore {
         try await self.downloadBlocks(of: file, transfer)
     }
 
+    // MARK: - Symbolic links
+
+    /// Downloads symbolic links, and counts each. No file may be downloading meanwhile; see
+    /// `FolderDownload`.
+    func downloadLinks(_ links: [WantedFile], _ transfer: Transfer) async {
+        let tooLong = await self.inBatches(
+            links, maxBytes: self.maxFetchedBytes, .download, transfer, size: \.object.sizeBytes
+        ) { (batch) async throws(FileClientError) in
+            for (link, target) in zip(batch, try await self.fetch(batch)) {
+                await transfer.attempt(sizeBytes: link.object.sizeBytes) {
+                    () async throws(FileClientError) in
+                    guard let target, let check = link.object.check,
+                        check.updated(with: target).mismatch == nil
+                    else { throw .changedWhileRead(link.remote) }
+                    try await self.write(link, to: target, transfer)
+                }
+            }
+            return []
+        }
+        for link in tooLong {
+            let error = FileClientError.malformedResponse(subject: link.remote.description)
+            transfer.failed(error, sizeBytes: link.object.sizeBytes)
+        }
+    }
+
+    /// Creates a link under a temporary name, and renames it over anything but a folder.
+    private func write(
+        _ link: WantedFile, to target: [UInt8], _ transfer: Transfer
+    ) async throws(FileClientError) {
+        let (environment, options) = (self.client.environment, transfer.options)
+        let (files, folder) = (environment.files, PartialDownload.parent(of: link.path))
+        try await PartialDownload.createFolders(
+            PartialDownload.folders(of: link.name), in: link.directory, environment)
+        let draft = PartialFiles.name(digits: Hex.encode(environment.randomBytes(8)))
+        let kind = try await environment.onDisk { () throws(FileError) in try files.kind(link.path)
+        }
+        if kind == .directory { throw .blockedByEntry(path: link.path, .directory) }
+        let isWritten = try await environment.onDisk { () throws(FileError) -> Bool in
+            let tree = try environment.openFolder(folder + "/")
+            defer { tree.close() }
+            let name = Array(UploadPlan.lastComponent(of: link.name).utf8)
+            if options.skipsUnchanged, kind == .symbolicLink, try tree.readLink(name) == target {
+                return false
+            }
+            try tree.createLink(Array(draft.utf8), to: target)
+            do throws(FileError) { try files.rename("\(folder)/\(draft)", to: link.path) } catch {
+                try tree.remove(Array(draft.utf8))
+                throw error
+            }
+            if options.keepsTimes, let time = link.object.file?.modified {
+                try tree.setModified(name, nanoseconds: time.milliseconds * 1_000_000)
+            }
+            if options.syncs { try files.syncDirectory(folder + "/") }
+            return true
+        }
+        guard isWritten else {
+            return transfer.progress.foundUnchanged(bytes: link.object.sizeBytes)
+        }
+        transfer.progress.moved(target.count)
+        transfer.progress.finished()
+    }
+
     // MARK: - Unchanged files
 
     /// Leaves out the files that are unchanged. `download` compares the content of large ones.
@@ -66,9 +128,9 @@ extension DriveStore {
         return await self.client.environment.blocking(.disk) {
             files.filter { file in
                 do throws(FileError) {
-                    guard try file.object.stamp?.matches(local.status(file.path)) == true else {
-                        return true
-                    }
+                    guard file.hasLocalFile,
+                        try file.object.stamp?.matches(local.status(file.path)) == true
+                    else { return true }
                 } catch {
                     // The download itself reports the problem with the file.
                     return true
@@ -83,7 +145,7 @@ extension DriveStore {
     private func skipIfUnchanged(
         _ file: WantedFile, _ transfer: Transfer
     ) async throws(FileClientError) -> Bool {
-        guard transfer.options.skipsUnchanged else { return false }
+        guard transfer.options.skipsUnchanged, file.hasLocalFile else { return false }
         if await self.withOtherStamps(among: [file], transfer).isEmpty { return true }
         let (environment, size) = (self.client.environment, file.object.sizeBytes)
         var check = file.object.check

@@ -39,6 +39,8 @@ struct DriveStore: RemoteStore {
                     page.commonPrefixes.append(key)
                 } else if !file.isFolder || file.isEmptyFolder {
                     page.objects.append(RemoteObject(file, key: key))
+                } else {
+                    page.folders.append(RemoteObject(file, key: key))
                 }
             }
             cursor = try await take(page) ? next : nil
@@ -58,6 +60,7 @@ struct DriveStore: RemoteStore {
         else { return metadata }
         // The headers don't say when the file was stored.
         metadata.stamp = object.stamp
+        metadata.file = object.file
         // A file that was uploaded in chunks has no overall SHA-256, but has a content hash.
         // That is also the hash that a damaged file doesn't have.
         metadata.isDamaged = object.file?.isDamaged == true
@@ -73,6 +76,23 @@ struct DriveStore: RemoteStore {
 
     func createFolder(_ path: RemotePath) async throws(FileClientError) {
         try await self.drives.createFolder(path.description)
+    }
+
+    /// Creates a folder unless it exists, and makes it owner-only.
+    func createPrivateFolder(_ path: RemotePath) async throws(FileClientError) {
+        var folder = try await self.drives.file(at: path.withoutTrailingSlash)
+        if folder == nil {
+            try await self.createFolder(path)
+            folder = try await self.drives.file(at: path.withoutTrailingSlash)
+        }
+        // If a file has the name, the uploads into the folder report that.
+        guard let folder, folder.isFolder, !folder.isOwnerOnly else { return }
+        var request = BatchRequest()
+        request.add(.init(action: "set-attributes", id: folder.id, ownerOnly: true))
+        let results = try await request.send(about: path.description, through: self.client.edges)
+        if case .failure(let refusal) = results[0] {
+            throw .refused(refusal, subject: path.description)
+        }
     }
 
     func copy(

@@ -42,11 +42,33 @@ struct BatchUpload: Sendable {
         return left
     }
 
+    /// Sends one symbolic link, which no other request can store.
+    func send(link: PlannedUpload) async throws(FileClientError) {
+        let subject = self.drive.with(key: link.key).description
+        var request = BatchRequest()
+        _ = self.add(link, to: &request)
+        switch try await request.send(about: subject, through: self.client.edges)[0] {
+        case .failure(let refusal): throw .refused(refusal, subject: subject)
+        case .success(let file):
+            guard let file, link.isSame(as: file) == true else {
+                throw .malformedResponse(subject: subject)
+            }
+        }
+    }
+
     /// Reads a file into the request, which blocks.
     ///
     /// - Returns: The file's content hash, or `nil` if it is unreadable or its size has changed.
     private func add(_ upload: PlannedUpload, to request: inout BatchRequest) -> String? {
         let files = self.client.environment.files
+        let path = self.drive.with(key: upload.key).description
+        if let target = upload.linkTarget {
+            let time = UploadAttributes(modified: self.keepsTimes ? upload.modified : nil)
+            request.add(
+                .init(action: "put", path: path, modifiedAt: time.modifiedAt, symlink: true),
+                content: target)
+            return Hex.encode(BlockHashes(bytes: target).contentHash)
+        }
         do throws(FileError) {
             guard let status = try files.status(upload.path), !status.isDirectory else {
                 return nil
@@ -57,7 +79,7 @@ struct BatchUpload: Sendable {
             }
             let attributes = UploadAttributes(status, keepsTime: self.keepsTimes)
             let change = Requests.Change(
-                action: "put", path: self.drive.with(key: upload.key).description,
+                action: "put", path: path,
                 modifiedAt: attributes.modifiedAt, executable: attributes.flags.isExecutable,
                 ownerOnly: attributes.flags.isOwnerOnly)
             request.add(change, content: content)

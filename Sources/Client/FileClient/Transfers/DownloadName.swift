@@ -14,6 +14,10 @@ package enum DownloadName {
         case nulByte
         /// A component longer than a file name can be (255 bytes on Linux).
         case segmentTooLong(sizeBytes: Int)
+        /// A name that sync uses for itself, such as `.holdfast`.
+        case reservedName
+        /// A symbolic link that would take the name of the destination, instead of going into it.
+        case linkAsDestination
     }
 
     package enum Place: Equatable, Sendable {

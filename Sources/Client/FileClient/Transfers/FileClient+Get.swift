@@ -1,6 +1,7 @@
 import APIDocuments
 import IORuntime
 import Primitives
+import SyncPlan
 
 extension FileClient {
     /// Downloads the object `path.key`, and every object in the folder of that name, into
@@ -13,45 +14,12 @@ extension FileClient {
         _ path: RemotePath, into directory: String, options: TransferOptions = TransferOptions(),
         progress: TransferProgress, report: @escaping @Sendable (TransferEvent) -> Void
     ) async throws(FileClientError) {
-        let store = self.store(of: path)
-        let transfer = Transfer(options: options, progress: progress, report: report)
-        try await self.forEachPage(at: path, transfer) { objects in
-            var files: [WantedFile] = []
-            for object in objects where transfer.stop.error == nil {
-                await transfer.attempt(sizeBytes: object.sizeBytes) {
-                    () async throws(FileClientError) in
-                    switch try Self.place(of: object, askedFor: path) {
-                    case .file(let name):
-                        let remote = path.with(key: object.key)
-                        files.append(
-                            WantedFile(
-                                object: object, remote: remote, name: name, directory: directory))
-                    case .folder(let name):
-                        try await PartialDownload.createFolders(
-                            PartialDownload.folders(of: name + "/"), in: directory, self.environment
-                        )
-                        progress.excluded(bytes: object.sizeBytes)
-                        progress.update { $0.foldersDone += 1 }
-                    }
-                }
-            }
-            let rest = await store.downloadInBatches(files, transfer)
-            await self.inParallel(rest, until: transfer.stop) { file in
-                await transfer.attempt(sizeBytes: file.object.sizeBytes) {
-                    () async throws(FileClientError) in
-                    try await store.download(file, transfer)
-                }
-            }
-        }
-    }
-
-    private static func place(
-        of object: RemoteObject, askedFor path: RemotePath
-    ) throws(FileClientError) -> DownloadName.Place {
-        do throws(DownloadName.Refusal) {
-            return try DownloadName.place(of: object.key, askedFor: path)
-        } catch {
-            throw .invalidDownloadPath(subject: path.with(key: object.key).description, error)
+        var transfer = Transfer(options: options, progress: progress, report: report)
+        transfer.options.filter = options.filter.ignoring(for: path)
+        var download = FolderDownload(
+            client: self, source: path, directory: directory, transfer: transfer)
+        try await self.forEachPage(at: path, transfer) { objects, folders in
+            await download.take(objects, folders: folders)
         }
     }
 
@@ -65,16 +33,26 @@ extension FileClient {
         let file = item.file
         var (directory, name) = (target.path, "")
         if try target.contains(item.name, isFolder: file.isFolder, resumes: true) {
+            guard !PathFilter.ownNames.ignores(file.name, isFolder: file.isFolder) else {
+                throw .invalidDownloadPath(subject: file.path, .reservedName)
+            }
             do throws(DownloadName.Refusal) {
                 name = try DownloadName.check(file.name[...].utf8)
             } catch { throw .invalidDownloadPath(subject: file.path, error) }
+        } else if file.isLink {
+            // The next run of the same command would follow the link, since the user has typed it.
+            throw .invalidDownloadPath(subject: file.path, .linkAsDestination)
         } else if !file.isFolder {
             name = UploadPlan.lastComponent(of: directory)
             directory = directory.lastByteIndex(of: "/").map { String(directory[...$0]) } ?? "."
         }
+        let transfer = Transfer(options: options, progress: progress, report: report)
+        let download = FolderDownload(
+            client: self, source: item.path, directory: directory, transfer: transfer)
         guard !file.isFolder else {
             let folders = name.isEmpty ? [] : [name]
-            try await PartialDownload.createFolders(folders, in: directory, self.environment)
+            // `photos/.` stands for the contents, so the destination keeps its own mode.
+            try await download.createFolder(name, isOwnerOnly: file.isOwnerOnly && item.name != nil)
             return try await self.get(
                 item.path, into: ([directory] + folders).joined(separator: "/"), options: options,
                 progress: progress, report: report)
@@ -84,15 +62,21 @@ extension FileClient {
         let (files, path) = (self.environment.files, "\(directory)/\(name)")
         let kind = try await self.environment.onDisk { () throws(FileError) in try files.kind(path)
         }
-        if let kind, kind != .file { throw .blockedByEntry(path: path, kind) }
+        if let kind, kind != .file, !(kind == .symbolicLink && file.isLink) {
+            throw .blockedByEntry(path: path, kind)
+        }
         progress.found(files: 1, bytes: file.sizeBytes)
         progress.foundAll()
         let wanted = WantedFile(
             object: RemoteObject(file, key: item.path.key), remote: item.path, name: name,
             directory: directory)
+        guard !file.isLink else {
+            await DriveStore(client: self).downloadLinks([wanted], transfer)
+            if let failure = transfer.stop.error { throw failure }
+            return
+        }
         do throws(FileClientError) {
-            try await self.store(of: item.path).download(
-                wanted, Transfer(options: options, progress: progress, report: report))
+            try await self.store(of: item.path).download(download.examine([wanted])[0], transfer)
         } catch {
             progress.failed(bytes: file.sizeBytes)
             throw error

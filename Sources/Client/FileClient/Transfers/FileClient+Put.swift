@@ -23,6 +23,20 @@ extension FileClient {
         let store = self.store(of: destination)
         let transfer = Transfer(options: options, progress: progress, report: report)
         try await store.prepare(destination)
+        // This comes first, or a device that syncs could download files into a folder that other
+        // users of that device can still read.
+        await self.inParallel(plan.privateFolders, until: transfer.stop) { key in
+            let folder = destination.with(key: key)
+            do throws(FileClientError) {
+                try await DriveStore(client: self).createPrivateFolder(folder)
+            } catch {
+                guard case .refused = error, !error.isFatal else {
+                    return transfer.stop.end(with: error)
+                }
+                // An uploader, for example, may add files but not change folders.
+                report(.notPrivate(path: folder.description))
+            }
+        }
         await self.inParallel(plan.folders, until: transfer.stop) { key in
             await transfer.attempt(sizeBytes: 0) { () async throws(FileClientError) in
                 let folder = destination.with(key: key)
@@ -62,11 +76,21 @@ extension FileClient {
             let metadata = try await self.store(of: object).metadata(object, version: nil),
             !metadata.isDamaged
         {
-            var isSame = options.trustsTimes && metadata.stamp?.matches(upload) == true
-            if !isSame {
-                isSame = try await metadata.isContent(ofFile: upload.path, self.environment)
+            var isSame = metadata.file.flatMap(upload.isSame)
+            if isSame == nil, upload.linkTarget == nil {
+                isSame = options.trustsTimes && metadata.stamp?.matches(upload) == true
+                if isSame == false {
+                    isSame = try await metadata.isContent(ofFile: upload.path, self.environment)
+                }
             }
-            if isSame { return progress.foundUnchanged(bytes: metadata.sizeBytes) }
+            if isSame == true { return progress.foundUnchanged(bytes: metadata.sizeBytes) }
+        }
+        guard upload.linkTarget == nil else {
+            let batch = BatchUpload(
+                drive: object.with(key: ""), client: self, keepsTimes: options.keepsTimes)
+            try await batch.send(link: upload)
+            progress.moved(Int(upload.sizeBytes))
+            return progress.finished()
         }
         try await self.put(
             upload.path, as: object, keepsTime: options.keepsTimes, progress: progress)

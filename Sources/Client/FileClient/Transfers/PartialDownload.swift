@@ -206,11 +206,13 @@ final class PartialDownload {
             try files.makeDirectory(directory)
             for folder in folders {
                 let path = "\(directory)/\(folder)"
-                switch try files.kind(path) {
-                case .directory: break
-                case nil: try files.makeDirectory(path)
-                case let kind?: return (path, kind)
+                var kind = try files.kind(path)
+                if kind == nil {
+                    try files.makeDirectory(path)
+                    // That also succeeds if another download has just put a link to a folder there.
+                    kind = try files.kind(path)
                 }
+                if let kind, kind != .directory { return (path, kind) }
             }
             return nil
         }

@@ -1,3 +1,6 @@
+import APIDocuments
+import IORuntime
+
 /// The state that the files of one `put`, `get` or `cp` share.
 package struct Transfer: Sendable {
     var options = TransferOptions()
@@ -26,6 +29,18 @@ package struct WantedFile: Sendable {
     /// The path below `directory`, which `DownloadName` must have validated.
     let name: String
     let directory: String
+    /// Whether `path` is a regular file, and leads through no symbolic link. Only then can it be
+    /// unchanged. `FolderDownload.examine` sets it.
+    var hasLocalFile = false
 
+    var isLink: Bool { self.object.file?.isLink == true }
     var path: String { "\(self.directory)/\(self.name)" }
+
+    /// Returns what is at `path`, or `nil` if there is nothing or a folder above it is a link.
+    func localKind(_ files: any FileSystem) throws(FileError) -> FileKind? {
+        for folder in PartialDownload.folders(of: self.name) {
+            guard try files.kind("\(self.directory)/\(folder)") == .directory else { return nil }
+        }
+        return try files.kind(self.path)
+    }
 }

@@ -17,6 +17,8 @@ package final class TransferProgress: Sendable {
         package var filesDone = 0
         package var filesFailed = 0
         package var filesSkipped = 0
+        /// The items that `PathFilter.ignores`. They aren't among `files`.
+        package var itemsIgnored = 0
         /// The folders that a download has created for their own sake. They aren't among `files`.
         package var foldersDone = 0
         /// The bytes transferred, excluding those of attempts that had to start over.
@@ -103,6 +105,7 @@ package final class TransferProgress: Sendable {
     }
 
     func skipped() { self.state.withLock { $0.filesSkipped += 1 } }
+    func ignored() { self.state.withLock { $0.itemsIgnored += 1 } }
     func finished(files: Int = 1) { self.state.withLock { $0.filesDone += files } }
 
     func update(_ change: (inout Counts) -> Void) { self.state.withLock { change(&$0) } }
@@ -127,7 +130,9 @@ package final class TransferProgress: Sendable {
 /// A per-file event that doesn't stop the transfer.
 package enum TransferEvent: Equatable, Sendable {
     case failed(FileClientError)
-    /// An entry in a source folder that is neither a file nor a folder, or an empty folder that an
+    /// An entry in a source folder that the destination can't store, or an empty folder that an
     /// uploader can't create.
     case skipped(path: String, FileKind)
+    /// An owner-only item is transferred, although its copy couldn't be made owner-only.
+    case notPrivate(path: String)
 }

@@ -93,6 +93,9 @@ package struct TransferText: Sendable {
         let bound = counts.isAborted && !counts.isTotalKnown ? "at least " : ""
         if counts.filesFailed > 0 { text += "; \(bound)\(counts.filesFailed) failed" }
         if counts.filesSkipped > 0 { text += "; \(counts.filesSkipped) skipped" }
+        if counts.itemsIgnored > 0 {
+            text += "; \(counts.itemsIgnored) ignored (see holdfast help patterns)"
+        }
         return text
     }
 

@@ -58,13 +58,16 @@ struct UnchangedFiles {
         else { return Verdict(unknown: uploads) }
         var verdict = Verdict()
         for upload in uploads {
-            guard let file = there[FoldedName.of(Self.split(upload.key).name)], !file.isDamaged
+            guard let file = there[FoldedName.of(Self.split(upload.key).name)], !file.isDamaged,
+                upload.isSame(as: file) != false
             else {
                 verdict.new.append(upload)
                 continue
             }
             let object = RemoteObject(file, key: upload.key)
-            if self.trustsTimes, object.stamp?.matches(upload) == true {
+            if upload.isSame(as: file) == true
+                || (self.trustsTimes && object.stamp?.matches(upload) == true)
+            {
                 progress.foundUnchanged(bytes: file.sizeBytes)
                 continue
             }
@@ -99,7 +102,10 @@ extension DriveClient {
     package func hashes(
         inFolder path: String
     ) async throws(FileClientError) -> [[UInt8]: FileDocument]? {
-        let fields = ("fields", "id,name,kind,size,content_hash,damaged,modified_at,updated_at")
+        let fields = (
+            "fields",
+            "id,name,kind,size,content_hash,damaged,modified_at,updated_at,executable,owner_only"
+        )
         let folder: FileDocument
         do throws(FileClientError) {
             folder = try await self.get(

@@ -4,12 +4,20 @@ import IORuntime
 import Primitives
 
 /// The permissions that travel with a file.
-struct FileFlags: Equatable, Sendable {
+package struct FileFlags: Hashable, Sendable {
     var isExecutable = false
     var isOwnerOnly = false
 }
 
+extension FileFlags {
+    init(_ status: FileStatus) {
+        self.init(isExecutable: status.permissions & 0o100 != 0, isOwnerOnly: status.isOwnerOnly)
+    }
+}
+
 extension FileDocument {
+    /// Whether the file is a symbolic link, in which case its content is the link's target.
+    var isLink: Bool { self[.kind] == "link" }
     var flags: FileFlags { .init(isExecutable: self.isExecutable, isOwnerOnly: self.isOwnerOnly) }
 }
 
@@ -21,15 +29,8 @@ extension FileDocument {
     var flags: FileFlags = FileFlags()
 
     init(_ status: FileStatus, keepsTime: Bool) {
-        self.init(
-            modified: keepsTime ? status.modified : nil,
-            flags: FileFlags(
-                isExecutable: status.permissions & Self.executableBit != 0,
-                isOwnerOnly: status.isOwnerOnly))
+        self.init(modified: keepsTime ? status.modified : nil, flags: FileFlags(status))
     }
-
-    /// The owner's execute permission.
-    private static let executableBit: UInt16 = 0o100
 
     var modifiedAt: String? { self.modified.map { ISOTime.text($0) } }
 

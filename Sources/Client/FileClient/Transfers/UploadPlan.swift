@@ -1,6 +1,7 @@
+import APIDocuments
 import Primitives
 
-/// One file to upload.
+/// One file or symbolic link to upload.
 @Memberwise package struct PlannedUpload: Hashable, Sendable {
     package let path: String
     package let key: String
@@ -8,6 +9,19 @@ import Primitives
     package let sizeBytes: UInt64
     /// The modification time when the plan was made, if known.
     package private(set) var modified: Timestamp?
+    /// A file's permissions when the plan was made, if known.
+    package private(set) var flags: FileFlags?
+    /// A symbolic link's target, which a drive stores as its content.
+    package private(set) var linkTarget: [UInt8]?
+
+    /// Returns whether a drive's file is the same, or `nil` if only its content can tell.
+    func isSame(as file: FileDocument) -> Bool? {
+        if let target = self.linkTarget {
+            return file.isLink
+                && file.contentHash == Hex.encode(BlockHashes(bytes: target).contentHash)
+        }
+        return file.isLink || file.flags != self.flags ?? file.flags ? false : nil
+    }
 }
 
 /// Assigns a key to each file, and rejects duplicate keys.
@@ -29,6 +43,8 @@ package struct UploadPlan: Sendable {
     package private(set) var totalBytes: UInt64 = 0
     /// The keys of folders, which end in a slash.
     package private(set) var folders: [String] = []
+    /// The keys of all owner-only folders that were found, which end in a slash.
+    private var privateKeys: [String] = []
 
     package init(to destination: RemotePath, isSingleFile: Bool) {
         self.destination = destination
@@ -39,15 +55,17 @@ package struct UploadPlan: Sendable {
     /// source and the destination doesn't end in `/`, the destination is its key.
     ///
     /// - Throws: `Refusal` if the resulting key is unusable.
-    package mutating func add(file path: String, sizeBytes: UInt64, modified: Timestamp? = nil)
-        throws(Refusal)
-    {
+    package mutating func add(
+        file path: String, sizeBytes: UInt64, modified: Timestamp? = nil, flags: FileFlags? = nil
+    ) throws(Refusal) {
         let takesKey =
             self.isSingleFile && !self.destination.isBucket && !self.destination.isFolder
         let key =
             takesKey
             ? self.destination.key : self.destination.folderPrefix + Self.lastComponent(of: path)
-        try self.add(PlannedUpload(path: path, key: key, sizeBytes: sizeBytes, modified: modified))
+        try self.add(
+            PlannedUpload(
+                path: path, key: key, sizeBytes: sizeBytes, modified: modified, flags: flags))
     }
 
     /// Adds a file from a source folder. The folder's own name is not part of the key.
@@ -55,15 +73,31 @@ package struct UploadPlan: Sendable {
     /// - Parameter relative: The file's path within the folder.
     /// - Throws: `Refusal` if the resulting key is unusable.
     package mutating func add(
-        fileInFolder relative: String, path: String, sizeBytes: UInt64, modified: Timestamp? = nil
+        fileInFolder relative: String, path: String, sizeBytes: UInt64, modified: Timestamp? = nil,
+        flags: FileFlags? = nil, linkTarget: [UInt8]? = nil
     ) throws(Refusal) {
-        let key = self.destination.folderPrefix + relative
-        try self.add(PlannedUpload(path: path, key: key, sizeBytes: sizeBytes, modified: modified))
+        try self.add(
+            PlannedUpload(
+                path: path, key: self.destination.folderPrefix + relative, sizeBytes: sizeBytes,
+                modified: modified, flags: flags, linkTarget: linkTarget))
     }
 
     /// - Parameter relative: The path within the source folder, with a trailing slash.
     mutating func add(folder relative: String) {
         self.folders.append(self.destination.folderPrefix + relative)
+    }
+
+    /// - Parameter relative: The path within the source folder, with a trailing slash.
+    mutating func add(privateFolder relative: String) {
+        self.privateKeys.append(self.destination.folderPrefix + relative)
+    }
+
+    /// The keys of the owner-only folders, without those of which nothing is uploaded.
+    var privateFolders: [String] {
+        guard !self.privateKeys.isEmpty else { return [] }
+        let keys = self.folders + self.uploads.map(\.key)
+        let used = Set(keys.lazy.flatMap(PartialDownload.folders(of:)).map { Array($0.utf8) })
+        return self.privateKeys.filter { used.contains(Array($0.utf8.dropLast())) }
     }
 
     private mutating func add(_ upload: PlannedUpload) throws(Refusal) {
