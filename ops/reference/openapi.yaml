@@ -2894,6 +2894,10 @@ paths:
           in: query
           schema: {type: string, pattern: '^[0-9a-f]{64}$'}
           description: The chunk is rejected unless it has this hash, after any patch is applied
+        - name: complete
+          in: query
+          schema: {type: boolean, default: true}
+          description: With `false`, the last chunk doesn't store the file. `POST /v1/uploads/{id}/complete` then does
         - name: offset
           in: query
           schema: {type: integer, minimum: 0, default: 0}

@@ -9,6 +9,8 @@ public struct Fifo<Element: Sendable>: Sendable {
 
     @inlinable public var count: Int { self.elements.count - self.head }
     @inlinable public var isEmpty: Bool { self.count == 0 }
+    /// The element that ``popFirst()`` would return.
+    @inlinable public var first: Element? { self.isEmpty ? nil : self.elements[self.head] }
 
     @inlinable
     public mutating func append(_ element: Element) { self.elements.append(element) }

@@ -10,6 +10,7 @@
 #include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/sysmacros.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
@@ -32,9 +33,9 @@ static int64_t nanoseconds(struct statx_timestamp time) {
     return seconds * 1000000000 + time.tv_nsec;
 }
 
-int holdfast_entry_status(int folder, const char *name, holdfast_entry *entry) {
+static int entry_status(int folder, const char *name, int flags, holdfast_entry *entry) {
     struct statx found;
-    int flags = AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT;
+    flags |= AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT;
     if (statx(folder, name, flags, STATX_BASIC_STATS | STATX_BTIME, &found) != 0) return -errno;
     *entry = (holdfast_entry){
         .mode = found.stx_mode,
@@ -50,6 +51,28 @@ int holdfast_entry_status(int folder, const char *name, holdfast_entry *entry) {
                          holdfast_is_owner_only(folder, name, found.stx_mode),
     };
     return 0;
+}
+
+int holdfast_entry_status(int folder, const char *name, holdfast_entry *entry) {
+    return entry_status(folder, name, 0, entry);
+}
+
+int holdfast_cached_entry_status(int folder, const char *name, holdfast_entry *entry) {
+    return entry_status(folder, name, AT_STATX_DONT_SYNC, entry);
+}
+
+bool holdfast_is_local(int descriptor) {
+    // These lack a constant in the kernel's headers.
+    enum { ZFS = 0x2fc12fc1, GFS2 = 0x01161970 };
+    const uint32_t bcachefs = 0xca451a4e;
+    struct statfs system;
+    struct stat found;
+    if (fstatfs(descriptor, &system) != 0 || fstat(descriptor, &found) != 0) return false;
+    uint32_t type = (uint32_t)system.f_type;
+    // A file system on a block device is local, also through FUSE, unless it is a cluster's.
+    if (major(found.st_dev) != 0) return type != GFS2 && type != OCFS2_SUPER_MAGIC;
+    return type == BTRFS_SUPER_MAGIC || type == ZFS || type == bcachefs || type == TMPFS_MAGIC ||
+           type == OVERLAYFS_SUPER_MAGIC || type == ECRYPTFS_SUPER_MAGIC;
 }
 
 int holdfast_rename(int source, const char *from, int target, const char *to, bool exchanges) {
@@ -117,6 +140,8 @@ int holdfast_inotify_add(int inotify, int folder, bool is_root) {
 }
 
 void holdfast_inotify_remove(int inotify, int watch) { inotify_rm_watch(inotify, watch); }
+
+bool holdfast_inotify_is_close(uint32_t mask) { return mask & IN_CLOSE_WRITE; }
 
 bool holdfast_inotify_is_overflow(uint32_t mask) {
     return mask & (IN_Q_OVERFLOW | IN_UNMOUNT | IN_MOVE_SELF);

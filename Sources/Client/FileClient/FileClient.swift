@@ -151,9 +151,16 @@ package final class FileClient: Sendable {
 
     /// Runs `work` for each item while holding a slot, and returns the results in order. After an
     /// error or a cancellation it starts no more.
+    ///
+    /// - Parameter sizeBytes: The size of the file that the items are parts of. A small one takes
+    ///   no slot, since it would wait for many parts of larger ones.
     func inSlots<Item: Sendable, Value: Sendable>(
-        _ items: [Item], _ work: @escaping @Sendable (Item) async throws(FileClientError) -> Value
+        _ items: [Item], ofBytes sizeBytes: UInt64 = .max,
+        _ work: @escaping @Sendable (Item) async throws(FileClientError) -> Value
     ) async throws(FileClientError) -> [Value] {
+        if items.count == 1, sizeBytes <= TransferBounds.pieceBytes {
+            return [try await work(items[0])]
+        }
         let stop = TransferStop()
         let results = Mutex([Value?](repeating: nil, count: items.count))
         await self.inParallel(items.indices, until: stop) { index in

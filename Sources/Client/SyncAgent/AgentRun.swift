@@ -7,7 +7,7 @@ import SyncPlan
 /// Syncs a folder from opening its state until the first error. It is the shell of a `RunCore`.
 final class AgentRun {
     /// The minimum time between two deliveries of folder events.
-    private static let eventInterval = Duration.milliseconds(20)
+    private static let eventInterval = Duration.milliseconds(5)
 
     private let setup: SyncContext
     private let engine: SharedEngine
@@ -16,6 +16,8 @@ final class AgentRun {
     private let remoteWatcher: RemoteWatcher?
     private var isWatchingRemote = false
     private var core: RunCore
+    /// The running jobs, by their first entry.
+    private var jobs: [EntryID: SpawnedTask] = [:]
 
     /// Performs a run. Returns `nil` when a single pass is complete, and otherwise what ended it.
     static func run(_ setup: SyncContext, isContinuous: Bool) async -> SyncError? {
@@ -154,13 +156,20 @@ final class AgentRun {
             for (path, answer) in arrivals.queries { answer.send(engine.state(of: path)) }
             return report
         }
+        for result in arrivals.results { self.jobs[result.job.items[0].entry.id] = nil }
+        for id in report.canceled { self.jobs[id]?.cancel() }
         for job in report.jobs {
-            group.addTask { [runner, inbox = self.setup.inbox] in
+            let task = self.setup.loop.spawn { [runner, inbox = self.setup.inbox] in
                 let result = await runner.run(job)
                 inbox.post {
                     $0.results.append(result)
                     $0.freedLanes.append(job.lane)
                 }
+            }
+            self.jobs[job.items[0].entry.id] = task
+            // The run still ends only after all of its jobs.
+            group.addTask {
+                await withTaskCancellationHandler(operation: task.finished) { task.cancel() }
             }
         }
         if !report.questions.isEmpty { try await self.ask(report.questions) }

@@ -13,9 +13,17 @@ struct DiskFeatures {
     let hidesMappedWrites: Bool
     /// Whether the umask makes the folders that the agent creates owner-only.
     let createsPrivateFolders: Bool
+    /// Whether only this machine writes to the disk, so that events report every change.
+    let isLocal: Bool
+    /// The space that downloads leave free: a twentieth of the disk, from 72 MiB to 1 GiB. On a
+    /// full disk, other programs fail to save. The sync state needs 64 MiB even to be opened.
+    let reservedBytes: UInt64
     private var allowsReserved = true
 
-    init(_ tree: any FolderTree) throws(FileError) {
+    init(_ tree: any FolderTree, _ files: any FileSystem) throws(FileError) {
+        self.isLocal = tree.isLocal()
+        let diskBytes = try files.space(tree.pinnedPath()).totalBytes
+        self.reservedBytes = min(max(diskBytes / 20, 72 << 20), 1 << 30)
         self.hasPermissions = [true, false].allSatisfy { bit in
             do throws(FileError) {
                 try tree.setExecutable(StatePath.clock, bit)

@@ -1,3 +1,4 @@
+import FileClient
 import IORuntime
 import OrderedStorage
 import Primitives
@@ -21,12 +22,14 @@ extension Engine {
             return .changed(step.id)
         case .install(let intent, let entry, let content, let attributes):
             return self.install(intent, over: entry, content, attributes)
-        case .prepare(let intent, let beginsJob):
-            if beginsJob { self.scratch.freeBytes = nil }
+        case .prepare(let intent):
             do { try self.prepare(intent) } catch { return .failed(intent.entry.id, error) }
             return .prepared(intent)
         case .start(let lane, let intents): self.start(intents, in: lane)
+        case .cancel(let id, let isAbandoned): self.cancel(id, isAbandoned: isAbandoned)
+        case .relocate(let id, let path): self.gates[id]?.relocate(to: path)
         case .logSent(let intent): self.logSent(intent)
+        case .reportHiddenChange(let path, let recheck): self.reportHiddenChange(path, recheck)
         case .removeDownload(let id):
             // If this fails, the next full scan removes the file.
             do { try folder.tree.remove(StatePath.download(id)) } catch {}
@@ -42,10 +45,7 @@ extension Engine {
             folder.trashLimit.isWaived = false
             folder.trashLimit.forgetAnswers(keepsDenials: true)
         case .expireTrash: try onFolder(self.expireTrash)
-        case .reviewTrash:
-            let (questions, retries) = folder.trashLimit.nextQuestions()
-            self.scratch.questions = questions
-            return .trashReviewed(retries: retries, hasQuestions: !questions.isEmpty)
+        case .reviewTrash: return self.reviewTrash()
         case .probeUnscanned: return .probedUnscanned(self.probeUnscanned())
         case .probeNewFolder(let intent):
             let path = Array(intent.path.utf8)
@@ -65,6 +65,12 @@ extension Engine {
         case .clearFolder(let synced): try self.clearFolder(synced)
         }
         return nil
+    }
+
+    private func reviewTrash() -> SyncInput {
+        let (questions, retries) = self.folder.trashLimit.nextQuestions()
+        self.scratch.questions = questions
+        return .trashReviewed(retries: retries, hasQuestions: !questions.isEmpty)
     }
 
     private func change(_ step: Step) throws(ItemError) {
@@ -110,7 +116,15 @@ extension Engine {
             self.scratch.actions[intent.entry.id].map { JobItem(intent: intent, action: $0) }
         }
         invariant(items.count == intents.count, "the core starts only what has been prepared")
+        if items.count == 1, case .upload(_, _, _, let gate) = items[0].action {
+            self.gates[items[0].entry.id] = gate
+        }
         self.scratch.jobs.append(Job(lane: lane, items: items))
+    }
+
+    private func cancel(_ id: EntryID, isAbandoned: Bool) {
+        self.gates[id]?.isAbandoned = isAbandoned
+        self.scratch.canceled.append(id)
     }
 
     private func saveExclusions(_ old: [String], as new: [String]) throws(SyncError) {

@@ -4,9 +4,6 @@ import Primitives
 import SyncPlan
 
 extension Engine {
-    /// Downloads leave this much space free, so that the state can still be saved.
-    private static let reservedBytes: UInt64 = 4 << 20
-
     /// Builds the request for an intent, and checks that the folder can take its result.
     func prepare(_ intent: Intent) throws(ItemError) {
         let (entry, operation) = (intent.entry, intent.operation)
@@ -17,13 +14,18 @@ extension Engine {
         if operation == .upload || operation == .download(keepsLocal: true) {
             try self.folder.checkNotFormerlyIgnored(entry, at: intent.path)
         }
-        if case .download = action { try self.reserve(for: entry) }
+        if case .download = action {
+            // A new file's place is checked only after a failure, to keep a first sync fast.
+            if entry.local != nil || intent.isRetry { try self.folder.checkInstallable(entry) }
+            try self.reserve(for: entry)
+        }
         self.scratch.actions[entry.id] = action
     }
 
     /// Returns a job's results in the core's terms, and keeps the block hashes for the uploads.
     func outcomes(of result: JobResult) -> [SyncRound.Ended] {
-        zip(result.job.items, result.outcomes).map { item, outcome in
+        if let first = result.job.items.first { self.gates[first.entry.id] = nil }
+        return zip(result.job.items, result.outcomes).map { item, outcome in
             (item.intent, outcome.map { self.translate($0, of: item.intent) })
         }
     }
@@ -44,22 +46,34 @@ extension Engine {
         }
     }
 
-    /// Checks that a download fits on the disk.
+    /// Checks that a download fits on the disk beside those that are running, and leaves the
+    /// reserve.
     private func reserve(for entry: SyncEntry) throws(ItemError) {
-        let (tree, known) = (self.folder.tree, self.scratch.freeBytes)
-        let size = entry.remote?.content?.sizeBytes ?? 0
-        let free = try onItem { () throws(FileError) in
-            if let known { return known }
-            let partial = try tree.status(StatePath.download(entry.id))?.sizeBytes ?? 0
-            return try tree.freeBytes() + partial
+        let (tree, size) = (self.folder.tree, entry.remote?.content?.sizeBytes ?? 0)
+        let (free, partial) = try onItem { () throws(FileError) in
+            let isResumable = size > JobLane.maxSmallFileBytes
+            let partial = isResumable ? try tree.status(StatePath.download(entry.id)) : nil
+            return (try self.unpromisedBytes(), partial?.sizeBytes ?? 0)
         }
-        guard free >= Self.reservedBytes, free - Self.reservedBytes >= size else { throw .diskFull }
-        self.scratch.freeBytes = free - size
+        let (needed, reserved) = (size - min(partial, size), self.folder.features.reservedBytes)
+        guard free >= reserved, free - reserved >= needed else {
+            throw .awaitsSpace(missingBytes: needed &+ reserved &- free, reservedBytes: reserved)
+        }
+        self.scratch.freeBytes = free - needed
+    }
+
+    /// Returns the free space, less what the running downloads have yet to write.
+    private func unpromisedBytes() throws(FileError) -> UInt64 {
+        if let known = self.scratch.freeBytes { return known }
+        let written = self.setup.inbox.status.transfers.filter { !$0.isUpload }
+            .reduce(0) { $0 + $1.doneBytes }
+        let (free, running) = (try self.folder.tree.freeBytes(), self.core.downloadingBytes)
+        return free - min(free, running - min(running, written))
     }
 
     private func action(for intent: Intent) -> JobItem.Action? {
         let (entry, operation) = (intent.entry, intent.operation)
-        if operation == .upload { return self.upload(entry, mayCopy: !intent.isRetry) }
+        if operation == .upload { return self.upload(intent) }
         if operation == .hash(.local) { return .hash }
         guard let stamp = entry.remoteStamp, let remote = entry.remote,
             let place = self.remotePlace(remote.place)
@@ -104,7 +118,8 @@ extension Engine {
         }
     }
 
-    private func upload(_ entry: SyncEntry, mayCopy: Bool) -> JobItem.Action? {
+    private func upload(_ intent: Intent) -> JobItem.Action? {
+        let entry = intent.entry
         guard let local = entry.local, let content = local.content else { return nil }
         let destination: Destination
         if entry.remote != nil, let remote = entry.remoteStamp {
@@ -115,11 +130,15 @@ extension Engine {
         }
         let attributes = FileAttributes(local)
         // If the drive already has the content, the server copies it.
-        if mayCopy, let twin = self.trees.entry(with: content)?.remoteStamp {
+        if !intent.isRetry, let twin = self.trees.entry(with: content)?.remoteStamp {
             return .change(.copy(twin.number, version: twin.version, to: destination, attributes))
         }
         let hashes = self.blockHashes[entry.id]
-        return .upload(destination, attributes, hashes?.contentHash == content.hash ? hashes : nil)
+        let gate = UploadGate(path: intent.path) { [tree = self.folder.tree, setup] path in
+            await setup.environment.blocking(.disk) { tree.presence(ofFile: Array(path.utf8)) }
+        }
+        return .upload(
+            destination, attributes, hashes?.contentHash == content.hash ? hashes : nil, gate)
     }
 
     func remotePlace(_ place: Place) -> RemotePlace? {
@@ -127,6 +146,19 @@ extension Engine {
             place.parent == .root
             ? self.trees.position.number : self.trees[place.parent]?.remoteStamp?.number
         return parent.map { RemotePlace(parent: $0, name: place.name) }
+    }
+}
+
+extension FolderTree {
+    /// Any file at the path will do. Otherwise one that an editor saves more often than it can be
+    /// uploaded would never arrive.
+    fileprivate func presence(ofFile path: [UInt8]) -> UploadGate.Presence {
+        let folder = Array(path[..<(path.lastIndex(of: UInt8(ascii: "/")) ?? 0)])
+        do throws(FileError) {
+            if try self.status(path)?.kind == .file { return .present }
+            if folder.isEmpty { return .gone }
+            return try self.status(folder) == nil ? .elsewhere : .gone
+        } catch { return .elsewhere }
     }
 }
 

@@ -6,7 +6,7 @@ extension Engine {
     func updateStatus() {
         let progress = self.core.progress
         self.status.device = self.core.author.device
-        self.status.isWatching = self.scanner.isWatching || !self.isContinuous
+        self.status.isWatching = self.isWatching || !self.isContinuous
         self.status.pendingItems = progress.pendingItems
         self.status.pendingBytes = progress.pendingBytes
         self.status.transferredBytes = progress.transferredBytes
@@ -32,7 +32,7 @@ extension Engine {
         self.status.problemCount = 0
         self.core.forEachProblem { _, path, error in self.addProblem(path(), error) }
         self.status.ignoredCount = self.scanner.ignored.values.reduce(0) { $0 + $1.count }
-        self.status.notices = self.folder.trash.massChanges.map(\.notice)
+        self.status.notices = self.folder.trash.massChanges.map(\.notice) + self.hiddenChanges
         let copies = self.trees.conflictCopies
         self.status.conflictCount = copies.count
         self.status.conflicts = copies.suffix(SyncStatus.maxListed)
@@ -51,6 +51,13 @@ extension Engine {
         guard self.status.problems.count < SyncStatus.maxListed || !isListed else { return }
         self.status.problems.append(
             SyncStatus.Problem(path: path(), code: error.code, message: error.message))
+    }
+
+    func reportHiddenChange(_ path: String, _ recheck: Recheck) {
+        let error = ItemError.hiddenChange(recheck)
+        self.hiddenChanges =
+            self.hiddenChanges.filter { $0.path != path }.suffix(SyncStatus.maxListed - 1)
+            + [SyncStatus.Problem(path: path, code: error.code, message: error.message)]
     }
 
     func logSent(_ intent: Intent) {

@@ -16,6 +16,8 @@ struct RoundInput: Sendable {
 /// The output of a round. Everything that its jobs rely on has been committed.
 struct RoundResult: Sendable {
     let jobs: [Job]
+    /// The files whose running transfers must stop.
+    let canceled: [EntryID]
     /// What the server must answer before the next round.
     let questions: [TrashLimit.Question]
     let status: SyncStatus
@@ -29,10 +31,11 @@ final class Engine {
         var events: [FolderEvent] = []
         /// The file system's clock before the first download was installed.
         var clock: Int64?
-        /// The space that is left for the downloads of the job that is being prepared.
+        /// The space that is left for the downloads that this round prepares.
         var freeBytes: UInt64?
         var actions: [EntryID: JobItem.Action] = [:]
         var jobs: [Job] = []
+        var canceled: [EntryID] = []
         var questions: [TrashLimit.Question] = []
     }
 
@@ -46,7 +49,14 @@ final class Engine {
     var scratch = Scratch()
     /// The block hashes of the large files that wait for their upload.
     var blockHashes: [EntryID: BlockHashes] = [:]
+    /// The gates of the running uploads of single files.
+    var gates: [EntryID: UploadGate] = [:]
+    /// The last files whose content has changed without a trace, since the start or the last
+    /// comparison of all contents.
+    var hiddenChanges: [SyncStatus.Problem] = []
     var status = SyncStatus()
+    /// Whether events report every change of the folder.
+    var isWatching: Bool { self.scanner.isWatching && self.folder.features.isLocal }
     /// The state of the ignore file when it was last read, or `nil` if it must be read.
     var ignoreFile: EntryStatus??
 
@@ -120,6 +130,7 @@ final class Engine {
             feedAsOf: arrivals.feedAsOf, upload: (upload.requestsInFlight, upload.requestBytes),
             download: (download.requestsInFlight, download.requestBytes))
         if let pull = round.pull { input.feed = try self.feedPass(pull) }
+        if arrivals.requests.comparesContents { self.hiddenChanges = [] }
         self.forwardToGroup(arrivals.events)
         self.scratch.events = arrivals.events
         defer { self.scratch = Scratch() }
@@ -127,7 +138,8 @@ final class Engine {
         self.updateStatus()
         if self.status.state == .upToDate { self.blockHashes = [:] }
         return RoundResult(
-            jobs: self.scratch.jobs, questions: self.scratch.questions, status: self.status,
+            jobs: self.scratch.jobs, canceled: self.scratch.canceled,
+            questions: self.scratch.questions, status: self.status,
             progress: self.core.progress)
     }
 
@@ -137,7 +149,7 @@ final class Engine {
         while !self.core.isBetweenRounds {
             let view = FolderView(
                 isDirty: self.scanner.isDirty, hasUnscanned: !self.folder.unscanned.isEmpty,
-                isWatching: self.scanner.isWatching, skipped: self.scanner.skipped,
+                isWatching: self.isWatching, skipped: self.scanner.skipped,
                 stranded: self.folder.stranded)
             try self.step(.ready(view))
         }

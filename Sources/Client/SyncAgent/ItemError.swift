@@ -7,6 +7,15 @@ extension ItemError {
         code: "unsupported-name",
         message: "this disk can't store names with any of \(DiskFeatures.reserved); rename it")
 
+    static func awaitsSpace(missingBytes: UInt64, reservedBytes: UInt64) -> ItemError {
+        ItemError(
+            code: Self.diskFull.code,
+            message:
+                "it is waiting for \(TransferText.size(missingBytes)) more space on the local "
+                + "disk, of which sync leaves \(TransferText.size(reservedBytes)) free; "
+                + "holdfast sync trash empty may free some")
+    }
+
     init(_ error: FileError) {
         switch error {
         case .notFound: self = .changed

@@ -89,6 +89,12 @@ struct JobRunner: Sendable {
     private func hashPrefix(_ work: JobItem) async throws(ItemError) -> Outcome {
         try await self.reading(work) { (file) async throws(FileClientError) in
             let environment = self.setup.environment
+            if let start = work.requiredBeginning,
+                try await BlockHashes.of(file, environment, maxBytes: start.sizeBytes).contentHash
+                    != start.hash
+            {
+                throw .changedWhileSent(path: work.path)
+            }
             let hashes = try await BlockHashes.of(file, environment)
             guard hashes.sizeBytes >= work.sizeBytes,
                 try await BlockHashes.of(file, environment, maxBytes: hashes.sizeBytes) == hashes
@@ -149,7 +155,9 @@ struct JobRunner: Sendable {
 
     private func change(for work: JobItem) throws(ItemError) -> RemoteChange {
         if case .change(let change) = work.action { return change }
-        guard case .upload(let destination, let attributes, _) = work.action else { throw .changed }
+        guard case .upload(let destination, let attributes, _, _) = work.action else {
+            throw .changed
+        }
         let bytes = try self.read(work)
         guard BlockHashes(bytes: bytes).contentHash == work.entry.local?.content?.hash else {
             throw .changed
@@ -219,7 +227,7 @@ struct JobRunner: Sendable {
             }
         case .download(let stamp, let base, let folder):
             return try await self.download(work, stamp, base: base, into: folder)
-        case .upload(let destination, let attributes, let known):
+        case .upload(let destination, let attributes, let known, let gate):
             return try await self.reading(work) { (file) async throws(FileClientError) in
                 var hashes = known
                 if hashes == nil { hashes = try await BlockHashes.of(file, self.setup.environment) }
@@ -230,7 +238,8 @@ struct JobRunner: Sendable {
                     (progress) async throws(FileClientError) in
                     .sent(
                         try await self.remote.upload(
-                            file, hashes, attributes, to: destination, progress: progress))
+                            file, hashes, attributes, to: destination, gate: gate,
+                            progress: progress))
                 }
             }
         }

@@ -52,7 +52,7 @@ final class LocalFolder {
 
     init(_ tree: any FolderTree, _ trees: SyncTrees, _ setup: SyncContext) throws(FileError) {
         try Self.repairLayout(tree, setup)
-        self.features = try DiskFeatures(tree)
+        self.features = try DiskFeatures(tree, setup.environment.files)
         let stamp = try tree.status(StatePath.identity).map(LocalStamp.init)
         self.identity = UInt64(
             bitPattern: stamp.map { $0.created != 0 ? $0.created : $0.changed } ?? 0)
@@ -147,7 +147,9 @@ final class LocalFolder {
         // Under another name, an edit that is held would be uploaded.
         try self.checkNotFormerlyIgnored(entry, at: from)
         if entry.isFolder { self.former.rules.move(from, to: to, under: self.trees.rules) }
-        if isAside, place.parent != entry.local?.place.parent {
+        if place.parent != entry.local?.place.parent,
+            isAside || (Planner.isTemporary(name: place.name) && self.isInPrivateFolder(entry))
+        {
             self.keepPrivate(Array(from.utf8), isFolder: entry.isFolder)
         }
         do throws(FileError) {
@@ -163,7 +165,13 @@ final class LocalFolder {
         self.log(isAside ? .conflict(from, copy: to) : .moved(from, to: to, isLocal: true))
     }
 
-    /// Denies others access to a conflict copy that leaves `.git`, whose mode may have done so.
+    private func isInPrivateFolder(_ entry: SyncEntry) -> Bool {
+        sequence(first: entry) { $0.local.flatMap { self.trees[$0.place.parent] } }.dropFirst()
+            .prefix(SyncTrees.maxDepth).contains { $0.local?.attributes.isOwnerOnly == true }
+    }
+
+    /// Denies others access to an item that leaves a folder whose mode may have done so, although
+    /// no user has put it there: a conflict copy from `.git`, or an item with a temporary place.
     /// That fails for links, other users' files, and on disks without permissions.
     func keepPrivate(_ path: [UInt8], isFolder: Bool) {
         do { try isFolder ? self.tree.makePrivate(path) : self.tree.setOwnerOnly(path, true) } catch
@@ -175,7 +183,7 @@ final class LocalFolder {
         let bytes = Array(path.utf8)
         self.didChange(bytes)
         if entry.isFolder {
-            guard try onItem({ () throws(FileError) in try self.tree.removeFolder(bytes) }) else {
+            guard try onItem({ () throws(FileError) in try self.removeFolder(at: path) }) else {
                 self.unscanned += entry.local.map { [$0.place] } ?? []
                 return self.report(.keptFolder(entry.id))
             }
@@ -184,6 +192,35 @@ final class LocalFolder {
         }
         self.report(.untracked(entry.id))
         self.log(.deleted(path, isLocal: true))
+    }
+
+    /// Removes a folder that is empty, or has only what file managers leave behind.
+    private func removeFolder(at path: String) throws(FileError) -> Bool {
+        if try self.tree.removeFolder(Array(path.utf8)) { return true }
+        let items = try self.tree.list(Array(path.utf8))
+        guard self.isOnlyMetadata(items, in: path) else { return false }
+        for item in items { try self.trash.take("\(path)/\(item.text)") }
+        return try self.tree.removeFolder(Array(path.utf8))
+    }
+
+    /// Returns whether the items of a folder are all ignored files such as `.DS_Store`.
+    func isOnlyMetadata(_ items: [FolderEntry], in folder: String) -> Bool {
+        items.allSatisfy {
+            $0.status.kind == .file && SyncRules.isFolderMetadata($0.text)
+                && self.trees.rules.ignores("\(folder)/\($0.text)", isFolder: false)
+        }
+    }
+
+    /// Throws if a download couldn't be installed now. It would be repeated at every retry.
+    func checkInstallable(_ entry: SyncEntry) throws(ItemError) {
+        if entry.local != nil {
+            if self.tree.isOpenForWriting(Array(try self.path(of: entry).utf8)) { throw .inUse }
+        } else if let place = entry.remote?.place {
+            let path = Array(try self.path(to: place).utf8)
+            if try onItem({ () throws(FileError) in try self.tree.status(path) }) != nil {
+                throw .blocked
+            }
+        }
     }
 
     func setAttributes(of entry: SyncEntry, to new: NodeAttributes) throws(ItemError) {

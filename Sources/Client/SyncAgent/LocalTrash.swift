@@ -140,20 +140,26 @@ package final class LocalTrash {
                 let status = try self.tree.status(Array(path.utf8)), successor.matches(status),
                 !self.tree.isOpenForWriting(Array(path.utf8))
             {
-                let id = Self.id(.root, "\(self.environment.randomNumber())")
-                try self.recordFile(id).append(self.newRecord(path))
-                do { try self.tree.rename(Array(path.utf8), to: Self.path(id)) } catch {
-                    guard error.isCrossDevice else { throw error }
-                    // The agent leaves a temporary file of this name alone.
-                    let aside = StatePath.temporary("undo.\(id)", beside: Array(path.utf8))
-                    try self.tree.rename(Array(path.utf8), to: aside)
-                    try self.tree.move(aside, to: Self.path(id))
-                }
+                try self.take(path)
             }
             restored.append(try self.restore(states[0]))
         }
         try self.massFile(change.id).remove()
         return restored
+    }
+
+    /// Moves a file that the trees don't describe to the trash.
+    func take(_ path: String) throws(FileError) {
+        let id = Self.id(.root, "\(self.environment.randomNumber())")
+        do { try self.tree.createFolder(Array(StatePath.trash.utf8)) } catch .exists {}
+        try self.recordFile(id).append(self.newRecord(path))
+        do { try self.tree.rename(Array(path.utf8), to: Self.path(id)) } catch {
+            guard error.isCrossDevice else { throw error }
+            // The agent leaves a temporary file of this name alone.
+            let aside = StatePath.temporary("undo.\(id)", beside: Array(path.utf8))
+            try self.tree.rename(Array(path.utf8), to: aside)
+            try self.tree.move(aside, to: Self.path(id))
+        }
     }
 
     /// Deletes a file permanently.

@@ -15,6 +15,13 @@ extension Scanner {
         for item in listing.found {
             let place = Place(folder, String(repairing: item.name))
             let itemPath = path.isEmpty ? place.name : "\(path)/\(place.name)"
+            guard item.status.errno == 0 else {
+                // Its entry stays as it is, since nothing shows that the item is gone.
+                missing[item.name] = nil
+                self.skipFailed(item, in: folder, at: itemPath)
+                continue
+            }
+            self.failed[folder]?.remove(item.name)
             let entry = missing[item.name].flatMap { $0.isSame(as: item.status) ? $0 : nil }
             if entry != nil { missing[item.name] = nil }
             let isFolder = item.status.kind == .directory
@@ -92,7 +99,17 @@ extension Scanner {
         // An entry that was renamed to this name must not be deleted on the server.
         let stamp = LocalStamp(status)
         let isRenamed = self.trees.entry(withInode: stamp.inode)?.localStamp?.isSameFile(as: stamp)
-        self.skipped[folder, default: [:]][name] = (error, isRenamed == true ? stamp.inode : nil)
+        self.skipped[folder, default: [:]][name] = SkippedItem(
+            error, inodes: isRenamed == true ? [stamp.inode] : [])
+        if status.kind == .directory { self.mayHaveMisplaced = true }
+    }
+
+    /// Lists a name that can't be examined, such as a mount whose server is gone.
+    private func skipFailed(_ item: FolderEntry, in folder: EntryID, at path: String) {
+        guard !self.trees.rules.ignores(path, isFolder: true) else { return }
+        let error = FileError.system(call: "statx", path: path, errno: item.status.errno)
+        self.skipped[folder, default: [:]][item.name] = SkippedItem(ItemError(error))
+        self.failed[folder, default: []].insert(item.name)
     }
 
     /// Finds the entry, if any, for a name that the local tree doesn't have.
@@ -105,16 +122,18 @@ extension Scanner {
         let owner = self.owner(of: place, isFolder: isFolder)
         var entry = isFolder || owner == nil ? self.movedEntry(status) : nil
         if entry == nil, owner == nil, isFolder { entry = self.folderMovedAside(to: place) }
+        if entry == nil, owner == nil, isFolder, let due = self.folderDue(at: place, status) {
+            // Whether it has left its old place is known only at the end of the scan.
+            if self.postpone(name, in: place.parent) { return }
+            if self.contains(.detached, due.id) { entry = due }
+        }
         if let moved = entry, let old = moved.local?.place, self.contains(moved.id, place.parent) {
             // The tree is outdated, since a folder can't be inside itself.
             self.stall(place.parent, .names([name]))
             return self.visitLater(old)
         }
         if entry == nil, let owner {
-            if isFolder, self.undecided != nil {
-                self.undecided?.append((place.parent, .names([name])))
-                return
-            }
+            if isFolder, self.postpone(name, in: place.parent) { return }
             // If the owner's old file was moved aside, that is now a new one.
             if let old = owner.local?.place { self.visitLater(old) }
             entry = owner
@@ -129,12 +148,20 @@ extension Scanner {
         {
             self.folder.former.rules.move(from, to: to, under: nil)
         }
-        // The watches below a moved folder stay valid, so its contents needn't be scanned.
-        var isOnlyMoved = entry?.local != nil && entry?.isSame(as: status) == true
-        if case .subtree = scope { isOnlyMoved = false }
+        // The watches below a renamed folder stay valid, so its contents needn't be scanned. But a
+        // move to another folder may share them, and the event of a deletion may be late or lost.
+        var isOnlyRenamed =
+            entry?.local != nil && entry?.isSame(as: status) == true
+            && entry?.remote?.place.parent == place.parent && entry?.sent.isEmpty == true
+        if case .subtree = scope { isOnlyRenamed = false }
         self.work.append(
-            (id, isOnlyMoved && !self.trees.rules.dependOnFolders ? .listing : .subtree))
+            (id, isOnlyRenamed && !self.trees.rules.dependOnFolders ? .listing : .subtree))
         self.hasMovedFolder = self.hasMovedFolder || entry?.local != nil
+    }
+
+    /// Leaves a name for the end of the scan. Returns `false` if that has come.
+    private func postpone(_ name: [UInt8], in folder: EntryID) -> Bool {
+        self.undecided?.append((folder, .names([name]))) != nil
     }
 
     /// Returns the folder that was at `place` with another inode, as in a copy or before a remount,
@@ -159,8 +186,7 @@ extension Scanner {
             entry.isFolder == (status.kind == .directory),
             entry.localStamp?.isSameFile(as: stamp) == true
         else { return nil }
-        // File systems without permissions make up inode numbers, and reuse them after a remount.
-        if stamp.created == 0 || !self.folder.features.hasPermissions,
+        if !self.trustsInode(of: status),
             (entry.local ?? entry.synced)?.content?.sizeBytes != status.sizeBytes
         {
             return nil
@@ -174,6 +200,21 @@ extension Scanner {
             if old.identity != status.identity { self.visitLater(place) }
             return nil
         } catch { return nil }
+    }
+
+    /// Without a birth time, an inode may have been reused. File systems without permissions make
+    /// up inode numbers, and reuse them after a remount.
+    private func trustsInode(of status: EntryStatus) -> Bool {
+        status.identity.createdNanoseconds != 0 && self.folder.features.hasPermissions
+    }
+
+    /// Returns the folder that the agent may have moved to `place` just before a crash, if no inode
+    /// can tell. Taken for a new folder, it would bring back what others have deleted in it.
+    private func folderDue(at place: Place, _ status: EntryStatus) -> SyncEntry? {
+        guard !self.trustsInode(of: status), let entry = self.trees.entry(at: place, on: .remote),
+            entry.isFolder, entry.local != nil, entry.isMoved(on: .remote)
+        else { return nil }
+        return entry
     }
 
     /// Returns the missing folder that the agent gave this temporary name just before a crash.
@@ -204,7 +245,8 @@ extension Scanner {
             hash: nil, sizeBytes: status.sizeBytes, isLink: status.kind == .symbolicLink)
         let item = LocalItem(
             stamp: stamp, content: isFolder ? nil : content, isExecutable: status.isExecutable,
-            hasHardLinks: status.hasHardLinks)
+            hasHardLinks: status.hasHardLinks,
+            wasWritten: self.written[place.parent]?.contains(Array(place.name.utf8)) == true)
         self.folder.report(.found(item, at: place, as: entry))
     }
 }

@@ -9,6 +9,8 @@ final class Scanner {
     static let maxDepth = 100
     /// What is still unresolved after this many passes is left to the next scan.
     private static let maxPasses = 64
+    /// The number of items in skipped folders among which moved ones are looked for.
+    private static let maxSearchedItems = 100_000
 
     /// How much of a folder to look at.
     enum Scope {
@@ -33,7 +35,7 @@ final class Scanner {
     /// Whether every folder has a watch.
     private(set) var isWatching: Bool
     /// The names that can't be synced, by folder. The empty name is the folder itself.
-    var skipped: [EntryID: [[UInt8]: (error: ItemError, inode: UInt64?)]] = [:]
+    var skipped: [EntryID: [[UInt8]: SkippedItem]] = [:]
     /// The names that the rules ignore, by folder.
     var ignored: [EntryID: Set<[UInt8]>] = [:]
     /// The shares at the top of the folder, if it has any.
@@ -50,6 +52,12 @@ final class Scanner {
     /// The missing folders by their former parent and name.
     var missingFolders: [EntryID: [String: EntryID]] = [:]
     var hasMovedFolder = false
+    /// The names that events report as written, by folder.
+    var written: [EntryID: Set<[UInt8]>] = [:]
+    /// Whether this scan has skipped a folder or missed an item, which may have moved into one.
+    var mayHaveMisplaced = false
+    /// The names that couldn't be examined, by folder.
+    var failed: [EntryID: Set<[UInt8]>] = [:]
     /// New folders with the name of a missing one, which may still turn up elsewhere.
     var undecided: [(folder: EntryID, scope: Scope)]? = []
 
@@ -78,13 +86,14 @@ final class Scanner {
     func mark(_ event: FolderEvent) {
         switch event {
         case .overflow: self.mark(.root, .subtree)
-        case .changed(let watch, let name):
+        case .changed(let watch, let name), .closed(let watch, let name):
             if let id = self.watches[watch], id == .root || self.trees[id]?.local != nil {
-                let place = Place(id, String(repairing: name))
-                if !self.folder.features.hasChangeTimes,
-                    let entry = self.trees.entry(at: place, on: .local)
+                let isWritten = event == .closed(watch: watch, name: name)
+                if isWritten { self.written[id, default: []].insert(name) }
+                if isWritten || !self.folder.features.hasChangeTimes,
+                    let entry = self.trees.entry(at: Place(id, String(repairing: name)), on: .local)
                 {
-                    self.folder.report(.mayHaveChanged(entry.id))
+                    self.folder.report(.notified(entry.id, isWritten: isWritten))
                 }
                 return self.mark(id, .names([name]))
             }
@@ -118,8 +127,9 @@ final class Scanner {
             self.hasMovedFolder = false
         }
         self.removeDetached()
-        self.noteUnreadableFolders()
-        self.missingFolders = [:]
+        self.noteUnreadable()
+        if exchange(&self.mayHaveMisplaced, with: false) { self.findMisplaced() }
+        (self.missingFolders, self.written) = ([:], [:])
         for (id, scope) in self.work + Self.ordered(self.stalled) + (self.undecided ?? [])
         where id == .root || self.trees.path(of: id, on: .local) != nil {
             self.mark(id, scope)
@@ -143,7 +153,9 @@ final class Scanner {
             if self.untracksShare(id, listing) { return }
             if let watch = listing.watch { self.watches[watch] = id }
             if listing.isWhole { (self.skipped[id], self.ignored[id]) = (nil, nil) }
-            if listing.isWhole, listing.found.isEmpty { self.folder.report(.foundEmpty(id)) }
+            if listing.isWhole, self.folder.isOnlyMetadata(listing.found, in: path) {
+                self.folder.report(.foundEmpty(id))
+            }
             if self.folder.features.hidesMappedWrites { self.checkContents(&listing, at: path) }
             // A settled file is known not to be ignored, but only under its remote path.
             if self.trees.path(of: id, on: .remote) == path { listing.removeUnchanged() }
@@ -156,7 +168,7 @@ final class Scanner {
             self.stall(id, scope)
             if let place = self.trees[id]?.local?.place { self.visitLater(place) }
         } catch {
-            self.skipped[id, default: [:]][[]] = (ItemError(error), nil)
+            self.skipped[id, default: [:]][[]] = SkippedItem(ItemError(error))
         }
     }
 
@@ -224,7 +236,7 @@ final class Scanner {
 
     private func read(_ id: EntryID, at path: String, _ scope: Scope) throws(FileError) -> Listing {
         if case .names(let names) = scope, self.trees[id]?.isLeftover != true,
-            let listing = try self.read(names, in: id, at: path)
+            let listing = self.read(names, in: id, at: path)
         {
             return listing
         }
@@ -239,7 +251,7 @@ final class Scanner {
     /// Looks up single names. Returns `nil` if only a listing can tell how names are spelled.
     private func read(
         _ names: Set<[UInt8]>, in id: EntryID, at path: String
-    ) throws(FileError) -> Listing? {
+    ) -> Listing? {
         if let skipped = self.skipped[id],
             skipped[[]] != nil || skipped.values.contains(where: { $0.error == .nameCollision })
         {
@@ -254,22 +266,64 @@ final class Scanner {
                 guard entry.local?.place.name.utf8.elementsEqual(name) == true else { return nil }
                 listing.known.append(entry)
             }
-            if let status = try self.folder.tree.status(prefix + name) {
+            // A listing can tell if only this name fails.
+            do {
+                guard let status = try self.folder.tree.status(prefix + name) else { continue }
                 listing.found.append(FolderEntry(name: name, status: status))
-            }
+            } catch { return nil }
         }
         for name in names { self.skipped[id]?[name] = nil }
         self.ignored[id]?.subtract(names)
         return listing
     }
 
-    /// Keeps the planner out of the folders that can't be read, and lists only the topmost.
-    private func noteUnreadableFolders() {
-        let denied = self.skipped.filter { $0.value[[]]?.error == .permissionDenied }.keys
-        self.folder.report(.unreadable(Set(denied)))
-        for id in denied.sorted() {
+    /// Keeps the planner away from what can't be read, and lists only the topmost folders.
+    private func noteUnreadable() {
+        let folders = self.skipped.filter { $0.value[[]] != nil }.keys
+        self.failed = self.failed.reduce(into: [:]) { failed, folder in
+            let names = folder.value.filter { self.skipped[folder.key]?[$0] != nil }
+            if !names.isEmpty { failed[folder.key] = names }
+        }
+        let items = self.failed.flatMap { folder, names in
+            names.compactMap {
+                self.trees.entry(at: Place(folder, String(repairing: $0)), on: .local)?.id
+            }
+        }
+        self.folder.report(.unreadable(Set(folders).union(items)))
+        for id in folders.sorted() {
             guard let parent = self.trees[id]?.local?.place.parent else { continue }
             if self.trees.isUnreadable(parent) { self.skipped[id]?[[]] = nil }
+        }
+    }
+
+    /// Looks in the skipped folders for the items that are missing. A file that the user has moved
+    /// into `docs`, which can't be synced beside `Docs`, must not be deleted for everyone.
+    private func findMisplaced() {
+        guard !self.skipped.isEmpty else { return }
+        let missing = self.trees.openIDs.compactMap { self.trees[$0] }.filter(\.awaitsApproval)
+        let stamps = Dictionary(missing.compactMap(\.localStamp).map { ($0.inode, $0) }) { $1 }
+        var budget = stamps.isEmpty ? 0 : Self.maxSearchedItems
+        for (folder, names) in self.skipped.sorted(by: { $0.key < $1.key }) {
+            guard let path = self.trees.path(of: folder, on: .local) else { continue }
+            for name in names.keys.sorted(by: { $0.lexicographicallyPrecedes($1) })
+            where !name.isEmpty && names[name]?.error != .mountPoint
+                && self.failed[folder]?.contains(name) != true
+            {
+                var queue = [(path.isEmpty ? [] : Array("\(path)/".utf8)) + name][...]
+                while budget > 0, let next = queue.popFirst() {
+                    let items: [FolderEntry]
+                    do { items = try self.folder.tree.list(next) } catch { continue }
+                    budget -= items.count + 1
+                    for item in items where !item.status.isMountPoint {
+                        if item.status.kind == .directory {
+                            queue.append(next + "/".utf8 + item.name)
+                        }
+                        let stamp = LocalStamp(item.status)
+                        guard stamps[stamp.inode]?.isSameFile(as: stamp) == true else { continue }
+                        self.skipped[folder]?[name]?.inodes.insert(stamp.inode)
+                    }
+                }
+            }
         }
     }
 
@@ -277,6 +331,7 @@ final class Scanner {
     private func removeDetached() {
         self.trees.walk(.detached, on: .local) { entry in
             self.folder.report(.deleted(entry.id))
+            self.mayHaveMisplaced = true
             self.ignored[entry.id] = nil
             return true
         }

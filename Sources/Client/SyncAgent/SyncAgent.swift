@@ -110,9 +110,9 @@ package final class SyncAgent: Sendable {
         return await answer.receive(on: loop, by: loop.now + Self.queryTimeout)
     }
 
-    /// Lets through what is held: a large number of deletions, and changes for which the local
-    /// trash has no space. Also accepts another user's ignore patterns.
-    /// A `path` limits that to the drive or share that it is in.
+    /// Lets through what is held: a large number of deletions, changes for which the local
+    /// trash has no space, and moves of folders with unsynced items. Also accepts another user's
+    /// ignore patterns. A `path` limits that to the drive or share that it is in.
     package func confirm(at path: String = "") {
         self.request(at: path) { requests, _ in requests.decision = .confirm }
     }
@@ -129,7 +129,14 @@ package final class SyncAgent: Sendable {
 
     /// Scans the whole folder, retries what has failed, and compares a digest of the tree with the
     /// server's. The state is `scanning` or `syncing` until that is done.
-    package func verify() { self.request(at: "") { requests, _ in requests.verifies = true } }
+    ///
+    /// - Parameter contents: Whether to also read every file, and compare it with its hash.
+    package func verify(contents: Bool = false) {
+        self.request(at: "") { requests, _ in
+            requests.verifies = true
+            if contents { requests.comparesContents = true }
+        }
+    }
 
     func request(
         at path: String, _ change: @escaping @Sendable (inout UserRequests, String) -> Void

@@ -20,7 +20,8 @@ package struct SyncAlert: Equatable, Sendable {
     static func all(in status: SyncStatus) -> [SyncAlert] {
         var alerts = status.notices.map {
             Self(
-                title: "Files were removed or replaced", body: $0.text,
+                title: $0.code.hasBytePrefix("hidden-")
+                    ? "A file may be corrupted" : "Files were removed or replaced", body: $0.text,
                 subjects: [$0.id ?? "\($0.code) \($0.path)"])
         }
         if case .stopped(let error) = status.state, let title = Self.title(of: error) {
@@ -57,6 +58,7 @@ package struct SyncAlert: Equatable, Sendable {
         ItemError.localTrashFull.code: "The local trash is full",
         ItemError.newlyIgnored.code: "Some of your files aren't synced",
         ItemError.noLongerIgnored.code: "Some of your files aren't synced",
+        ItemError.unsyncedContents.code: "A move needs your confirmation",
         ItemError.endedShare.code: "A shared folder is no longer synced",
     ]
 

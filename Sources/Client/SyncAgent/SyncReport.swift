@@ -99,8 +99,14 @@ package struct SyncReport: Codable, Equatable, Sendable {
     package var awaitsConfirmation: Bool {
         self.heldDeletions > 0
             || self.problems.contains {
-                [ItemError.localTrashFull.code, ItemError.newlyIgnored.code].contains($0.code)
+                [ItemError.localTrashFull, .newlyIgnored, .unsyncedContents].map(\.code)
+                    .contains($0.code)
             }
+    }
+
+    /// Whether a file's content has changed although its size and modification time haven't.
+    package var hasHiddenChanges: Bool {
+        self.notices.contains { $0.code == ItemError.hiddenChange(.suspicious).code }
     }
 
     /// The state in one line.
@@ -137,8 +143,8 @@ package struct SyncReport: Codable, Equatable, Sendable {
         if self.heldDeletions > 0 { lines.append(Self.heldText(self.heldDeletions)) }
         if !self.isWatching {
             lines.append(
-                "out of inotify watches, so changes are noticed late; raise the sysctl "
-                    + "fs.inotify.max_user_watches")
+                "some changes are found only by periodic scans; unless this is a network disk, "
+                    + "raise the sysctl fs.inotify.max_user_watches")
         }
         return lines + self.notices.map(\.text)
     }
@@ -170,7 +176,10 @@ package struct SyncReport: Codable, Equatable, Sendable {
         if self.ignoredCount > 0 {
             lines.append("ignored: \(TransferText.counted(self.ignoredCount, "item"))")
         }
-        lines += folder.excludedPaths.map { "excluded: \($0)" }
+        lines += folder.excludedPaths.map {
+            $0.hasByteSuffix(SyncRules.inclusionSuffix)
+                ? "included: \($0.dropLast(SyncRules.inclusionSuffix.count))" : "excluded: \($0)"
+        }
         for (name, limit) in [
             ("upload", folder.maxUploadBytesPerSecond),
             ("download", folder.maxDownloadBytesPerSecond),

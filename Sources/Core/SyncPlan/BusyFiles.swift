@@ -17,6 +17,8 @@ public struct BusyFiles: Sendable {
         var sizeBytes: UInt64
         var reads = 0
         var isLagging = false
+        /// Whether the server has got a part of the file in this burst.
+        var hasSentPrefix = false
 
         /// The time between two reads, which doubles. It includes a second for each MiB, so that
         /// a file that is being copied isn't sent in part.
@@ -60,6 +62,18 @@ public struct BusyFiles: Sendable {
         guard let burst = self.bursts[id], now - burst.grew < Self.quietPeriod else { return false }
         return now >= max(burst.read, burst.shrank) + burst.interval
     }
+
+    /// Returns the content with which a growing file must begin for its prefix to be sent, if any.
+    ///
+    /// A log only grows, so its prefix loses nothing. But a backup that is slowly rewritten grows
+    /// too, and its first half must not replace the whole one on other devices. Only a file that
+    /// the server has in part anyway may start over, as a log does when it is rotated.
+    public func requiredBeginning(of id: EntryID, replacing synced: Content?) -> Content? {
+        self.bursts[id]?.hasSentPrefix == true || synced?.sizeBytes == 0 ? nil : synced
+    }
+
+    /// Records that a prefix stands for a file.
+    public mutating func didTakePrefix(of id: EntryID) { self.bursts[id]?.hasSentPrefix = true }
 
     /// Records that a file has had its turn.
     public mutating func didRead(_ id: EntryID, at now: Instant) {

@@ -1,18 +1,45 @@
 import Primitives
+import Wire
 
 /// Stops local deletions from being sent once there are so many that they may be an accident.
-public struct DeletionGuard: Sendable {
+///
+/// It counts the deletions of the last ten minutes. They are too many if they exceed 1,000, or if
+/// they are most of what the folder had at any moment in that time. Comparing only with the present
+/// wouldn't do: ransomware that replaces 200 files one by one leaves the folder with 200 items all
+/// along.
+///
+/// The guard is stored with the trees, so a restart neither releases nor forgets anything. Its
+/// times are the server's, which a wrong clock on the device can't move.
+public struct DeletionGuard: Equatable, Sendable {
     private static let maxItems = 1_000
     /// Fewer items than this may be deleted even if they are most of the folder.
     private static let minItems = 10
     private static let window = Duration.seconds(600)
     /// Deletions that follow held ones this closely are part of the same action.
     private static let maxGap = Duration.seconds(5)
+    private static let maxCensuses = 32
+
+    @Wire struct Approval: WireMessage, Equatable {
+        let time: Timestamp
+        let id: EntryID
+    }
+
+    /// How many items the folder had at one time. IDs ascend, so those items' are below `nextID`.
+    @Wire struct Census: WireMessage, Equatable {
+        let time: Timestamp
+        let nextID: EntryID
+        let itemCount: UInt64
+    }
 
     /// The deletions that wait for the user. Later, unrelated ones are judged by themselves.
     public private(set) var held: Set<EntryID> = []
-    private var lastHeld: Instant?
-    private var approvals: [(time: Instant, items: Int)] = []
+    /// The folders whose moves were listed as held after the last plan. A confirmation covers only
+    /// these, since the user hasn't been warned of others.
+    var heldMoves: [EntryID] = []
+    private var lastHeld: Timestamp?
+    private var approvals: [Approval] = []
+    /// Oldest first.
+    private var censuses: [Census] = []
 
     public init() {}
 
@@ -22,28 +49,84 @@ public struct DeletionGuard: Sendable {
     /// Holds deletions however few they are.
     public mutating func hold(_ ids: [EntryID]) { self.held.formUnion(ids) }
 
+    /// Records that the folder has `itemCount` items, whose IDs are below `nextID`.
+    public mutating func count(_ itemCount: Int, before nextID: EntryID, at now: Timestamp) {
+        let census = Census(time: now, nextID: nextID, itemCount: UInt64(clamping: itemCount))
+        let last = self.censuses.last
+        guard last?.nextID != nextID || last?.itemCount != census.itemCount else { return }
+        self.censuses.append(census)
+        self.expire(at: now)
+        guard self.censuses.count > Self.maxCensuses else { return }
+        // The one that has the fewest new items says the least.
+        let ids = self.censuses.map(\.nextID.rawValue)
+        let inner = ids.indices.dropFirst().dropLast()
+        self.censuses.remove(at: inner.min { ids[$0] &- ids[$0 - 1] < ids[$1] &- ids[$1 - 1] } ?? 0)
+    }
+
     /// Returns those of the `due` deletions that may be sent.
     ///
     /// - Parameters:
     ///   - waiting: All deletions that have not been approved, including those not yet due.
-    ///   - total: The number of items on the server.
+    ///   - total: The number of items that this device syncs, including those.
     public mutating func approve(
-        _ due: [EntryID], waiting: [EntryID], total: Int, at now: Instant
+        _ due: [EntryID], waiting: [EntryID], total: Int, at now: Timestamp
     ) -> [EntryID] {
         self.keep(waiting)
-        self.approvals.removeAll { now - $0.time > Self.window }
+        self.expire(at: now)
         let due = due.filter { !self.held.contains($0) }
         guard !due.isEmpty else { return [] }
-        let approved = self.approvals.reduce(0) { $0 + $1.items }
-        let deleted = approved + waiting.count - self.held.count
-        let isTooMany =
-            deleted > Self.maxItems || (deleted >= Self.minItems && 2 * deleted > total + approved)
-        if isTooMany || (!self.held.isEmpty && self.lastHeld.map { now - $0 < Self.maxGap } == true)
-        {
+        let continuesHeld =
+            !self.held.isEmpty && self.lastHeld.map { now - $0 < Self.maxGap } == true
+        if continuesHeld || self.areTooMany(waiting.filter { !self.held.contains($0) }, of: total) {
             (self.held, self.lastHeld) = (Set(waiting), now)
             return []
         }
-        self.approvals.append((now, due.count))
+        self.approvals += due.map { Approval(time: now, id: $0) }
         return due
+    }
+
+    private func areTooMany(_ new: [EntryID], of total: Int) -> Bool {
+        func isMost(_ deleted: Int, of items: Int) -> Bool {
+            deleted >= Self.minItems && 2 * deleted > items
+        }
+        let deleted = self.approvals.count + new.count
+        if deleted > Self.maxItems || isMost(deleted, of: total + self.approvals.count) {
+            return true
+        }
+        return self.censuses.contains { census in
+            let since = self.approvals.filter { $0.time >= census.time }.map(\.id) + new
+            return isMost(since.count { $0 < census.nextID }, of: Int(clamping: census.itemCount))
+        }
+    }
+
+    private mutating func expire(at now: Timestamp) {
+        self.approvals.removeAll { now - $0.time > Self.window }
+        // A census holds until the next one.
+        while self.censuses.count > 1, now - self.censuses[1].time > Self.window {
+            self.censuses.removeFirst()
+        }
+    }
+}
+
+extension DeletionGuard {
+    /// The guard as it is stored.
+    @Wire struct Row: WireMessage, Equatable {
+        @Limit(Int.max) let held: [EntryID]
+        @Limit(Int.max) let heldMoves: [EntryID]
+        let lastHeld: Timestamp?
+        @Limit(Int.max) let approvals: [Approval]
+        @Limit(Int.max) let censuses: [Census]
+    }
+
+    var row: Row {
+        Row(
+            held: self.held.sorted(), heldMoves: self.heldMoves, lastHeld: self.lastHeld,
+            approvals: self.approvals,
+            censuses: self.censuses)
+    }
+
+    init(_ row: Row) {
+        (self.held, self.heldMoves, self.lastHeld) = (Set(row.held), row.heldMoves, row.lastHeld)
+        (self.approvals, self.censuses) = (row.approvals, row.censuses)
     }
 }

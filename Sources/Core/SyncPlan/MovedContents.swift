@@ -42,8 +42,11 @@ struct MovedContents {
 
     /// Notes the change of an entry, or with `old` being `nil`, that it was loaded.
     mutating func note(_ new: SyncEntry, replacing old: SyncEntry?) {
-        guard let content = new.local?.content, content != new.synced?.content,
-            old?.local == nil || old?.localStamp?.inode != new.localStamp?.inode
+        // A file that is only rechecked, as all are after a remount of exFAT, counts as written
+        // only if its hash then differs.
+        guard let content = new.local?.content, content != new.synced?.content, new.recheck == nil,
+            old?.local == nil || old?.recheck != nil
+                || old?.localStamp?.inode != new.localStamp?.inode
                 || old?.localStamp?.modified != new.localStamp?.modified
         else { return }
         self.written.insert(new.id)

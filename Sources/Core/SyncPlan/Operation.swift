@@ -32,4 +32,6 @@ public struct Plan: Equatable, Sendable {
     public var steps: [Step] = []
     /// The local changes that can't be sent, because the user's access is read-only.
     public var readOnly: [EntryID] = []
+    /// The folders whose move waits for the user, because they have content that the disk lacks.
+    public var heldMoves: [EntryID] = []
 }

@@ -1,20 +1,55 @@
 import Primitives
 
-// An entry's existence, place, attributes and content are merged separately:
+// Decides the next step for one file or folder, by comparing each side with the synced tree.
+//
+// Two sides that differ don't say which is right. A file that only the disk has may be new there,
+// or deleted on the server. The synced tree tells: it is the last state on which both agreed, so
+// whichever side differs from it has changed.
+//
+//   synced   local   remote   meaning                   step
+//   ------   -----   ------   -----------------------   ------------------------------
+//   -        A       -        created here              upload
+//   A        A       -        deleted on the server     delete the local file
+//   A        B       A        edited here               upload
+//   A        A       C        edited on the server      download
+//   A        B       C        edited on both            keep one as a conflict copy
+//
+// Existence, place, attributes and content are merged separately. So if Ada renames `a.txt` while
+// Ben edits it, both changes apply. If both sides have changed the same thing:
 //
 //   both sides changed   outcome
 //   ------------------   -------------------------------------------------------------
 //   deleted, edited      the edit stays; so does a move, and a folder with new contents
-//   moved, moved         the remote place stands
+//   moved, moved         the remote place stands, unless that is only a new name
 //   created, created     one entry if both are files or both folders; else the local one is renamed
 //   edited, edited       the later edit keeps the name, and the other becomes a conflict copy
+//
+// What must stay true:
+//
+// - A content is replaced or deleted only if it equals the synced one, and so has been on the other
+//   side, or if it has been kept as a conflict copy. Only a hash shows that, never a size or a
+//   time.
+// - The steps of one plan may run in any order, and the process may die after any of them. So a
+//   decision is one step, and what depends on it waits for the next plan.
+// - No step shows content to a folder's members that the user didn't put there. See
+//   Planner+Audience.swift.
+//
+// A deletion that loses is *unsynced*: the entry forgets its synced state. It then looks new on the
+// side that still has it, and the first row above brings it back to the other.
 extension Planner {
+    /// Returns the one thing to do next about an entry that isn't settled.
     func decide(_ entry: SyncEntry) -> Decision {
+        // All three trees agree, and only notes about requests are left, which had no effect.
         if entry.agrees, !entry.isSettled { return .record(.unsent(entry.id)) }
+        // One of the trees may be wrong here: a folder can't be read, or the server has hidden it.
         if self.trees.isUnreadable(entry.id) || self.trees.isWithheld(entry.id) { return .nothing }
+        // A download of version B over A was begun, and the agent may have died before recording
+        // it. If the file has B, that isn't the user's edit, and if it has A, nothing was
+        // installed.
         if let incoming = entry.incoming, let content = entry.local?.content {
             guard content.hash != nil else { return .run(.hash(.local)) }
-            // Any other content is an edit, and may have replaced either version.
+            // Any other content is an edit of A or of B. Nobody knows of which, so `incoming`
+            // stays, and makes `mergeContent` treat it as a conflict.
             if content == incoming.content || content == entry.synced?.content
                 || entry.synced == nil || entry.remote == nil
             {
@@ -33,8 +68,12 @@ extension Planner {
         case (let local?, nil):
             if let decision = self.pair(entry, local) { return decision }
             guard let synced = entry.synced else { return self.create(entry, local, on: .remote) }
+            // It was deleted on the server. A local move or edit shows that the user still wants
+            // it.
             if entry.isMoved(on: .local) { return .record(.unsynced(entry.id)) }
             if let content = local.content, content.hash == nil { return .run(.hash(.local)) }
+            // So does `mv b a` if both had the same content: `a` looks unchanged, but since `b` is
+            // deleted too, it is the last copy. Until `b` is hashed, that is uncertain.
             if let move = self.trees.moved.moves[entry.id] {
                 return move.isCertain ? .record(.unsynced(entry.id)) : .nothing
             }
@@ -46,21 +85,29 @@ extension Planner {
 
     // MARK: Existence
 
+    /// Creates an entry on `side`, which has never had it or has lost a conflict by deleting it.
     private func create(_ entry: SyncEntry, _ node: TreeNode, on side: Side) -> Decision {
+        // A folder that was deleted on the server, and stays here only for the ignored files in it,
+        // must not be uploaded again. But it has to give way if a synced item now has its name.
         if entry.isLeftover {
             guard self.trees.entry(at: node.place, on: side)?.isExcluded == false else {
                 return .nothing
             }
             return self.nameObstacle(for: entry, at: node.place, on: side) ?? .nothing
         }
-        // Without its hash, a file that stays unsent may be any deleted one of the same size.
+        // A viewer's new file is never uploaded, but is hashed anyway. The agents of other drives
+        // in the folder hold a deletion while an unsent file may have its content, in case it was
+        // moved there. Without a hash they compare sizes, and would hold an unrelated file forever.
         if side == .remote, !self.context.isWritable, !entry.isFolder, node.content?.hash == nil {
             return .run(.hash(.local))
         }
         if let obstacle = self.obstacle(for: entry, at: node.place, on: side) { return obstacle }
-        guard let content = node.content else { return .run(.createFolder(side)) }
-        if side == .local { return .run(.download(keepsLocal: false)) }
-        return .run(content.hash == nil ? .hash(.local) : .upload)
+        if side == .local {
+            return .run(entry.isFolder ? .createFolder(.local) : .download(keepsLocal: false))
+        }
+        if let content = node.content, content.hash == nil { return .run(.hash(.local)) }
+        return self.audienceObstacle(toWriting: node.place.parent)
+            ?? .run(entry.isFolder ? .createFolder(.remote) : .upload)
     }
 
     /// Pairs a local entry that has no remote item with a new one of the same name. That also turns
@@ -75,6 +122,8 @@ extension Planner {
             ? .wait(for: other.id, .completion) : .record(.paired(entry.id, remote: other.id))
     }
 
+    /// Deletes a local file, or a folder once it is empty. Each file in it is decided by itself, so
+    /// one that was edited stays, and brings the folder back.
     private func deleteLocal(_ entry: SyncEntry) -> Decision {
         guard entry.isFolder,
             let child = self.trees.children(of: entry.id, on: .local).first(where: {
@@ -84,22 +133,28 @@ extension Planner {
         return .wait(for: child.id, .completion)
     }
 
+    /// Sends a local deletion, unless that would destroy something that the user hasn't seen.
     private func deleteRemote(_ entry: SyncEntry, _ remote: TreeNode) -> Decision {
+        // The agent itself removes what selective sync excludes, and that must not reach the
+        // server.
         let isByUser = !entry.isExcluded && !entry.wasExcluded
         guard self.context.isWritable, isByUser, !entry.hasChangedRemotely else {
             return .record(.unsynced(entry.id))
         }
+        // `SyncCore` approves it after a grace period, unless the deletion guard holds it.
         if entry.awaitsApproval { return .nothing }
         // A folder is deleted as a whole, so that it is one item in the trash.
         if let parent = self.trees[remote.place.parent], parent.isDeleted(on: .local) {
             return .wait(for: parent.id, .completion)
         }
         guard entry.isFolder else { return .run(.delete(.remote)) }
+        // The folder's deletion takes along all that is in it on the server. So whatever is moving
+        // out must leave first, and whatever is new or edited brings the folder back.
         var obstacle: Decision?
         self.trees.walk(entry.id, on: .remote) { child in
             guard obstacle == nil, let place = child.remote?.place else { return false }
             if child.isExcluded, child.local == nil {
-                if !child.isFolder, SyncRules.folderMetadata.contains(place.name) { return false }
+                if !child.isFolder, SyncRules.isFolderMetadata(place.name) { return false }
                 // The user can't have meant to delete what this device doesn't show.
                 obstacle = .record(.unsynced(place.parent))
                 return false
@@ -120,6 +175,8 @@ extension Planner {
     private func obstacle(for entry: SyncEntry, at place: Place, on side: Side) -> Decision? {
         if self.trees.isWithheld(place.parent) { return .nothing }
         if let obstacle = self.nameObstacle(for: entry, at: place, on: side) { return obstacle }
+        // The folder is missing on that side. If it is new, it is created first. If it was deleted
+        // there, the deletion loses against this entry.
         if let parent = self.trees[place.parent], parent[side] == nil {
             let isRevived = parent.synced != nil || parent.isLeftover
             return isRevived && !self.context.busy.contains(parent.id)
@@ -129,7 +186,9 @@ extension Planner {
         if let obstacle = self.privacyObstacle(at: place, on: side) { return obstacle }
         guard side == .local else { return nil }
         if self.trees.isUnreadable(place.parent) { return .nothing }
-        // A local move of an ancestor can make the path ignored before the server has the move.
+        // With `/build/*.o` ignored, `mv src build` makes the place of a new `src/a.o` ignored
+        // before the server has the move. The scanner wouldn't see the download, and take it for
+        // deleted.
         let rules = self.trees.rules
         guard rules.dependOnFolders, let path = self.trees.path(to: place, on: .local) else {
             return nil
@@ -139,6 +198,7 @@ extension Planner {
     }
 
     /// Makes content wait for a folder above `place` that has yet to become owner-only on `side`.
+    /// Otherwise other users of that device could read the content until the mode follows.
     private func privacyObstacle(at place: Place, on side: Side) -> Decision? {
         var next = place.parent
         for _ in 0..<SyncTrees.maxDepth {
@@ -153,15 +213,19 @@ extension Planner {
         return nil
     }
 
+    /// Returns what to do if another entry has the name on `side`, or `nil` if the name is free.
     private func nameObstacle(for entry: SyncEntry, at place: Place, on side: Side) -> Decision? {
         guard let holder = self.trees.entry(at: place, on: side), holder.id != entry.id else {
             return nil
         }
-        // A placeholder's name is only a guess.
+        // The server has withheld a placeholder's name, so the conflict may not be real.
         if side == .remote, holder.isPlaceholder { return .nothing }
         let isLeaving =
             self.context.isWritable && !holder.isMoved(on: .remote)
             && (holder.isMoved(on: .local) || holder.isDeleted(on: .local))
+        // The server's names stand. So a local holder always gives way, by its own decision, while
+        // a remote one does only if the user has moved or deleted it. Otherwise this entry gives
+        // way.
         if side == .local || isLeaving { return .wait(for: holder.id, .name(side)) }
         let place = self.trees.conflictPlace(for: place, on: .local)
         let aside = self.freePlace(for: entry.id, in: place.parent) {
@@ -173,19 +237,34 @@ extension Planner {
         return .run(.renameAside(to: aside))
     }
 
+    /// Makes the places equal. A move on the server stands, and a viewer's move is undone.
     private func move(_ entry: SyncEntry, _ local: TreeNode, _ remote: TreeNode) -> Decision {
         guard local.place != remote.place else { return .nothing }
         let side: Side = entry.isMoved(on: .remote) || !self.context.isWritable ? .local : .remote
         if side == .local, entry.isExcluded { return .nothing }
         let place = side == .local ? remote.place : local.place
         if let obstacle = self.obstacle(for: entry, at: place, on: side) { return obstacle }
-        guard entry.isFolder, local.place.parent != remote.place.parent else {
-            return .run(.move(side, to: place))
+        guard local.place.parent != remote.place.parent else {
+            // A name can say as much as a content.
+            let obstacle = side == .remote ? self.audienceObstacle(toWriting: place.parent) : nil
+            return obstacle ?? .run(.move(side, to: place))
         }
-        // Below ancestors that stay where they are, no combination of moves can form a cycle.
-        var next = place.parent
+        if entry.isFolder, let obstacle = self.cycleObstacle(below: place.parent, on: side) {
+            return obstacle
+        }
+        let obstacle =
+            side == .remote ? self.audienceObstacle(toMoving: entry, into: place.parent) : nil
+        return obstacle ?? .run(.move(side, to: place))
+    }
+
+    /// Makes a folder wait until all folders above its destination are at their final places.
+    ///
+    /// If the user has turned `a/b` into `b/a`, moving `a` first would put it inside itself. Below
+    /// folders that stay where they are, no combination of moves can do that.
+    private func cycleObstacle(below folder: EntryID, on side: Side) -> Decision? {
+        var next = folder
         for _ in 0..<SyncTrees.maxDepth {
-            guard let ancestor = self.trees[next] else { return .run(.move(side, to: place)) }
+            guard let ancestor = self.trees[next] else { return nil }
             guard let final = ancestor.local?.place, final == ancestor.remote?.place else {
                 return .wait(for: ancestor.id, .ancestor(side))
             }
@@ -196,31 +275,45 @@ extension Planner {
 
     // MARK: Merging
 
+    /// Decides about an entry that both sides have: first its place, then attributes and content.
     private func merge(_ entry: SyncEntry, _ local: TreeNode, _ remote: TreeNode) -> Decision {
+        // Whatever is equal on both sides is synced, however it got so. Thus the same edit on two
+        // devices is no conflict, and the rest of this function sees only real differences.
         var agreed = entry.synced ?? TreeNode(mergeBaseOf: local, remote)
         if local.place == remote.place { agreed.place = local.place }
+        // A rename on the server must not undo a move out of a share, so it counts as seen.
+        if remote.place.parent == agreed.place.parent, local.place.parent != agreed.place.parent,
+            self.context.isWritable
+        {
+            agreed.place = remote.place
+        }
         agreed.attributes = agreed.attributes.adoptingAgreement(local.attributes, remote.attributes)
         if local.content == remote.content, local.content?.hash != nil {
             agreed.content = local.content
         }
         guard agreed == entry.synced else { return .record(.synced(entry.id, agreed)) }
 
+        // A move that has to wait doesn't hold up the content, and may even be waiting for it.
         let move = self.move(entry, local, remote)
         switch move {
         case .run, .record: return move
-        case .nothing, .wait, .readOnly: break
+        case .nothing, .wait, .readOnly, .needsConfirmation: break
         }
         if let decision = self.mergeContent(entry, local, remote, agreed) {
             return switch decision {
-            case .run(.upload): self.privacyObstacle(at: local.place, on: .remote) ?? decision
+            case .run(.upload):
+                self.privacyObstacle(at: local.place, on: .remote)
+                    ?? self.audienceObstacle(toWriting: entry.id) ?? decision
             case .run(.download): self.privacyObstacle(at: remote.place, on: .local) ?? decision
             default: decision
             }
         }
+        // The local copy of an excluded item goes last, when the server has all that it had.
         guard entry.isExcluded, case .nothing = move else { return move }
         return self.deleteLocal(entry)
     }
 
+    /// Returns the next step towards equal attributes and content, or `nil` if they are equal.
     private func mergeContent(
         _ entry: SyncEntry, _ local: TreeNode, _ remote: TreeNode, _ synced: TreeNode
     ) -> Decision? {
@@ -231,22 +324,28 @@ extension Planner {
         if let change = self.mergeAttributes(local, remote, synced) { return .run(change) }
         if ours == theirs { return nil }
         if ours == synced.content {
-            // A content that the user has moved here counts as an edit, since it may be the last
-            // copy. If its source isn't hashed yet, the decision waits for that.
+            // Only the server has changed, unless the user has moved an equal content here from
+            // another file. That counts as an edit, since it may be the last copy; see
+            // `MovedContents`. If the other file isn't hashed yet, the decision waits for that.
             guard let move = self.trees.moved.moves[entry.id] else {
                 return entry.isExcluded ? nil : .run(.download(keepsLocal: false))
             }
             guard move.isCertain else { return .nothing }
         }
         guard theirs.hash != nil else { return .run(.hash(.remote)) }
-        // An upload may have been applied unnoticed, and then been undone by another user.
+        // Suppose that our upload of B over A got no response, and the server has A, but as a later
+        // version. Then B may have been stored, and another user may have gone back to A on
+        // purpose. Sending B again would undo that, so only the file's history can tell what to do.
         let mayBeApplied = entry.sent.contains {
             $0.content != nil && $0.baseVersion != entry.remoteStamp?.version
         }
         if entry.isBasedOnRemote, !mayBeApplied, self.context.isWritable { return .run(.upload) }
+        // Both sides seem to have changed. But if ours is among the versions since the synced one,
+        // the server has already had it and moved on, and a conflict copy would be false.
         if entry.checkedContent != ours || entry.sent.contains(where: { $0.content != nil }) {
             return .run(.checkHistory)
         }
+        // A viewer's edit can never win.
         guard self.context.isWritable else { return .run(.download(keepsLocal: true)) }
         return self.resolveConflict(entry, remote)
     }
@@ -270,19 +369,26 @@ extension Planner {
         return nil
     }
 
+    /// Lets the later of two edits keep the name, after the other has become a conflict copy.
+    ///
     /// An edit counts from its modification time, but not from after it reached the server. So
     /// neither old work on a returning laptop nor a fast clock wins.
     private func resolveConflict(_ entry: SyncEntry, _ remote: TreeNode) -> Decision {
         guard let ours = entry.localStamp, let theirs = entry.remoteStamp else { return .nothing }
         let theirTime = min(theirs.modified, theirs.updated.nanoseconds)
         let (base, size) = (entry.synced?.content, entry.local?.content?.sizeBytes ?? 0)
-        let isTruncatedCopy = base?.hash == nil && size < base?.sizeBytes ?? 0
-        guard !isTruncatedCopy, min(ours.modified, self.context.now.nanoseconds) > theirTime else {
+        // The scanner drops the synced hash of a file that looks miscopied or corrupted. Such a
+        // file has the time of the original or of the copying, and must not win by that.
+        let isSuspect =
+            base?.hash == nil && (size < base?.sizeBytes ?? 0 || ours.modified == theirs.modified)
+        guard !isSuspect, min(ours.modified, self.context.now.nanoseconds) > theirTime else {
             return .run(.download(keepsLocal: true))
         }
         let place = self.trees.conflictPlace(for: remote.place, on: .remote)
-        // A retry derives the same name, and so finds the copy. One that is older than the version
-        // may be its source, whose deletion is on its way.
+        // The local edit wins, so the server's version is copied first. The next plan derives the
+        // same name, finds the copy, and goes on to the upload. A file of that name and content
+        // that is older than the version doesn't count: somebody may have moved it over the
+        // original, and its deletion may be on its way.
         let copy = self.freePlace(
             for: entry.id, in: place.parent,
             accepting: {
@@ -298,8 +404,8 @@ extension Planner {
         guard self.trees.entry(at: copy, on: .remote) != nil else {
             return .run(.copyRemote(to: copy))
         }
-        // Nothing is recorded, since the copy stands for this version only. If the upload fails, a
-        // later version can have the same content.
+        // The synced tree doesn't record that the conflict is resolved. If the upload fails because
+        // the server has yet another version, that one needs its own copy, even with this content.
         return .run(.upload)
     }
 }

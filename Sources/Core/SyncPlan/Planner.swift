@@ -26,15 +26,29 @@ public struct Planner {
         public var busy: Set<EntryID> = []
         /// Returns whether an entry must wait, for example until its file is quiet.
         public var isHeld: (EntryID) -> Bool = { _ in false }
+        /// Whether the last scan has got through everything that was marked for it.
+        public var hasScannedAll = true
+        /// Returns whether a local deletion is sent only after an upload that has its content.
+        public var awaitsUpload: (EntryID) -> Bool = { _ in false }
+        /// Returns whether an entry's change can't be sent until the user does something.
+        public var isStuck: (EntryID) -> Bool = { _ in false }
+        /// Returns whether the user has confirmed a folder's move that was held.
+        public var isConfirmed: (EntryID) -> Bool = { _ in false }
     }
 
     /// The next thing to do about an entry.
     enum Decision {
+        /// No work is needed, or none is possible until a scan, the feed or a timer changes that.
         case nothing
         case run(Operation)
+        /// Changes the trees, after which all entries are decided again.
         case record(Record)
+        /// Another entry must change first. Entries that wait in a circle go to `resolve`.
         case wait(for: EntryID, Dependency)
+        /// A local change can't be sent, because the user may only view the folder.
         case readOnly
+        /// A move would take along items that the user can't see on this device.
+        case needsConfirmation
     }
 
     /// A change to the trees that needs no operation.
@@ -52,13 +66,17 @@ public struct Planner {
     }
 
     /// What an entry needs from the one that it waits for.
-    enum Dependency {
+    enum Dependency: Equatable {
         /// Its name on a side.
         case name(Side)
         /// That it reaches its final place, so that a folder can move below it on a side.
         case ancestor(Side)
         /// That it is created, deleted or moved out.
         case completion
+        /// That it leaves the folders on the server that it has left on the disk.
+        case unsentMove
+        /// That the server gets its deletion, edit or move, so that a folder can move without it.
+        case unshownContent
     }
 
     /// A pass settles at least one more level of folders.
@@ -69,6 +87,7 @@ public struct Planner {
 
     let trees: SyncTrees
     let context: Context
+    let unshown = Unshown()
 
     public init(_ trees: SyncTrees, _ context: Context) {
         self.trees = trees
@@ -109,7 +128,8 @@ public struct Planner {
         case .run(let operation): return operation == step.operation
         case .wait:
             return [Side.local, .remote].contains { self.moveAside(entry.id, on: $0) == step }
-        case .nothing, .record, .readOnly: return false
+                || self.stage(entry.id) == step
+        case .nothing, .record, .readOnly, .needsConfirmation: return false
         }
     }
 
@@ -118,6 +138,7 @@ public struct Planner {
         var plan = Plan()
         var waits: [(id: EntryID, target: EntryID, dependency: Dependency)] = []
         var hasRecorded = false
+        self.unshown.forget()
         for id in self.trees.openIDs where !self.context.busy.contains(id) {
             guard let entry = self.trees[id], !entry.isSettled else { continue }
             switch self.decide(entry) {
@@ -131,11 +152,17 @@ public struct Planner {
                 hasRecorded = true
             case .wait(let target, let dependency): waits.append((id, target, dependency))
             case .readOnly: plan.readOnly.append(id)
+            case .needsConfirmation: plan.heldMoves.append(id)
             }
         }
         guard !hasRecorded else { return nil }
+        // A move that waits for a file that can't be read, for example, would wait in silence.
+        let waiting = Set(waits.map(\.id))
+        for (id, target, dependency) in waits where dependency == .unshownContent {
+            if !waiting.contains(target), self.context.isStuck(target) { plan.heldMoves.append(id) }
+        }
         // A chain of renames would take one plan for each link.
-        let blocked = waits.filter { if case .name(.local) = $0.dependency { true } else { false } }
+        let blocked = waits.filter { $0.dependency == .name(.local) }
         let links = Set(blocked.map(\.id)).intersection(blocked.map(\.target))
         var asides: [Step] = []
         if links.count > Self.maxChainedRenames {
@@ -188,6 +215,14 @@ public struct Planner {
         for case (_, let holder, .name(let side)) in cycle {
             if let step = self.moveAside(holder, on: side) { return .step(step) }
         }
+        // An upload and a move that wait for each other need a place where both are safe. The
+        // item with the unsent move is the best choice, since it takes its contents along.
+        let movers = cycle.filter { $0.dependency == .unsentMove }
+        if !movers.isEmpty || cycle.contains(where: { $0.dependency == .unshownContent }) {
+            for edge in movers + cycle {
+                if let step = self.stage(edge.target) { return .step(step) }
+            }
+        }
         // Otherwise folders were moved into each other, and the move that reached the server
         // stands. Calling the local place synced makes the remote one look like a move back.
         for (id, _, _) in cycle {
@@ -201,10 +236,10 @@ public struct Planner {
         return nil
     }
 
-    /// Returns the step that gives an entry a temporary name on `side`.
-    private func moveAside(_ id: EntryID, on side: Side) -> Step? {
+    /// Returns the step that gives an entry a temporary name on `side`, by default in its folder.
+    func moveAside(_ id: EntryID, on side: Side, into folder: EntryID? = nil) -> Step? {
         guard let entry = self.trees[id], let place = entry[side]?.place else { return nil }
-        let free = self.freePlace(for: id, in: place.parent) {
+        let free = self.freePlace(for: id, in: folder ?? place.parent) {
             ConflictName.adding(
                 Self.temporaryLabel(id) + "\($0)", to: place.name, isFolder: entry.isFolder)
         }
@@ -212,6 +247,11 @@ public struct Planner {
     }
 
     private static func temporaryLabel(_ id: EntryID) -> String { "moving \(id.rawValue)-" }
+
+    /// Returns whether a name looks like one that any device gives an item between two moves.
+    public static func isTemporary(name: String) -> Bool {
+        name.containsByte("(") && self.entry(movedAsideAs: name) != nil
+    }
 
     /// Returns the entry whose temporary name this is, unless another device has chosen it.
     public static func entry(movedAsideAs name: String) -> EntryID? {

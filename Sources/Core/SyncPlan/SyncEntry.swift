@@ -124,6 +124,8 @@ public enum Side: Hashable, Sendable {
     /// Whether the entry stays on one side: a remote item that the rules exclude, or a local folder
     /// that was deleted on the server but still contains ignored files.
     public var isExcluded = false
+    /// Set while the local file is hashed again, if nothing shows that it was written.
+    var recheck: Recheck?
     /// Whether the local copy was excluded, so that its absence may be the agent's own work, which
     /// a crash kept from being recorded. It isn't stored: scan and plan before the first commit.
     var wasExcluded = false
@@ -168,7 +170,7 @@ public enum Side: Hashable, Sendable {
     func isDeleted(on side: Side) -> Bool { self.synced != nil && self[side] == nil }
 
     /// Returns whether the entry was synced and has since been moved or renamed on `side`.
-    func isMoved(on side: Side) -> Bool {
+    public func isMoved(on side: Side) -> Bool {
         guard let synced, let node = self[side] else { return false }
         return node.place != synced.place
     }
@@ -192,7 +194,7 @@ public enum Side: Hashable, Sendable {
     /// Records that the local file is a download of `version`.
     mutating func receive(_ version: TreeNode) {
         let place = self.synced?.place ?? version.place
-        (self.synced, self.incoming) = (version, nil)
+        (self.synced, self.incoming, self.recheck) = (version, nil, nil)
         self.synced?.place = place
         self.sent.removeAll { $0.content != nil }
     }
@@ -205,7 +207,7 @@ public enum Side: Hashable, Sendable {
 
     /// Forgets that the entry was synced, so that it is new on the side that still has it.
     mutating func unsync() {
-        (self.synced, self.sent, self.wasExcluded) = (nil, [], false)
+        (self.synced, self.sent, self.wasExcluded, self.recheck) = (nil, [], false, nil)
         if self.local == nil { self.localStamp = nil }
         if self.remote == nil { (self.remoteStamp, self.isExcluded) = (nil, false) }
     }

@@ -12,7 +12,16 @@ public struct SyncRules: Equatable, Sendable {
     public static let temporaryPrefix = ".holdfast-tmp-"
     public static let ignoreFile = ".holdfastignore"
     /// What file managers leave in a folder. It doesn't keep the folder from being deleted.
-    static let folderMetadata = [".DS_Store", ".directory", "Thumbs.db", "desktop.ini"]
+    private static let folderMetadata = [
+        ".DS_Store", "._*", ".localized", "Icon[\r]", ".directory", "[Dd]esktop.ini",
+        "[Tt]humbs.db",
+        "Thumbs.db:encryptable", "ehthumbs.db", "ehthumbs_vista.db",
+    ]
+    private static let folderMetadataRules = IgnoreRules(
+        Array(Self.folderMetadata.joined(separator: "\n").utf8))
+    /// Ends a path in `excludedPaths` that is synced although a folder above it is excluded. No
+    /// item can have this name, so release 0.2.0 just excludes the whole folder.
+    public static let inclusionSuffix = "/."
     /// Names that only programs choose, unlike `*.tmp`. The ignore file can negate them.
     private static let defaultPatterns = [
         // Editors
@@ -21,7 +30,7 @@ public struct SyncRules: Equatable, Sendable {
         ["*.crdownload", "*.opdownload", "*.[A-Za-z7][A-Za-z]*.part", "*.m4?.part"],
         [".org.chromium.Chromium.*", ".com.google.Chrome.*"],
         // Desktops
-        Self.folderMetadata, ["._*", ".Trash/", ".Trash-[0-9]*/", ".Trashes/", "$RECYCLE.BIN/"],
+        Self.folderMetadata, [".Trash/", ".Trash-[0-9]*/", ".Trashes/", "$RECYCLE.BIN/"],
         [".Spotlight-V100/", ".fseventsd/", ".TemporaryItems/", "System Volume Information/"],
         // File systems
         ["lost+found/", ".fuse_hidden*", ".nfs[0-9a-f]???????*", ".zfs/"],
@@ -36,22 +45,41 @@ public struct SyncRules: Equatable, Sendable {
     public let excludedPaths: [String]
     let ignored: IgnoreRules
     private let excludedKeys: Set<[UInt8]>
+    /// The included paths, and the folders above them.
+    private let includedKeys: Set<[UInt8]>
+    /// The excluded folders that exist on the disk only to lead to an included one.
+    private let passageKeys: Set<[UInt8]>
 
     /// Creates the rules.
     ///
     /// - Parameters:
     ///   - patterns: The content of the ignore file.
-    ///   - excludedPaths: The paths that selective sync leaves on the server.
+    ///   - excludedPaths: The paths that selective sync leaves on the server, and the exceptions
+    ///     to them, which end with `inclusionSuffix`.
     public init(patterns: [UInt8] = [], excludedPaths: [String] = []) {
         self.patterns = patterns
         self.excludedPaths = excludedPaths
         let hasByteOrderMark = patterns.starts(with: "\u{feff}".utf8)
         self.ignored = IgnoreRules(
             Array(Self.defaultPatterns.utf8) + patterns.dropFirst(hasByteOrderMark ? 3 : 0))
-        self.excludedKeys = Set(
-            excludedPaths.map {
-                FoldedName.of($0.splitBytes(separator: "/").joined(separator: "/"))
-            })
+        func key(_ names: ArraySlice<Substring>) -> [UInt8] {
+            FoldedName.of(names.joined(separator: "/"))
+        }
+        let paths = excludedPaths.map { $0.splitBytes(separator: "/")[...] }
+        let excluded = Set(paths.filter { $0.last != "." }.map(key))
+        let included = paths.filter { $0.last == "." }.map { $0.dropLast() }
+        let includedEnds = Set(included.map(key))
+        var (leading, passages) = (includedEnds, Set<[UInt8]>())
+        for names in included {
+            var isExcluded = false
+            for folder in (0..<names.count).map({ key(names.prefix($0)) }) {
+                isExcluded =
+                    excluded.contains(folder) || (isExcluded && !includedEnds.contains(folder))
+                leading.insert(folder)
+                if isExcluded { passages.insert(folder) }
+            }
+        }
+        (self.excludedKeys, self.includedKeys, self.passageKeys) = (excluded, leading, passages)
     }
 
     /// Whether moving a folder can change which of its contents are synced.
@@ -81,9 +109,22 @@ public struct SyncRules: Equatable, Sendable {
             && self.ignored.matches(Array(path.utf8), isFolder: isFolder, budget: &budget)
     }
 
-    /// Returns whether selective sync excludes exactly this path.
+    /// Returns whether selective sync excludes a path, given that it doesn't exclude its folder.
+    ///
+    /// With `Videos` excluded and `Videos/2026` included, `Videos` itself is synced, but nothing in
+    /// it except `2026`.
     public func deselects(_ path: String) -> Bool {
-        !self.excludedKeys.isEmpty && self.excludedKeys.contains(FoldedName.of(path))
+        guard !self.excludedKeys.isEmpty else { return false }
+        let key = FoldedName.of(path)
+        let folder = key[..<(key.lastIndex(of: UInt8(ascii: "/")) ?? 0)]
+        return !self.includedKeys.contains(key)
+            && (self.excludedKeys.contains(key) || self.passageKeys.contains(Array(folder)))
+    }
+
+    /// Returns whether a file is one that file managers leave in the folders that they show.
+    public static func isFolderMetadata(_ name: String) -> Bool {
+        var budget = IgnoreRules.maxSteps
+        return self.folderMetadataRules.matches(Array(name.utf8), isFolder: false, budget: &budget)
     }
 
     /// Returns whether a drive accepts `name`, which also makes it safe as a path component.

@@ -82,6 +82,8 @@ enum SyncStateFormat {
         case displaced = 8
         /// A `MovedContents.Move`, by the ID of its target. Release 0.1.0 ignores these rows.
         case moved = 9
+        /// The `DeletionGuard`. Release 0.2.0 ignores this row.
+        case deletionGuard = 10
     }
 
     /// Smaller files are cheaper to send again than to index.
@@ -148,6 +150,8 @@ enum SyncStateFormat {
         writer.writeOptional(entry.remoteStamp, self.write)
         writer.writeOptional(entry.incoming, self.write)
         writer.writeArray(entry.sent, self.write)
+        // Release 0.2.0 ignores what follows.
+        entry.recheck?.encode(into: &writer)
         return writer.bytes
     }
 
@@ -163,6 +167,7 @@ enum SyncStateFormat {
         entry.remoteStamp = try reader.readOptional(self.read)
         entry.incoming = try reader.readOptional(self.read)
         entry.sent = try reader.readArray(field: "sent", limit: SyncTrees.maxSentChanges, self.read)
+        if reader.remaining > 0 { entry.recheck = try Recheck(from: &reader) }
         guard !entry.isSettled || entry.remoteStamp != nil else {
             throw .invalid(field: "remote stamp", offset: reader.offset)
         }

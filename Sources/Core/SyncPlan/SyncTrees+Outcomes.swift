@@ -13,6 +13,12 @@ extension SyncTrees {
         {
             self.willDisplace(hash, from: step.id)
         }
+        if step.operation == .upload, entry.remote != nil, let content = entry.local?.content,
+            case let ancestry = self.intendedAncestry(of: step.id),
+            ancestry != Set(self.ancestry(of: step.id, on: .remote))
+        {
+            self.uploadsBeforeMoves[step.id] = (content, ancestry)
+        }
         var change = SentChange()
         switch step.operation {
         case .createFolder, .upload:
@@ -151,9 +157,9 @@ extension SyncTrees {
         }
     }
 
-    /// Records that the file system can't make a local `move`. The item is then downloaded to its
-    /// new place and deleted at the old one, unless it has been edited there.
-    func didFailToMove(_ id: EntryID) {
+    /// Turns the two sides of an entry into separate ones, if a move can't be applied. The remote
+    /// item is then downloaded. The local one is deleted, unless it was edited or moved.
+    func separate(_ id: EntryID) {
         guard let old = self[id] else { return }
         let new = self.create(isFolder: old.isFolder)
         self.update(id) {

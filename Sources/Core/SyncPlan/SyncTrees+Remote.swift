@@ -10,6 +10,8 @@ import Primitives
     public var isExecutable: Bool
     public var isOwnerOnly: Bool = false
     public var stamp: RemoteStamp
+
+    fileprivate var isInTransit: Bool { Planner.isTemporary(name: self.name) }
 }
 
 /// The changes of the remote tree between two consistent states.
@@ -28,6 +30,11 @@ public struct RemoteUpdate: Sendable {
     public mutating func remove(_ number: UInt64) {
         self.items[number] = .some(nil)
         self.hasRemovals = true
+    }
+
+    /// The items that have the temporary name of a move in several steps.
+    var itemsInTransit: [RemoteNode] {
+        self.items.values.compactMap { $0?.isInTransit == true ? $0 : nil }
     }
 
     public func contains(_ number: UInt64) -> Bool { self.items[number] != nil }
@@ -111,7 +118,9 @@ extension SyncTrees {
     /// Returns whether `update` describes or removes every placeholder, as `apply` requires.
     public func arePlaceholdersReplaced(by update: RemoteUpdate) -> Bool {
         self.placeholders.sorted().allSatisfy { id in
-            let numbers = self.remoteAncestry(of: id).compactMap { self[$0]?.remoteStamp?.number }
+            let numbers = self.ancestry(of: id, on: .remote).compactMap {
+                self[$0]?.remoteStamp?.number
+            }
             guard let nearest = numbers.first(where: update.contains) else { return false }
             return nearest == numbers.first || update.item(nearest) == nil
         }
@@ -120,11 +129,7 @@ extension SyncTrees {
     /// Returns whether an entry is a placeholder or is in one, and so must wait for the next pass.
     func isWithheld(_ id: EntryID) -> Bool {
         !self.placeholders.isEmpty
-            && self.remoteAncestry(of: id).contains(where: self.placeholders.contains)
-    }
-
-    private func remoteAncestry(of id: EntryID) -> [EntryID] {
-        Array(sequence(first: id) { self[$0]?.remote?.place.parent }.prefix(Self.maxDepth))
+            && self.ancestry(of: id, on: .remote).contains(where: self.placeholders.contains)
     }
 
     /// Returns a placeholder's last known name, so that the same rules apply to it, or else one
@@ -243,15 +248,40 @@ extension SyncTrees {
                 place != old.remote?.place
             else { continue }
             guard self.path(of: place.parent, on: .remote) != nil else { return false }
+            // A temporary place says nothing about what is synced. Judging by it, every device that
+            // excludes `Videos` would begin to download a folder that is moved within it.
+            if old.remote != nil, Planner.isTemporary(name: place.name) { continue }
             let hasChanged = self.review(entry)
-            guard entry.isFolder, hasChanged || (old.remote != nil && self.rules.dependOnFolders)
-            else { continue }
+            let mayAffectContents = old.remote.map {
+                self.rules.dependOnFolders || Planner.isTemporary(name: $0.place.name)
+            }
+            guard entry.isFolder, hasChanged || mayAffectContents == true else { continue }
             self.walk(entry.id, on: .remote) { child in
                 self.review(child)
                 return true
             }
         }
         return true
+    }
+
+    /// Applies the rules to an item and its contents, which a new release may have begun to ignore.
+    func reviewExclusion(of id: EntryID) {
+        guard let entry = self[id], self.review(entry), entry.isFolder else { return }
+        self.walk(id, on: .remote) { child in
+            self.review(child)
+            return true
+        }
+    }
+
+    /// Returns whether an item or a folder above it has a temporary place only on the server.
+    private func isStaged(_ id: EntryID, at path: String) -> Bool {
+        path.containsByte("(")
+            && self.ancestry(of: id, on: .remote).compactMap { self[$0] }.contains {
+                guard let local = $0.local?.place, let remote = $0.remote?.place else {
+                    return false
+                }
+                return local != remote && Planner.isTemporary(name: remote.name)
+            }
     }
 
     /// Updates `isExcluded` from the rules and the parent. Returns whether it has changed.
@@ -264,6 +294,8 @@ extension SyncTrees {
             self[place.parent]?.isExcluded == true || self.rules.deselects(path)
             || self.rules.ignores(path, isFolder: entry.isFolder)
         guard isExcluded != entry.isExcluded else { return false }
+        // A staged path says nothing about what is synced, so it only keeps new items off the disk.
+        if self.isStaged(entry.id, at: path), entry.local != nil || !isExcluded { return false }
         if isExcluded, entry.local != nil { self.hasNewExclusions = true }
         self.update(entry.id) { entry in
             entry.isExcluded = isExcluded

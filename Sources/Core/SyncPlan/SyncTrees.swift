@@ -46,9 +46,15 @@ public final class SyncTrees {
     private(set) var displaced: [[UInt8]: EntryID] = [:]
     private var newDisplaced = WriteBatch()
     var moved = MovedContents()
+    /// The contents that were uploaded while a move was unsent, and the folders that had them on
+    /// the disk. Forgetting one only costs another upload.
+    var uploadsBeforeMoves: [EntryID: (content: Content, ancestry: Set<EntryID>)] = [:]
+    private var guards = (current: DeletionGuard(), stored: DeletionGuard())
+    /// The number of remote items that are excluded, once it has been needed.
+    private var excludedCount: Int?
     /// The private folders whose mode the server can't store. The next run tries again.
     var refusedModes: Set<EntryID> = []
-    /// The local folders that the user may not read. Nothing is planned for them or their contents.
+    /// The local items that can't be read. Nothing is planned for them or their contents.
     public internal(set) var unreadable: Set<EntryID> = []
     /// The entries that are placeholders in the remote tree. They are never settled.
     private(set) var placeholders: Set<EntryID> = []
@@ -96,12 +102,38 @@ public final class SyncTrees {
             }
         }
         self.moved.stored = self.moved.moves
+        self.scan(Format.key(.deletionGuard)) { row in
+            do { self.deletionGuard = try DeletionGuard(.init(decoding: row.value)) } catch {
+                self.failure = .corrupt("\(error)")
+            }
+        }
+        self.guards.stored = self.deletionGuard
         try self.check()
     }
 
     public internal(set) var position: FolderPosition {
         get { self.header.position }
         set { self.header.position = newValue }
+    }
+
+    var deletionGuard: DeletionGuard {
+        get { self.guards.current }
+        _modify { yield &self.guards.current }
+    }
+
+    /// The number of items on the server, without those that selective sync leaves there.
+    var syncedItemCount: Int {
+        let all = Int(clamping: self.totals.files &+ self.totals.folders)
+        guard !self.rules.excludedPaths.isEmpty else { return all }
+        if self.excludedCount == nil {
+            var count = 0
+            self.walk(.root, on: .remote) { entry in
+                if entry.isExcluded { count += 1 }
+                return true
+            }
+            self.excludedCount = count
+        }
+        return all - (self.excludedCount ?? 0)
     }
 
     /// Whether no remote tree has been committed yet.
@@ -218,6 +250,8 @@ public final class SyncTrees {
         if self.changed[id] == nil { self.changed[id] = old }
         self.header.totals.add(old.remote, sign: -1)
         self.header.totals.add(new.remote, sign: 1)
+        if old.isExcluded, old.remote != nil { self.excludedCount? -= 1 }
+        if new.isExcluded, new.remote != nil { self.excludedCount? += 1 }
         if self.open[id] == nil {
             self.cache[id] = nil
             self.add(new)
@@ -253,6 +287,7 @@ public final class SyncTrees {
         guard
             !self.changed.isEmpty || !self.newDisplaced.isEmpty || self.header != self.storedHeader
                 || self.moved.moves != self.moved.stored
+                || self.guards.current != self.guards.stored
         else { return }
         // All deletions come first, since one entry may have taken over another's keys.
         var (batch, puts) = (WriteBatch(), exchange(&self.newDisplaced, with: WriteBatch()))
@@ -280,6 +315,10 @@ public final class SyncTrees {
         }
         batch.append(puts)
         self.recordMoves(in: &batch)
+        if self.guards.stored != self.guards.current {
+            self.guards.stored = self.guards.current
+            batch.put(Format.family, Format.key(.deletionGuard), self.deletionGuard.row.encoded)
+        }
         if self.open.isEmpty, self.displaced.count >= Self.maxDisplaced / 2 {
             batch.delete(Format.family, in: KeyRange(prefix: Format.key(.displaced)))
             self.displaced = [:]
@@ -292,7 +331,12 @@ public final class SyncTrees {
         self.hasStoredChildren = [:]
         self.hasNewExclusions = false
         self.storedHeader = self.header
+        self.releaseSettled()
+    }
+
+    private func releaseSettled() {
         if self.open.isEmpty {
+            self.uploadsBeforeMoves = [:]
             // Release the capacity that a large change has left behind.
             self.open = [:]
             self.openIDs = []

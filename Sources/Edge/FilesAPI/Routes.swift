@@ -142,7 +142,7 @@ extension FilesRoute {
         .init(.get, "uploads/{}", UploadOperations.get),
         .init(.delete, "uploads/{}", UploadOperations.cancel),
         .init(
-            .put, "uploads/{}/chunks/{}", query: "sha256 offset length", readsBody: true,
+            .put, "uploads/{}/chunks/{}", query: "sha256 offset length complete", readsBody: true,
             compressed: true, UploadOperations.putChunk),
         .init(.post, "uploads/{}/complete", UploadOperations.complete),
         .init(.get, "jobs", for: .allFiles, JobOperations.list),

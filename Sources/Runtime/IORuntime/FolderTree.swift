@@ -7,7 +7,7 @@ import Primitives
 public protocol FolderTree: AnyObject, Sendable {
     /// Returns an entry's metadata, or `nil` if it does not exist.
     func status(_ path: [UInt8]) throws(FileError) -> EntryStatus?
-    /// Returns a folder's entries, sorted by name.
+    /// Returns a folder's entries, sorted by name. One that can't be examined has an `errno`.
     func list(_ path: [UInt8]) throws(FileError) -> [FolderEntry]
     /// Opens a regular file. Anything else is `.notFound`, or `.exists` for `FileMode.create`.
     /// New files get the permissions that the umask allows.
@@ -53,6 +53,9 @@ public protocol FolderTree: AnyObject, Sendable {
     /// Returns whether the path given to `Environment.openFolder` still leads to this folder, which
     /// it doesn't once the folder has been unmounted, moved or deleted.
     func isInPlace() -> Bool
+    /// Returns whether only this machine changes the file system, so that a watcher sees every
+    /// change. On NFS, SMB or FUSE, a watch is accepted but misses what other machines do.
+    func isLocal() -> Bool
     /// Returns a new watcher, or `nil` if the system has reached its limit. It doesn't block.
     func watcher(on loop: any EventLoop) -> (any FolderWatcher)?
     /// Releases the folder. Later calls fail.
@@ -81,9 +84,10 @@ public protocol FolderWatcher: AnyObject, Sendable {
 
 /// A hint that something has changed.
 public enum FolderEvent: Sendable, Equatable {
-    /// An entry was created, written, closed after writing, given other attributes, moved or
-    /// deleted.
+    /// An entry was created, written, given other attributes, moved or deleted.
     case changed(watch: Int32, name: [UInt8])
+    /// A file that was open for writing was closed.
+    case closed(watch: Int32, name: [UInt8])
     /// Events were lost, or the file system was unmounted, so anything may have changed.
     case overflow
 }
@@ -113,6 +117,8 @@ public enum FolderEvent: Sendable, Equatable {
     public var isMountPoint = false
     /// Tells subvolumes apart while they are mounted. Nothing can be renamed from one to another.
     public var device: UInt64 = 0
+    /// Why a listed entry couldn't be examined, or 0. Its kind is then `special`.
+    public var errno: Int32 = 0
 }
 
 /// A name in a folder, with its metadata.

@@ -91,7 +91,9 @@ final class InotifyWatcher: FolderWatcher {
             if holdfast_inotify_is_overflow(mask) {
                 events.append(.overflow)
             } else if !name.isEmpty {
-                events.append(.changed(watch: watch, name: Array(name)))
+                let event =
+                    holdfast_inotify_is_close(mask) ? FolderEvent.closed : FolderEvent.changed
+                events.append(event(watch, Array(name)))
             }
         }
         return events

@@ -31,11 +31,13 @@ final class PosixFolderTree: FolderTree {
 
     private let rootPath: String
     private let root: Mutex<SharedDescriptor?>
+    private let isOnLocalDisk: Bool
 
     init(_ path: String) throws(FileError) {
         let number = holdfast_open(path, O_RDONLY | O_DIRECTORY, 0)
         if number < 0 { throw FileError(call: "open", path: path, errno: -number) }
         self.rootPath = path
+        self.isOnLocalDisk = holdfast_is_local(number)
         self.root = Mutex(SharedDescriptor(adopting: number))
     }
 
@@ -66,6 +68,9 @@ final class PosixFolderTree: FolderTree {
             throw self.failure("fdopendir", path, errno)
         }
         defer { closedir(stream) }
+        // A local disk's attributes are current anyway, and asking the server of a mount in the
+        // folder could block forever.
+        let status = self.isOnLocalDisk ? holdfast_cached_entry_status : holdfast_entry_status
         var entries: [FolderEntry] = []
         while true {
             errno = 0
@@ -76,11 +81,16 @@ final class PosixFolderTree: FolderTree {
             guard Self.isName(name[...]) else { continue }
             var found = holdfast_entry()
             let result = withUnsafePointer(to: &next.pointee.d_name.0) {
-                holdfast_entry_status(number, $0, &found)
+                status(number, $0, &found)
             }
             if result == -ENOENT { continue }
-            try self.check(result, "statx", path)
-            entries.append(FolderEntry(name: name, status: EntryStatus(found)))
+            var entry = FolderEntry(name: name, status: EntryStatus(found))
+            if result < 0 {
+                // A dead mount fails alone, but a folder that may not be searched fails as a whole.
+                try self.check(holdfast_entry_status(number, ".", &found), "statx", path)
+                entry.status.errno = -result
+            }
+            entries.append(entry)
         }
         if errno != 0 { throw self.failure("readdir", path, errno) }
         entries.sort { $0.name.lexicographicallyPrecedes($1.name) }
@@ -121,6 +131,8 @@ final class PosixFolderTree: FolderTree {
         }
         do throws(FileError) { return try self.entry([]).isSame(as: found) } catch { return false }
     }
+
+    func isLocal() -> Bool { self.isOnLocalDisk }
 
     func watcher(on loop: any EventLoop) -> (any FolderWatcher)? {
         guard let loop = loop as? EpollLoop else { brokenInvariant("the loop is a real one") }

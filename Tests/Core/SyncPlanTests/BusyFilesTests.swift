@@ -32,6 +32,15 @@ struct BusyFilesTests {
         #expect(self.prefixTimes { _ in 4_096 } == [])
     }
 
+    @Test func `a prefix replaces a whole file only if it begins with it`() {
+        var files = BusyFiles()
+        let whole = Content(hash: [1], sizeBytes: 3 << 20)
+        _ = files.didChange(.root, sizeBytes: 1, at: Instant(nanoseconds: 0), delay: .zero)
+        #expect(files.requiredBeginning(of: .root, replacing: whole) == whole)
+        files.didTakePrefix(of: .root)
+        #expect(files.requiredBeginning(of: .root, replacing: whole) == nil)
+    }
+
     @Test(arguments: [(1, [0, 0, 0, 0, 0, 5, 5]), (6, [0, 0, 0, 0, 0, 0, 0])])
     func `only saves in close succession are delayed`(period: Int, seconds: [Int]) {
         var files = BusyFiles()

@@ -110,8 +110,7 @@ final class CoreScript {
 
     private static let shown: Set = [
         "scan", "commit", "flush", "flushNow", "change", "install", "start", "startOver",
-        "askGroup",
-        "allowUpload", "commitRevocation", "clearFolder",
+        "askGroup", "cancel", "allowUpload", "commitRevocation", "clearFolder",
     ]
 
     private func perform(_ effect: SyncEffect) throws -> SyncInput? {
@@ -120,7 +119,7 @@ final class CoreScript {
             for found in exchange(&self.observations, with: []) { self.core.observe(found) }
             return .scanned(ScanResult())
         case .commit: try self.trees.commit()
-        case .prepare(let intent, _): return .prepared(intent)
+        case .prepare(let intent): return .prepared(intent)
         case .askGroup(let intent, _, _): return .groupAnswered(intent, unsent: self.unsent)
         case .start(let lane, let intents):
             self.lane = lane

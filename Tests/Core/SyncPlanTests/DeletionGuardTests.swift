@@ -12,7 +12,7 @@ struct DeletionGuardTests {
         self.nextID += UInt64(items)
         return self.deletions.approve(
             ids, waiting: self.deletions.held + ids, total: total,
-            at: Instant(nanoseconds: 0) + .seconds(seconds)) != ids
+            at: Timestamp(milliseconds: 0) + .seconds(seconds)) != ids
     }
 
     @Test(arguments: [
@@ -29,6 +29,19 @@ struct DeletionGuardTests {
     mutating func `deletions add up for ten minutes`(seconds: Int, isHeld: Bool) {
         let results = [self.isHeld(1_000), self.isHeld(1, at: seconds)]
         #expect(results == [false, isHeld])
+    }
+
+    @Test(arguments: [(3, 100), (12, 200)])
+    mutating func `new files don't hide that most old ones are replaced`(seconds: Int, gone: Int) {
+        var deleted = 0
+        for second in stride(from: 0, to: 200 * seconds, by: seconds) {
+            self.deletions.count(
+                200, before: EntryID(rawValue: UInt64(202 + deleted)),
+                at: Timestamp(milliseconds: 0) + .seconds(second))
+            if self.isHeld(1, of: 201, at: second) { break }
+            deleted += 1
+        }
+        #expect(deleted == gone)
     }
 
     @Test mutating func `a hold takes in the rest of the action, but no later deletion`() {

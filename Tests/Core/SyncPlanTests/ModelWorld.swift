@@ -19,6 +19,8 @@ final class ModelWorld {
     var hashesAll = false
     /// What happens between a plan and its steps, if faults are on.
     var interference: () -> Void = {}
+    /// If set, it checks each step on the server. That is exact only if one device writes.
+    var audience: ModelAudience?
     private var now = Timestamp(milliseconds: 0)
     private var trace: [String]
     private var nextValue = 100
@@ -51,6 +53,7 @@ final class ModelWorld {
         let before = (device?.disk ?? self.server).items
         if let device {
             device.disk.run(script, at: self.now)
+            self.audience?.noteContents(of: device.disk)
         } else {
             self.server.run(script, at: self.now, isHashed: self.chance(70) || self.hashesAll)
         }
@@ -115,8 +118,10 @@ final class ModelWorld {
             trees,
             Planner.Context(
                 isWritable: device.isWritable, now: self.now, user: device.name,
-                busy: Set(device.responses.map(\.id)), isHeld: held.contains))
+                busy: Set(device.responses.map(\.id)), isHeld: held.contains,
+                isConfirmed: { _ in true }))
         let plan = planner.plan()
+        self.audience?.noteFolders(of: device, on: self.server)
         guard plan.steps.allSatisfy(planner.isCurrent) else { throw Violation("a step is stale") }
         let steps = try plan.steps.shuffled(using: &self.random).map {
             try ModelStep($0, on: device, now: self.now)
@@ -194,6 +199,7 @@ final class ModelWorld {
             throw Violation("\(value) became a conflict copy, although the server had received it")
         }
         self.performed.append(step)
+        try self.audience?.check(self.server)
         if step.changedSide == .remote, self.fault(25) { return line += ": response lost" }
         step.record(number, on: device, server: self.server)
         guard let change, let item = self.server.items[number] else { return }

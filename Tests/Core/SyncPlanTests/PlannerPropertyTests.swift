@@ -103,6 +103,16 @@ struct PlannerPropertyTests {
         }
     }
 
+    @Test(.ci) func `no step puts content below a folder where the disk hasn't had it`() throws {
+        try self.forRandomTrees(40, devices: 1, hasHiddenItems: false) { world in
+            world.audience = ModelAudience(world.devices[0], world.server)
+            for _ in 0..<Int.random(in: 0...6, using: &world.random) {
+                world.editRandomly(world.devices[0])
+            }
+            try self.race(world, editors: world.devices)
+        }
+    }
+
     @Test(.ci) func `a device that only receives sends nothing, however often it restarts`() throws
     {
         var initial: [SyncEntry] = []

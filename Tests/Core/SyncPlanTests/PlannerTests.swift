@@ -48,7 +48,11 @@ struct PlannerTests {
             "the move that arrives first stands", ann: "mv f g", bob: "mv f h",
             gives: "a/ a/x=2 b/ g=1"),
         Example(
-            "so it does if folders are moved into each other", ann: "mv a b/a", bob: "mv b a/b",
+            "but a rename doesn't undo a move", ann: "mv a/x a/y", bob: "mv a/x b/x",
+            gives: "a/ b/ b/x=2 f=1"),
+        Example(
+            "the first move stands if folders are moved into each other", ann: "mv a b/a",
+            bob: "mv b a/b",
             gives: "b/ b/a/ b/a/x=2 f=1"),
         Example(
             "names can be swapped", ann: "mv a t; mv b a; mv t b", bob: "write a/x 3",
@@ -92,6 +96,38 @@ struct PlannerTests {
         world.edit(world.devices[0], example.ann)
         world.edit(world.devices[1], example.bob)
         #expect(try self.result(world) == example.result)
+    }
+
+    @Test(arguments: [
+        "rm a/x; mv a b/a", "mv a/x y; mv a b/a", "write a/x 3; mv a b/a",
+        "mv a/x b/x; write b/x 3",
+        "mkdir c; mv a/x c/x; write c/x 3", "mkdir b/c; mv a b/c/a; write b/c/a/y 3",
+        "mv a/x t; mv f a/f; mv t b/x; write a/f 3; write b/x 4",
+        "mv a b/a; rm b/a/x; write b/a/x 3",
+    ])
+    func `a folder's members see nothing on the way that the user didn't put there`(script: String)
+        throws
+    {
+        let world = try self.world()
+        world.audience = ModelAudience(world.devices[0], world.server)
+        world.edit(world.devices[0], script)
+        let expected = world.devices[0].disk.listing().joined(separator: " ")
+        #expect(try self.result(world) == expected)
+    }
+
+    @Test func `a file that is moved and edited keeps its identity and its versions`() throws {
+        let world = try self.world()
+        world.edit(world.devices[0], "mv a/x b/x; write b/x 3")
+        #expect(try self.result(world) == "a/ b/ b/x=3 f=1")
+        #expect(world.server.items.values.contains { $0.versions == [2, 3] })
+    }
+
+    @Test func `a deletion that is held holds the move of its folder`() throws {
+        let world = try self.world()
+        let device = world.devices[0]
+        world.edit(device, "rm a/x; mv a b/a")
+        for _ in 0..<4 { try world.turn(device) { device.trees[$0]?.local == nil } }
+        #expect(world.server.listing() == ["a/", "a/x=2", "b/", "f=1"])
     }
 
     @Test func `an older edit that arrives last becomes the conflict copy`() throws {

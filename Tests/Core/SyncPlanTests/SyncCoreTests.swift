@@ -85,6 +85,13 @@ struct SyncCoreTests {
         #expect(try script.round(after: .seconds(1)) == "scan askGroup commit start")
     }
 
+    @Test func `an upload is canceled when its file is deleted`() throws {
+        let script = try CoreScript().synced()
+        try script.edit(to: 2)
+        try script.round(after: .seconds(1))
+        #expect(try script.edit(to: nil) == "scan cancel commit")
+    }
+
     @Test func `a failed transfer is reported, and retried after a delay`() throws {
         let script = try CoreScript()
         try script.round(SyncRound(feed: script.feed(1)))

@@ -49,6 +49,20 @@ struct SyncRulesTests {
         #expect(paths.map(rules.deselects) == [true, false, false])
     }
 
+    @Test(arguments: [
+        ("a", false), ("a/file", true), ("a/b", false), ("a/b/other", true), ("A/B/C", false),
+        ("a/b/c/file", false), ("a/b/c/d", true), ("e", false),
+    ])
+    func `an included folder is reached through excluded ones`(path: String, isLeftOut: Bool) {
+        let rules = SyncRules(excludedPaths: ["a", "a/b/c/.", "a/b/c/d"])
+        #expect(rules.deselects(path) == isLeftOut)
+    }
+
+    @Test(arguments: [".DS_Store", "._a.jpg", "Icon\r", "Desktop.ini", "ehthumbs.db", ".localized"])
+    func `what file managers leave behind is ignored`(name: String) {
+        #expect(SyncRules.isFolderMetadata(name) && SyncRules().ignores(name, isFolder: false))
+    }
+
     @Test(arguments: ["", ".", "..", "a/b", "a/\u{301}", "a\0", String(repeating: "x", count: 256)])
     func `a name that is unsafe in a path is invalid`(name: String) {
         #expect(!SyncRules.isValid(name: name))

@@ -326,6 +326,21 @@ def test_an_excluded_folder_stays_only_on_the_server(laptop, desktop):
     desktop.wait_for_files(files | {"videos/b": "not yet uploaded"})
 
 
+def test_one_subfolder_of_an_excluded_folder_is_synced(laptop, desktop):
+    laptop.save({"videos/a": "1", "videos/2025/b": "2", "videos/2026/c": "3"})
+    laptop.sync()
+    desktop.start("--exclude", "videos", "--include", "videos/2026")
+    assert desktop.files == {"videos/2026/c": "3"}
+    assert "included: videos/2026" in desktop.run("sync", "status")
+
+    laptop.save({"videos/2027/d": "4", "videos/2026/e": "5"})
+    desktop.save({"videos/2026/f": "6"})
+    sync(laptop, desktop)
+    assert set(desktop.files) == {"videos/2026/c", "videos/2026/e", "videos/2026/f"}
+    desktop.sync("--exclude", "videos/2026")
+    assert not (desktop / "videos").exists() and len(remote_paths(desktop)) == 6
+
+
 def test_a_limit_slows_an_upload_whose_progress_a_terminal_shows(laptop):
     terminal, stderr = pty.openpty()
     laptop.start("--upload-limit", "1M", stderr=stderr)

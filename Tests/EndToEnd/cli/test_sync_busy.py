@@ -8,7 +8,7 @@ import time
 import pytest
 
 from cli.shell import FAILED
-from cli.sync_device import problems, remote_paths, sync
+from cli.sync_device import problems, remote_file, remote_paths, sync
 from support.cluster import wait_for
 
 
@@ -162,3 +162,42 @@ def test_git_gc_passes_the_deletion_guard_if_objects_are_dated_in_the_future(lap
     git(laptop, "gc")
     laptop.sync()
     assert all("/pack/" in path or "/info/" in path for path in remote_paths(laptop) if "/objects/" in path)
+
+
+@pytest.mark.long
+def test_a_backup_that_is_rewritten_slowly_is_never_sent_in_part(laptop):
+    (laptop / "backup").write_bytes(os.urandom(3_000_000))
+    laptop.start()
+    with open(laptop / "backup", "wb", buffering=0) as file:
+        for _ in range(290):
+            file.write(os.urandom(10_000))
+            time.sleep(0.1)
+        assert remote_file(laptop, "backup")["size"] == 3_000_000
+    wait_for("the new backup arrives", lambda: remote_file(laptop, "backup")["size"] == 2_900_000, 30)
+
+
+def test_a_file_that_is_open_for_writing_is_downloaded_only_once_it_is_closed(laptop):
+    laptop.save({"db": "old"})
+    laptop.start()
+    with open(laptop / "db", "a"):
+        laptop.put(f"{laptop.remote}/db", os.urandom(500_000).hex())
+        wait_for("the file is listed", lambda: problems(laptop) == {"db": "in-use"})
+        before = written_bytes(laptop)
+        time.sleep(4)
+        assert written_bytes(laptop) - before < 500_000
+    wait_for("the file arrives", lambda: len(laptop.files["db"]) == 1_000_000, 30)
+
+
+def written_bytes(device):
+    with open(f"/proc/{device.agent.pid}/io") as lines:
+        return next(int(line.split()[1]) for line in lines if line.startswith("wchar"))
+
+
+@pytest.mark.parametrize("photo_bytes", [1_000_000, 20_000_000])
+def test_a_document_passes_a_queue_of_photos(photo_bytes, laptop):
+    for number in range(100_000_000 // photo_bytes):
+        (laptop / f"{number}.jpg").write_bytes(os.urandom(photo_bytes))
+    laptop.start("--upload-limit", "1M", state="syncing")
+    wait_for("the uploads run", lambda: laptop.status["transfers"], 60)
+    (laptop / "thesis").write_bytes(os.urandom(300_000))
+    wait_for("the document arrives", lambda: "thesis" in remote_paths(laptop), 20)

@@ -5,12 +5,15 @@ import mmap
 import os
 import random
 import shutil
+import signal
 import subprocess
+import time
 
 import pytest
 
 from cli.shell import FAILED
 from cli.sync_device import problems, remote_file, remote_paths, sync
+from support.cluster import wait_for
 
 LARGE = "0123456789" * 40_000
 
@@ -108,8 +111,8 @@ def test_a_clash_inside_a_git_subvolume_is_listed(laptop, desktop):
 def test_a_remount_of_exfat_sends_nothing_and_undoes_no_deletion(laptop, desktop):
     desktop.save({"kept/odd": "1", "kept/ancient": "2", "kept/shifted": "3", "theirs/a": "4", "ours/b": "5"})
     times = {"kept/odd": 1_700_000_001.5, "kept/ancient": 86_400, "kept/shifted": 1_700_000_000}
-    for path, time in times.items():
-        os.utime(desktop / path, (time, time))
+    for path, modified in times.items():
+        os.utime(desktop / path, (modified, modified))
     with mounted(laptop, "exfat"):
         sync(desktop, laptop)
         inode = (laptop / "theirs").stat().st_ino
@@ -172,10 +175,10 @@ def test_a_copied_folder_continues_where_the_original_was(laptop, desktop):
     shutil.rmtree(desktop / "deleted")
     (desktop / "old").rename(desktop / "new")
     desktop.save({"edited": "5"})
-    time = (desktop / "kept").stat().st_mtime_ns
+    modified = (desktop / "kept").stat().st_mtime_ns
     sync(desktop, laptop, desktop)
     assert laptop.files == desktop.files == {"new/c": "2", "edited": "5", "kept": "4"}
-    assert (desktop / "kept").stat().st_mtime_ns == time
+    assert (desktop / "kept").stat().st_mtime_ns == modified
 
 
 def test_a_copy_that_makes_all_files_executable_changes_no_other_device(laptop, desktop):
@@ -296,3 +299,78 @@ def test_writes_through_a_memory_mapping_on_tmpfs_are_sent_and_never_replaced(ki
             desktop.sync()
         sync(laptop, desktop)
         assert sorted(desktop.files.values()) == ["3", "remote"]
+
+
+@mounts
+def test_verify_finds_a_file_that_the_disk_has_corrupted(laptop):
+    with mounted(laptop, "ext4"):
+        laptop.save({"photo": "a sound photo", "other": "text"})
+        laptop.sync()
+        laptop.run("sync", "verify")
+    with open(laptop.home / "image", "r+b") as file, mmap.mmap(file.fileno(), 0) as image:
+        start = image.find(b"a sound photo")
+        image[start:start + 7] = b"a dirty"
+    with mounted(laptop, "ext4"):
+        assert "photo: its content has changed" in laptop.stderr(FAILED, "sync", "verify")
+        assert sorted(laptop.files.values()) == ["a dirty photo", "a sound photo", "text"]
+        assert laptop.files["photo"] == "a sound photo"
+        laptop.run("sync", "verify")
+
+
+@mounts
+def test_a_remount_of_exfat_makes_no_conflict_of_identical_files(laptop, desktop):
+    desktop.save({"a": "same", "b": "same", "c/d": ""})
+    with mounted(laptop, "exfat"):
+        sync(desktop, laptop)
+    desktop.save({"b": "theirs"})
+    with mounted(laptop, "exfat"):
+        (laptop / "c/d").stat()  # Inode numbers follow the order of the first accesses.
+        laptop.save({"a": "ours!"})
+        sync(desktop, laptop)
+        assert laptop.files == {"a": "ours!", "b": "theirs", "c/d": ""}
+
+
+@mounts
+def test_downloads_leave_room_on_the_disk(laptop, desktop):
+    for number in range(10):
+        (desktop / f"{number}").write_bytes(bytes([number]) * 40_000_000)
+    with mounted(laptop, "ext4"):
+        desktop.sync()
+        assert "waiting for" in laptop.sync(status=FAILED)
+        assert 70 << 20 < shutil.disk_usage(laptop.folder).free < 150 << 20
+        assert "waiting for" in laptop.sync(status=FAILED)
+
+
+@contextlib.contextmanager
+def network_disk(source, target):
+    """Shows `source` at `target` through FUSE, which like NFS reports no change that is made to `source`."""
+    source.mkdir()
+    server = subprocess.Popen(["bindfs", "-f", source, target])
+    try:
+        wait_for("the disk is mounted", target.is_mount)
+        yield server
+    finally:
+        run("umount", "--lazy", target)
+        server.kill()
+        server.wait()
+
+
+@mounts
+def test_a_write_by_another_machine_to_a_network_disk_is_sent(laptop):
+    with network_disk(laptop.home / "nas", laptop.folder):
+        laptop.start()
+        assert "network disk" in laptop.run("sync", "status")
+        (laptop.home / "nas/scan").write_text("text")
+        wait_for("the file is sent", lambda: remote_paths(laptop) == {"scan"}, 60)
+
+
+@mounts
+@pytest.mark.parametrize("how", [signal.SIGKILL, signal.SIGSTOP], ids=["dead", "hung"])
+def test_a_broken_mount_is_listed_and_stops_nothing_beside_it(how, laptop):
+    (laptop / "nas").mkdir()
+    with network_disk(laptop.home / "nas", laptop / "nas") as server:
+        server.send_signal(how)
+        time.sleep(1.5)  # The kernel caches attributes for a second.
+        laptop.save({"beside": "text"})
+        assert "nas: " in laptop.sync(status=FAILED, timeout=20)
+        assert remote_paths(laptop) == {"beside"}

@@ -83,10 +83,10 @@ def test_a_full_disk_and_a_mass_deletion_are_shown(laptop, desktop, session):
     laptop.save(PHOTOS)
     laptop.sync()
     desktop.start(prefix=["unshare", "-cm", "--keep-caps", "sh", "-ec",
-                          'mount -t tmpfs -o size=100m none folder; exec "$@"', "-"])
+                          'mount -t tmpfs -o size=150m none folder; exec "$@"', "-"])
     laptop.run("rm", "-r", f"{laptop.remote}/photos")
     assert "12 files were deleted" in session.wait_for("Files were removed or replaced")
-    laptop.put(f"{laptop.remote}/video", "x" * (101 << 20))
+    laptop.put(f"{laptop.remote}/video", "x" * (60 << 20))
     assert "video" in session.wait_for("The disk is full")
 
 

@@ -75,6 +75,9 @@ def test_ignored_files_are_transferred_on_request_but_the_names_of_sync_never(la
     assert "; 3 ignored" in laptop.stderr(0, "get", laptop.remote, "plain")
     laptop.run("get", "--include", "*", laptop.remote, "all")
     assert (os.listdir(laptop.home / "plain"), sorted(os.listdir(laptop.home / "all"))) == (["a"], ["Thumbs.db", "a"])
+    laptop.put(f"{laptop.remote}/.holdfastignore", "!Thumbs.db")
+    laptop.run("get", laptop.remote, "negated")
+    assert (laptop.home / "negated/Thumbs.db").exists()
     assert "sync reserves" in laptop.stderr(FAILED, "get", f"{laptop.remote}/.holdfast", "folder")
     assert "repeat the option" in laptop.stderr(USAGE, "put", "--exclude", "*.{key,pem}", "folder", laptop.remote)
 

@@ -154,7 +154,7 @@ struct FolderTreeContractTests {
             try tree.rename(path("d"), to: path("e"))
             #expect(try watcher.add(path("e")) == watch)
             try tree.write("1", to: path("e/f"))
-            #expect(await watcher.next().last == .changed(watch: watch, name: path("f")))
+            #expect(await watcher.next().last == .closed(watch: watch, name: path("f")))
 
             watcher.remove(watch)
             try tree.remove(path("e/f"))

@@ -64,6 +64,95 @@ struct SyncDiskTests {
         }
     }
 
+    @Test func `a crash during a folder's move brings back nothing that was deleted in it`() throws
+    {
+        try SyncStory.run { story in
+            story.laptop.disk.folderConditions.hasBirthTimes = false
+            for path in ["a/trip/passport", "shared/x"] { try await story.put(path, "text") }
+            await story.sync()
+            try await story.send("DELETE", story.file("a/trip/passport"))
+            try await story.move("a/trip", to: "shared/trip")
+            // After a remount, the file must be hashed first, so the folder's move overtakes it.
+            story.laptop.disk.folderConditions.inodeOffset = 100
+            story.laptop.disk.beforeFolderCall = {
+                guard (try? story.listing("shared/trip")) == ["passport"] else { return }
+                story.laptop.disk.beforeFolderCall = {}
+                story.laptop.crash()
+            }
+            try #require(await story.sync() == nil)
+            story.laptop.restart()
+            #expect(await story.sync() == [])
+            #expect(try story.listing("shared/trip") == [])
+        }
+    }
+
+    @Test func `new inode numbers of identical files cause no conflict`() throws {
+        try SyncStory.run { story in
+            story.laptop.disk.folderConditions.hasBirthTimes = false
+            for path in ["a", "b"] { try await story.put(path, "same") }
+            await story.sync()
+            story.laptop.disk.folderConditions.inodeOffset = 100
+            try story.write("a", "ours")
+            try await story.put("b", "theirs")
+            #expect(await story.sync() == [])
+            #expect(try story.listing("").dropFirst().map(story.read) == ["ours", "theirs"])
+        }
+    }
+
+    @Test func `a write by another machine to a network disk is found within a minute`() throws {
+        try SyncStory.run { story in
+            story.laptop.disk.folderConditions.isRemote = true
+            story.laptop.disk.folderConditions.eventLossProbability = 1
+            let agent = story.startAgent()
+            try await story.wait { agent.status.state == .upToDate }
+            try story.write("file", "text")
+            try await story.pause(.seconds(60))
+            #expect(await story.remoteText("file") == "text")
+        }
+    }
+
+    @Test(arguments: ["verify", "rename", "move", "chmod"])
+    func `a corrupted file replaces nothing, and the user is told`(cause: String) throws {
+        try SyncStory.run { story in
+            for path in ["file", "folder/other"] { try await story.put(path, "good") }
+            await story.sync()
+            story.laptop.disk.flipBits(1, in: "/synced/file", at: 0)
+            let path = ["rename": "new", "move": "folder/file"][cause] ?? "file"
+            if path != "file" { try story.rename("file", to: path) }
+            if cause == "chmod" { try story.tree.setExecutable(Array(path.utf8), true) }
+            let notices = await story.sync(comparesContents: cause == "verify")
+            #expect(notices == ["\(path): hidden-change"])
+            #expect(await story.remoteText(cause == "rename" ? "new" : "file") == "good")
+            let paths = try story.listing("") + story.listing("folder").map { "folder/\($0)" }
+            #expect(paths.compactMap { try? story.read($0) }.sorted() == ["food", "good", "good"])
+        }
+    }
+
+    @Test func `a write that only the change time shows is an edit`() throws {
+        try SyncStory.run { story in
+            try await story.put("vault", "old")
+            await story.sync()
+            let path = Array("vault".utf8)
+            let time = try #require(try story.tree.status(path)).modifiedNanoseconds
+            try story.write("vault", "new")
+            try story.tree.setModified(path, nanoseconds: time)
+            #expect(await story.sync(comparesContents: true) == ["vault: hidden-edit"])
+            #expect(await story.remoteText("vault") == "new")
+        }
+    }
+
+    @Test func `a download waits rather than take the disk's last space`() throws {
+        try SyncStory.run { story in
+            await story.sync()
+            try await story.put("file", "text")
+            let disk = story.laptop.disk
+            disk.capacityBytes = disk.usedBytes + (3 << 20)
+            #expect(await story.sync() == ["file: disk-full"])
+            disk.capacityBytes = .max
+            #expect(await story.sync() == [])
+        }
+    }
+
     @Test func `a folder that moves into a subvolume loses no edit`() throws {
         try SyncStory.run { story in
             for path in ["sub/x", "a/b/same", "a/edited"] { try await story.put(path, "old") }
@@ -108,7 +197,7 @@ struct SyncDiskTests {
 }
 
 extension SyncStory {
-    fileprivate func listing(_ folder: String) throws -> [String] {
+    func listing(_ folder: String) throws -> [String] {
         try self.tree.list(Array(folder.utf8)).map { String(decoding: $0.name, as: UTF8.self) }
     }
 

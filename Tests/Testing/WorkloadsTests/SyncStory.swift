@@ -79,16 +79,20 @@ final class SyncStory: @unchecked Sendable {
 
     /// Makes a pass in a new agent. Returns its problems as `PATH: CODE`, or `nil` if it failed.
     @discardableResult
-    func sync(confirms: Bool = false, uploads path: String? = nil) async -> [String]? {
+    func sync(confirms: Bool = false, uploads path: String? = nil, comparesContents: Bool = false)
+        async -> [String]?
+    {
         let status = await self.ada.cluster.run(on: self.laptop, timeout: .seconds(20)) {
             let (agent, client) = self.makeAgent()
             defer { client.close() }
             if confirms { agent.confirm() }
             if let path { agent.confirmUpload(path) }
+            if comparesContents { agent.verify(contents: true) }
             return await agent.runOnce()
         }
         guard let status, [.upToDate, .incomplete].contains(status.state) else { return nil }
-        return status.problems.map { "\($0.path): \($0.code)" }
+        let hidden = status.notices.filter { $0.code.hasBytePrefix("hidden-") }
+        return (status.problems + hidden).map { "\($0.path): \($0.code)" }
     }
 
     /// Starts an agent that runs until the story ends.
@@ -169,6 +173,12 @@ final class SyncStory: @unchecked Sendable {
         try file.write(Array(text.utf8), at: 0)
         try self.tree.sync([Array(path.utf8)])
     }
+
+    func rename(_ from: String, to: String) throws {
+        try self.tree.rename(Array(from.utf8), to: Array(to.utf8))
+    }
+
+    func remove(_ path: String) throws { try self.tree.remove(Array(path.utf8)) }
 
     func read(_ path: String) throws -> String {
         let file = try self.tree.open(Array(path.utf8), .read)

@@ -144,6 +144,11 @@ typedef struct {
 
 /// Describes an entry without following a link, or the descriptor itself if `name` is empty.
 int holdfast_entry_status(int folder, const char *_Nonnull name, holdfast_entry *_Nonnull entry);
+/// Like `holdfast_entry_status`, but doesn't ask the server of a network or FUSE file system.
+int holdfast_cached_entry_status(
+    int folder, const char *_Nonnull name, holdfast_entry *_Nonnull entry);
+/// Returns whether a file is on a file system that no other machine or server changes.
+bool holdfast_is_local(int descriptor);
 
 /// Copies a file to a new, private one, sharing its blocks if that is possible.
 int holdfast_copy_file(int source, int folder, const char *_Nonnull name);
@@ -166,6 +171,8 @@ int holdfast_inotify_create(void);
 /// Watches the entries of an open folder, and returns the watch's number.
 int holdfast_inotify_add(int inotify, int folder, bool is_root);
 void holdfast_inotify_remove(int inotify, int watch);
+/// Returns whether an event means that a file was closed after writing.
+bool holdfast_inotify_is_close(uint32_t mask);
 /// Returns whether an event means that anything may have changed.
 bool holdfast_inotify_is_overflow(uint32_t mask);
 

@@ -41,7 +41,8 @@ struct BlockDownload: Sendable {
         let missing = try await self.missingBlocks(of: hashes)
         let copies = try await self.copies(for: missing, of: hashes)
         let groups = missing.batches(of: self.client.blocksPerRequest(of: missing.count))
-        _ = try await self.client.inSlots(groups) { (blocks) async throws(FileClientError) in
+        _ = try await self.client.inSlots(groups, ofBytes: hashes.sizeBytes) {
+            (blocks) async throws(FileClientError) in
             var rest: [Int] = []
             for block in blocks {
                 let range = hashes.range(block)

@@ -26,6 +26,8 @@ struct BlockUpload: Sendable {
     /// What error messages should name.
     let subject: String
     let tally: PartTally
+    /// If set, the file is stored only after a last check.
+    var gate: UploadGate?
 
     /// An upload as the files API describes it.
     private struct Opened: Sendable {
@@ -43,6 +45,8 @@ struct BlockUpload: Sendable {
     /// - Parameter request: The file's place, size, attributes and conditions.
     /// - Throws: `.changedWhileSent` if the file doesn't match `hashes`.
     func run(_ request: Requests.NewUpload) async throws(FileClientError) -> FileDocument {
+        // If the drive has the content, opening the upload stores the file.
+        try await self.gate?.check()
         let upload = try await self.open(request)
         let missingBytes = upload.missing.reduce(0) { $0 + upload.chunks.range($1).count }
         self.tally.finished(keptBytes: self.hashes.sizeBytes - UInt64(missingBytes))
@@ -52,7 +56,10 @@ struct BlockUpload: Sendable {
             return file
         } catch {
             self.tally.end(isWhole: false, isResumable: !error.endsUpload)
-            if error.endsUpload { await self.cancel(upload) }
+            if error.endsUpload || self.gate?.isAbandoned == true {
+                // This task may have been canceled, and could then send nothing.
+                await self.client.edges.loop.spawn { await self.cancel(upload) }.finished()
+            }
             throw error
         }
     }
@@ -104,11 +111,12 @@ struct BlockUpload: Sendable {
     private func complete(_ upload: Opened) async throws(FileClientError) -> FileDocument {
         if let file = upload.file { return file }
         let copies = try await self.copies(for: upload)
-        let files = try await self.client.inSlots(upload.missing) {
+        let files = try await self.client.inSlots(upload.missing, ofBytes: self.hashes.sizeBytes) {
             (chunk) async throws(FileClientError) in
             try await self.send(chunk, of: upload, copies)
         }
         for case let file? in files { return file }
+        try await self.gate?.check()
         let response = try await self.client.objects.drives.send(
             .post, ["uploads", upload.id, "complete"], about: self.subject)
         return try response.decode()
@@ -165,6 +173,7 @@ struct BlockUpload: Sendable {
             check = ContentCheck(
                 contentHash: expected.contentHash, blockCount: expected.blocks.count)
         }
+        if self.gate != nil { request.query.append(("complete", "false")) }
         if copies.segments(of: range, maxCopies: 1).contains(where: { $0.source != nil }) {
             do throws(FileClientError) {
                 return try await self.send(request, inRanges: range, copies, check)

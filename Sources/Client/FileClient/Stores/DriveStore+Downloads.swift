@@ -1,6 +1,7 @@
 import APIDocuments
 import IORuntime
 import Primitives
+import SyncPlan
 import Synchronization
 
 extension DriveStore {
@@ -36,6 +37,16 @@ extension DriveStore {
             if try await self.write(content, as: file, transfer) { return }
         }
         try await self.downloadBlocks(of: file, transfer)
+    }
+
+    /// Returns the content of a folder's ignore file, which is empty if there is no small one.
+    func ignoreFile(in folder: RemotePath) async throws(FileClientError) -> [UInt8] {
+        let path = folder.with(key: folder.folderPrefix + SyncRules.ignoreFile)
+        guard let object = try await self.object(at: path), object.file?.isLink == false,
+            object.sizeBytes <= self.maxFetchedBytes
+        else { return [] }
+        let file = WantedFile(object: object, remote: path, name: "", directory: "")
+        return try await self.fetch([file])[0] ?? []
     }
 
     // MARK: - Symbolic links

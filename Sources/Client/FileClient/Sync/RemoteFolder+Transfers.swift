@@ -12,7 +12,8 @@ extension RemoteFolder {
     ///   upload was stored.
     package func upload(
         _ file: any File, _ hashes: BlockHashes, _ attributes: FileAttributes,
-        to destination: Destination, progress: TransferProgress = TransferProgress()
+        to destination: Destination, gate: UploadGate? = nil,
+        progress: TransferProgress = TransferProgress()
     ) async throws(FileClientError) -> RemoteItem {
         let (base, subject): (DriveVersion?, String) =
             switch destination {
@@ -21,7 +22,7 @@ extension RemoteFolder {
             }
         let upload = BlockUpload(
             client: self.client, file: file, hashes: hashes, base: base, subject: subject,
-            tally: PartTally(progress))
+            tally: PartTally(progress), gate: gate)
         let change = self.change("put", storing: attributes, at: destination, id: \.id)
         let request = Requests.NewUpload(
             parentID: change.parentID, name: change.name, fileID: change.id,
@@ -36,6 +37,8 @@ extension RemoteFolder {
             document = try await upload.run(request)
         } catch {
             if case .refused(let refusal, _) = error { fence.note(refusal, of: token) }
+            // A request that was cut off may still store the file.
+            if Task.isCancelled { fence.hasUnknownOutcome = true }
             throw error
         }
         guard let item = RemoteItem(document), let stored = item.file else {

@@ -15,7 +15,9 @@ extension FileClient {
         progress: TransferProgress, report: @escaping @Sendable (TransferEvent) -> Void
     ) async throws(FileClientError) {
         var transfer = Transfer(options: options, progress: progress, report: report)
-        transfer.options.filter = options.filter.ignoring(for: path)
+        let patterns =
+            path.home == .bucket ? [] : try await DriveStore(client: self).ignoreFile(in: path)
+        transfer.options.filter = options.filter.ignoring(for: path, patterns: patterns)
         var download = FolderDownload(
             client: self, source: path, directory: directory, transfer: transfer)
         try await self.forEachPage(at: path, transfer) { objects, folders in

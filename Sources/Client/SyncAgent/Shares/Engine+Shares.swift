@@ -59,9 +59,8 @@ extension Scanner {
         if isKnown, isAtTop, let shares {
             shares.wakeSupervisor()
         } else {
-            self.skipped[folder, default: [:]][item.name] = (
-                isKnown ? .movedShare : .strayShare, nil
-            )
+            self.skipped[folder, default: [:]][item.name] = SkippedItem(
+                isKnown ? .movedShare : .strayShare)
         }
         return true
     }

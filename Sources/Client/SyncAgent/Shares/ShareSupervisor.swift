@@ -223,7 +223,9 @@ final class ShareSupervisor: Sendable {
     }
 
     private func isExcluded(_ name: String) -> Bool {
-        self.exclusions(in: name).contains { $0.inner.isEmpty }
+        let paths = self.exclusions(in: name)
+        return paths.contains { $0.inner.isEmpty }
+            && !paths.contains { $0.path.hasByteSuffix(SyncRules.inclusionSuffix) }
     }
 
     private func exclusions(in name: String) -> [(path: String, inner: String)] {
@@ -236,7 +238,11 @@ final class ShareSupervisor: Sendable {
     private func moveExclusions(in name: String, to path: (_ inner: String) -> String)
         throws(FileError)
     {
-        let moves = Dictionary(self.exclusions(in: name).map { ($0.path, path($0.inner)) }) { $1 }
+        let moves = Dictionary(
+            self.exclusions(in: name).map {
+                ($0.path, path($0.inner).withoutTrailingSlash.description)
+            }
+        ) { $1 }
         guard !moves.isEmpty else { return }
         try self.setup.options.moveExclusions(moves)
         self.group.inbox.excludedPaths = self.excludedPaths.map { moves[$0] ?? $0 }

@@ -18,6 +18,11 @@ import Primitives
     public static let corrupted = ItemError(
         code: "corrupted", message: "the download doesn't match its checksum")
     public static let diskFull = ItemError(code: "disk-full", message: "the local disk is full")
+    public static let unsyncedContents = ItemError(
+        code: "move-held",
+        message:
+            "on the server it has content that this device lacks or can't replace, which would "
+            + "move with it; run holdfast sync confirm FOLDER to move that too, or move it back")
     public static let permissionDenied = ItemError(
         code: "permission-denied",
         message: "permission denied on this device; check its permissions and those of its folder")
@@ -68,6 +73,17 @@ import Primitives
         code: "local-trash-full",
         message: "the server no longer has this content, and the local trash is full; "
             + "run holdfast sync confirm FOLDER to move it there anyway")
+
+    /// Describes a content that differs although its size and modification time don't.
+    public static func hiddenChange(_ recheck: Recheck) -> ItemError {
+        let (code, outcome) =
+            recheck == .routine
+            ? ("hidden-edit", "it is uploaded, and the server keeps the former one in its history")
+            : ("hidden-change", "the disk may be failing, so check its content, which is kept too")
+        return ItemError(
+            code: code,
+            message: "its content has changed although its size and time haven't; \(outcome)")
+    }
 
     /// Whether the drive has no space for the file, and so none for a larger one.
     var isOverQuota: Bool { self.code == "quota-exceeded" || self.code == "trash-full" }

@@ -1,6 +1,10 @@
 import Primitives
 
-/// A queue of operations. Large files have their own, so that they don't hold up small ones.
+/// A queue of operations, with its own limit of running jobs.
+///
+/// In a single queue, a rename would wait for a video, and a download for the hashing of a new
+/// folder. So each resource has its lanes, and large files don't share one with small ones. Within
+/// a lane, `Operation.rank` decides the order.
 public enum JobLane: CaseIterable, Sendable {
     /// Changes of the local folder, which the engine makes itself.
     case local
@@ -62,6 +66,26 @@ public enum JobLane: CaseIterable, Sendable {
 }
 
 extension Operation {
+    /// Changes that are older than this all count as equally old.
+    private static let maxRankedAgeSeconds: UInt64 = 100
+
+    /// Returns the operation's position in its lane: lower ranks come first.
+    ///
+    /// The user waits for what they have just saved, not for an import that takes hours. So the
+    /// rank grows with the file's size times its age. It is the logarithm of that, so that similar
+    /// files keep the order of the scan, in which a disk reads them fastest.
+    func rank(of entry: SyncEntry, at now: Timestamp) -> Int {
+        let sizeBytes = self.sizeBytes(of: entry)
+        guard sizeBytes > 0 else { return 0 }
+        // Moving or copying a file into the folder sets its change time.
+        var changed = entry.localStamp.map { max($0.modified, $0.changed) }
+        if case .download = self { changed = entry.remoteStamp?.modified }
+        let age = UInt64(clamping: now.milliseconds / 1_000 &- (changed ?? 0) / 1_000_000_000)
+        let weight = max(sizeBytes / UInt64(JobLane.maxSmallFileBytes), 1)
+        return UInt64.bitWidth
+            - (weight * min(max(age, 1), Self.maxRankedAgeSeconds)).leadingZeroBitCount
+    }
+
     /// Returns the size of the content that the operation reads or transfers.
     func sizeBytes(of entry: SyncEntry) -> UInt64 {
         switch self {

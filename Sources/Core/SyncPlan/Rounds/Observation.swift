@@ -20,7 +20,9 @@ public enum Observation {
     case untracked(EntryID)
     /// A file may have been written, although its stamp is the same.
     case mayHaveChanged(EntryID)
-    /// All folders that the user may not read.
+    /// An event has named a file. `isWritten` means that a program has closed it after writing.
+    case notified(EntryID, isWritten: Bool)
+    /// All items that can't be read.
     case unreadable(Set<EntryID>)
 
     // The agent's own changes.
@@ -39,4 +41,6 @@ public enum Observation {
     public var content: Content?
     public var isExecutable = false
     public var hasHardLinks = false
+    /// Whether an event since the last scan says that a program has written a file of this name.
+    public var wasWritten = false
 }

@@ -8,8 +8,16 @@ public struct MoveReport: Equatable, Sendable {
     var unhashed: Set<Content> = []
     /// When each content stopped leaving. Another agent may notice its arrival only afterwards.
     var left: [Content: Instant] = [:]
+    /// The files that are gone from this drive's folder, by their inodes.
+    var departed: [UInt64: Departure] = [:]
     /// What has arrived from another drive, and is still protected.
     public var protected: Set<Content> = []
+
+    /// A file as it was last synced.
+    struct Departure: Equatable {
+        let modified: Int64
+        let content: Content
+    }
 }
 
 // Extends `MovedContents` to sources in other drives. A file that the user has written is neither
@@ -81,6 +89,9 @@ extension SyncCore {
                     continue
                 }
                 arrival.unansweredSince = nil
+                if reports.contains(where: { $0.showsHiddenChange(of: entry) }) {
+                    effects.append(.reportHiddenChange(path: self.path(of: id), .routine))
+                }
             }
             arrival.leftAt = isLeaving ? nil : arrival.leftAt ?? self.now
             guard let leftAt = arrival.leftAt, arrival.content != nil else { continue }
@@ -107,7 +118,24 @@ extension SyncCore {
             leaving: stillOnServer(sources.certain), unhashed: stillOnServer(sources.unhashed),
             left: old.left.filter { self.now - $0.value <= Self.maxAnswerWait },
             protected: Set(self.trees.moved.arrivals.values.compactMap(\.content)))
+        for entry in self.trees.openIDs.compactMap({ self.trees[$0] }) where entry.local == nil {
+            guard let stamp = entry.localStamp, let content = entry.synced?.content else {
+                continue
+            }
+            new.departed[stamp.inode] = .init(modified: stamp.modified, content: content)
+        }
         for content in old.leaving.subtracting(new.leaving) { new.left[content] = self.now }
         self.shares.moves = new
+    }
+}
+
+extension MoveReport {
+    /// Returns whether a file has come from this drive with its size and time, but not its content.
+    fileprivate func showsHiddenChange(of entry: SyncEntry) -> Bool {
+        guard let stamp = entry.localStamp, let new = entry.local?.content,
+            let old = self.departed[stamp.inode], old.content.hash != nil
+        else { return false }
+        return old.modified == stamp.modified && old.content.sizeBytes == new.sizeBytes
+            && old.content != new
     }
 }

@@ -24,31 +24,41 @@ extension SyncCore {
             trees.update(id) { $0.local?.place = Place(.detached, "\(id.rawValue)") }
         case .deleted(let id):
             trees.update(id) {
+                // If it turns up again, this remembers that it had the synced content.
+                $0.hashAgain(.suspicious)
                 $0.local = nil
                 if $0.synced == nil, $0.sent.isEmpty { $0.localStamp = nil }
             }
             self.changes.append((id, .deleted))
-        case .untracked(let id): trees.untrack(id)
+        case .untracked(let id):
+            trees.untrack(id)
+            trees.reviewExclusion(of: id)
+        case .notified(let id, let isWritten):
+            // Without change times, a stamp can't prove that a file is unchanged.
+            if !self.options.hasChangeTimes { trees.update(id) { $0.hashAgain(.routine) } }
+            if isWritten, trees[id]?.recheck != nil { trees.update(id) { $0.recheck = nil } }
+            if isWritten { self.written.insert(id) }
         case .mayHaveChanged(let id): trees.update(id) { $0.local?.content?.hash = nil }
         case .unreadable(let ids): trees.unreadable = ids
         case .wrote(let id, let node, let stamp): trees.didWriteLocal(id, node, stamp: stamp)
         case .moved(let id, let place, let isAside):
             trees.didMoveLocal(id, to: place, isAside: isAside)
-        case .failedToMove(let id): trees.didFailToMove(id)
+            trees.update(id) { $0.hashAgain(.suspicious) }
+        case .failedToMove(let id): trees.separate(id)
         case .keptFolder(let id): trees.didKeepFolder(id)
         case .setAttributes(let id, let new, let modified):
             trees.didSetAttributes(id, new)
-            guard let modified else { return }
             // The file system may have rounded the time, and setting it may have hidden a write.
             trees.update(id) {
-                $0.localStamp?.modified = modified
-                $0.local?.content?.hash = nil
+                if let modified { $0.localStamp?.modified = modified }
+                $0.hashAgain(.suspicious)
             }
         }
     }
 
     private mutating func update(_ entry: SyncEntry, at place: Place, _ item: LocalItem) {
         var item = item
+        if self.written.contains(entry.id) { item.wasWritten = true }
         if self.trees.refusedModes.contains(entry.id), entry.local?.attributes.isOwnerOnly != true {
             item.stamp.isOwnerOnly = false
         }
@@ -64,7 +74,11 @@ extension SyncCore {
             self.trees.update(entry.id) { $0.synced?.content?.hash = nil }
         }
         guard node != entry.local || item.stamp != entry.localStamp else { return }
-        self.trees.update(entry.id) { ($0.local, $0.localStamp) = (node, item.stamp) }
+        let recheck = entry.recheck(finding: item, at: place, isCopy: self.isCopy)
+        self.trees.update(entry.id) {
+            ($0.local, $0.localStamp) = (node, item.stamp)
+            $0.recheck = node.content?.hash == nil ? recheck : nil
+        }
         // Replacing a folder isn't a chmod, and must not expose what other devices have put in it.
         let isReplaced = entry.localStamp?.isSameFile(as: item.stamp) != true
         if entry.isFolder, isReplaced, !node.attributes.isOwnerOnly {
@@ -80,7 +94,8 @@ extension SyncCore {
         guard !entry.isFolder else { return }
         if item.hasHardLinks { self.hasMissedLinks = true }
         let isMoved = entry.synced.map { $0.place != place && entry.local?.place != place } == true
-        self.changes.append((entry.id, isMoved ? .moved : .written))
+        let isSaved = item.wasWritten && entry.synced != nil
+        self.changes.append((entry.id, isMoved ? .moved : isSaved ? .saved : .written))
     }
 
     /// Returns an item's attributes, with what has changed on disk since its last stamp.

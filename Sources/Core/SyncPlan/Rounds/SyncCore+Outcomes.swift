@@ -3,6 +3,7 @@ import Primitives
 extension SyncCore {
     /// Returns the stages that record the results of a job.
     mutating func outcomeStages(of job: [SyncRound.Ended]) -> [Stage] {
+        if let first = job.first { self.schedule.active[first.intent.entry.id] = nil }
         guard job.count > 1, case .failure(.tooLarge) = job[0].result else {
             return job.map(Stage.recordOutcome)
         }
@@ -17,7 +18,7 @@ extension SyncCore {
         self.schedule.busy.remove(id)
         switch ended.result {
         case .failure(let error): return self.fail(intent, error, into: &effects)
-        case .success(.hashed(let content)): self.didHash(intent, content)
+        case .success(.hashed(let content)): self.didHash(intent, content, into: &effects)
         case .success(.versions(let versions)): self.trees.didCheckHistory(id, versions: versions)
         case .success(.sent(let stamp)):
             self.didSend(intent, stamp)
@@ -28,7 +29,9 @@ extension SyncCore {
         self.holds.succeed(id, at: self.now)
     }
 
-    private mutating func didHash(_ intent: Intent, _ content: Content) {
+    private mutating func didHash(
+        _ intent: Intent, _ content: Content, into effects: inout [SyncEffect]
+    ) {
         let id = intent.entry.id
         if intent.operation == .hash(.remote), let stamp = intent.entry.remoteStamp {
             return self.trees.didHashRemote(id, version: stamp.version, hash: content.hash)
@@ -38,13 +41,34 @@ extension SyncCore {
             entry.local?.content?.sizeBytes == content.sizeBytes
         else { return }
         self.schedule.busyFiles.didRead(id, at: self.now)
-        self.trees.update(id) { $0.local?.content?.hash = content.hash }
+        self.trees.update(id) {
+            $0.local?.content?.hash = content.hash
+            $0.recheck = nil
+        }
+        let known = [entry.synced, entry.remote, entry.incoming].map { $0?.content?.hash }
+        if let recheck = entry.recheck, !known.contains(content.hash) {
+            effects.append(.reportHiddenChange(path: intent.path, recheck))
+            if recheck != .routine { self.keepBothContents(of: entry) }
+        }
         // FAT rounds and clamps times at a remount, and shifts them with the time zone.
         if !self.options.hasChangeTimes, let synced = entry.synced,
             synced.content?.hash == content.hash
         {
             self.trees.update(id) { $0.local?.attributes.modified = synced.attributes.modified }
         }
+    }
+
+    /// Keeps a local file that may be corrupted from replacing the server's content.
+    private func keepBothContents(of entry: SyncEntry) {
+        // If it is an edit after all, the former content was never in the file's new folder, and
+        // must not be shown there. So that stays where it is, and the local file is a new one.
+        if entry.isMoved(on: .local), entry.local?.place.parent != entry.remote?.place.parent,
+            entry.remote != nil
+        {
+            return self.trees.separate(entry.id)
+        }
+        // Without a synced content, both sides count as edited, which is a conflict.
+        self.trees.update(entry.id) { $0.synced?.content?.hash = nil }
     }
 
     /// Lets the hashed part of each growing file stand for it until the next scan, so that this
@@ -60,6 +84,7 @@ extension SyncCore {
                 $0.local?.content = content
                 $0.localStamp?.changed = -1
             }
+            self.schedule.busyFiles.didTakePrefix(of: entry.id)
             self.holds.hold(entry.id, until: self.now, problem: .busy)
             effects.append(.mark(.nameLater(place)))
         }

@@ -2,13 +2,30 @@ import Primitives
 
 extension SyncCore {
     private func planner(at now: Instant) -> Planner {
-        Planner(
-            self.trees,
+        let (trees, confirmed) = (self.trees, self.schedule.confirmedMoves)
+        // These are computed only if a folder moves.
+        var packed: [EntryID: Bool]?
+        var misplaced: Set<UInt64>?
+        return Planner(
+            trees,
             Planner.Context(
                 isWritable: self.isWritable, now: self.author.time,
                 user: self.author.user, device: self.author.device,
                 busy: self.schedule.busy,
-                isHeld: { [holds] in holds.contains($0, at: now) }))
+                isHeld: { [holds] in holds.contains($0, at: now) },
+                hasScannedAll: !self.folder.isDirty,
+                awaitsUpload: { [holds] id in
+                    packed = packed ?? trees.packedByGit(trees.openIDs)
+                    return packed?[id] == false || holds.problem(of: id) == .moving
+                },
+                isStuck: { [holds, folder] id in
+                    misplaced = misplaced ?? folder.misplacedInodes
+                    return holds.problem(of: id).map { $0 != .moving } == true
+                        || Self.isMisplaced(id, in: trees, misplaced ?? [])
+                },
+                isConfirmed: {
+                    confirmed[$0] != nil && confirmed[$0] == trees[$0]?.local?.place.parent
+                }))
     }
 
     // MARK: Deletions
@@ -17,24 +34,33 @@ extension SyncCore {
     func dueDeletions() -> [EntryID] {
         let now = self.now
         return self.schedule.deletions.filter {
-            !self.holds.contains($0, at: now) && !self.deletionGuard.held.contains($0)
+            !self.holds.contains($0, at: now) && !self.trees.deletionGuard.held.contains($0)
         }
     }
 
-    /// Returns the deletions among `ids`, except of what has only been given an unusable name,
-    /// or is in a git pack that the server lacks.
+    /// Returns the deletions among `ids`, except of what has only been moved to a place that can't
+    /// be synced, or is in a git pack that the server lacks.
     func deletions(among ids: [EntryID]) -> [EntryID] {
-        let renamed = Set(self.folder.skipped.values.flatMap { $0.values.compactMap(\.inode) })
+        let misplaced = self.folder.misplacedInodes
         let packed = self.trees.position.mayBeIncomplete ? [:] : self.trees.packedByGit(ids)
         return ids.filter { id in
             guard let entry = self.trees[id], entry.awaitsApproval, packed[id] != false else {
                 return false
             }
-            return renamed.isEmpty
-                || !sequence(first: entry) { $0.remote.flatMap { self.trees[$0.place.parent] } }
-                    .prefix(SyncTrees.maxDepth).prefix { $0.local == nil }
-                    .contains { $0.localStamp.map { renamed.contains($0.inode) } == true }
+            return !Self.isMisplaced(id, in: self.trees, misplaced)
         }
+    }
+
+    /// Returns whether an entry is missing only because it, or a folder above it, has one of
+    /// `inodes`.
+    private static func isMisplaced(_ id: EntryID, in trees: SyncTrees, _ inodes: Set<UInt64>)
+        -> Bool
+    {
+        !inodes.isEmpty
+            && trees.ancestry(of: id, on: .remote).compactMap { trees[$0] }.prefix {
+                $0.local == nil
+            }
+            .contains { $0.localStamp.map { inodes.contains($0.inode) } == true }
     }
 
     /// Approves the `due` deletions that the scan has confirmed, or does as the user has decided.
@@ -42,7 +68,7 @@ extension SyncCore {
         if self.trees.position.mayBeIncomplete, decision == nil {
             let missing = self.deletions(among: self.trees.openIDs)
             self.trees.position.mayBeIncomplete = !missing.isEmpty
-            return self.deletionGuard.hold(missing)
+            return self.trees.deletionGuard.hold(missing)
         }
         guard decision != nil || (!due.isEmpty && !self.folder.isDirty) else { return }
         let (waiting, now) = (self.deletions(among: self.trees.openIDs), self.now)
@@ -53,17 +79,20 @@ extension SyncCore {
                 case .restore: self.trees.undoDeletion(id)
                 }
             }
-            self.deletionGuard = DeletionGuard()
+            for id in self.trees.deletionGuard.heldMoves where decision == .confirm {
+                self.schedule.confirmedMoves[id] = self.trees[id]?.local?.place.parent
+            }
+            self.trees.deletionGuard = DeletionGuard()
             self.trees.position.mayBeIncomplete = false
             return
         }
         guard self.isQuiet(orHolds: due) else { return }
-        let totals = self.trees.totals
+        let total = self.trees.syncedItemCount
         let packed = self.trees.packedByGit(waiting)
         let due = self.deletions(among: due).filter { !self.holds.contains($0, at: now) }
-        let approved = self.deletionGuard.approve(
+        let approved = self.trees.deletionGuard.approve(
             due.filter { packed[$0] == nil }, waiting: waiting.filter { packed[$0] == nil },
-            total: Int(clamping: totals.files + totals.folders), at: now)
+            total: total, at: self.author.time)
         for id in approved + due.filter({ packed[$0] != nil }) { self.trees.approveDeletion(id) }
     }
 
@@ -83,15 +112,60 @@ extension SyncCore {
             plan.steps.removeAll { $0.id != rules.id }
         }
         self.schedule.queues = [:]
+        var ranks: [Int: [(step: Step, lane: JobLane)]] = [:]
         for step in plan.steps {
             guard let entry = self.trees[step.id] else { continue }
-            self.schedule.queues[JobLane(step.operation, of: entry), default: Fifo()].append(step)
+            let rank =
+                self.schedule.served.contains(step.id)
+                ? .max : step.operation.rank(of: entry, at: self.author.time)
+            ranks[rank, default: []].append((step, JobLane(step.operation, of: entry)))
+        }
+        for (step, lane) in ranks.sorted(by: { $0.key < $1.key }).flatMap(\.value) {
+            self.schedule.queues[lane, default: Fifo()].append(step)
         }
         self.schedule.readOnly = plan.readOnly
+        self.trees.deletionGuard.heldMoves = plan.heldMoves
+        self.takeCensus()
         self.runNext([.finishPlan(began: start)])
     }
 
+    /// Tells the deletion guard how many items the folder has, with those that are yet to be sent.
+    private func takeCensus() {
+        let unsent = self.trees.openIDs.count {
+            self.trees[$0].map { $0.local != nil && $0.remote == nil } == true
+        }
+        let count = self.trees.syncedItemCount + unsent
+        let nextID = EntryID(rawValue: self.trees.header.nextID)
+        self.trees.deletionGuard.count(count, before: nextID, at: self.author.time)
+    }
+
     // MARK: Dispatching
+
+    /// Cancels the transfers whose reason has gone, such as the upload of a file that the user has
+    /// taken out of a share again.
+    mutating func reviewTransfers(into effects: inout [SyncEffect]) {
+        for (id, job) in self.schedule.active.sorted(by: { $0.key < $1.key }) {
+            guard let intent = job.transfer else { continue }
+            let entry = self.trees[id]
+            if intent.operation != .upload {
+                guard entry?.remote == nil || (entry?.isExcluded == true && entry?.local == nil)
+                else { continue }
+                effects.append(.cancel(id, isAbandoned: true))
+            } else if self.trees.ancestry(of: id, on: .local) != job.ancestry {
+                // If only a folder above it has moved, the upload resumes after that move.
+                let isAbandoned = entry?.local?.place != intent.entry.local?.place
+                effects.append(.cancel(id, isAbandoned: isAbandoned))
+            } else {
+                guard let path = self.trees.path(of: id, on: .local), path != job.path else {
+                    continue
+                }
+                self.schedule.active[id]?.path = path
+                effects.append(.relocate(id, path: path))
+                continue
+            }
+            self.schedule.active[id]?.transfer = nil
+        }
+    }
 
     /// Makes the queued local changes, and puts together a job for each free slot.
     mutating func dispatch(into effects: inout [SyncEffect]) {
@@ -100,10 +174,17 @@ extension SyncCore {
         effects.append(.checkStore)
         if self.trees.hasNewExclusions || changesFolder { effects.append(.commit) }
         let lanes = JobLane.allCases.filter { self.schedule.queues[$0]?.isEmpty == false }
-        self.runNext(
-            lanes.map {
-                .fill($0, slots: self.limits(of: $0).jobs - self.schedule.running[$0, default: 0])
-            })
+        self.runNext(lanes.map { .fill($0, slots: self.freeSlots(in: $0)) })
+    }
+
+    private func freeSlots(in lane: JobLane) -> Int {
+        let limit = self.limits(of: lane).jobs
+        let free = limit - self.schedule.running[lane, default: 0]
+        guard free <= 0, let step = self.schedule.queues[lane]?.first,
+            let entry = self.trees[step.id]
+        else { return free }
+        let sizeBytes = step.operation.sizeBytes(of: entry)
+        return self.schedule.mayOvertake(sizeBytes: sizeBytes, in: lane, limit: limit) ? 1 : 0
     }
 
     private func limits(of lane: JobLane) -> (jobs: Int, items: Int, bytes: UInt64) {
@@ -160,11 +241,7 @@ extension SyncCore {
             entry: entry, operation: step.operation, path: path,
             isRetry: self.holds.hasFailed(entry.id))
         if step.operation == .delete(.remote), !self.isQuiet(orHolds: [entry.id]) { return }
-        effects.append(self.shareCheck(for: intent) ?? self.preparation(of: intent))
-    }
-
-    func preparation(of intent: Intent) -> SyncEffect {
-        .prepare(intent, beginsJob: self.schedule.batch.isEmpty)
+        effects.append(self.shareCheck(for: intent) ?? .prepare(intent))
     }
 
     /// Records an intent in the trees, so that the next run recognizes its result after a crash.
@@ -175,6 +252,8 @@ extension SyncCore {
         if intent.operation == .hash(.local), self.schedule.busyFiles.isPrefixDue(id, at: self.now)
         {
             intent.isPrefix = true
+            intent.requiredBeginning = self.schedule.busyFiles.requiredBeginning(
+                of: id, replacing: intent.entry.remote?.content)
             self.schedule.busyFiles.didRead(id, at: self.now)
         }
         intent.sent = self.trees.willSend(Step(id: id, operation: intent.operation))
@@ -193,6 +272,13 @@ extension SyncCore {
         for (lane, intents) in exchange(&self.schedule.jobs, with: []) {
             self.schedule.running[lane, default: 0] += 1
             self.schedule.busy.formUnion(intents.map(\.entry.id))
+            let (first, sizeBytes) = (intents[0], intents.reduce(0) { $0 &+ $1.sizeBytes })
+            var job = Schedule.Job(lane: lane, sizeBytes: sizeBytes, path: first.path)
+            if intents.count == 1, first.isTransfer {
+                job.transfer = first
+                job.ancestry = self.trees.ancestry(of: first.entry.id, on: .local)
+            }
+            self.schedule.active[first.entry.id] = job
             effects.append(.start(lane, intents))
         }
         effects.append(.reviewTrash)

@@ -31,7 +31,13 @@ extension SyncCore {
     private static let releaseDelay = Duration.seconds(5)
 
     /// The local deletions that wait for the user.
-    public var heldDeletions: Set<EntryID> { self.deletionGuard.held }
+    public var heldDeletions: Set<EntryID> { self.trees.deletionGuard.held }
+
+    /// The size of the files whose downloads are running.
+    public var downloadingBytes: UInt64 {
+        self.schedule.active.values.filter { [.fetch, .download, .downloadHuge].contains($0.lane) }
+            .reduce(0) { $0 &+ $1.sizeBytes }
+    }
 
     /// Sums up a round. Only one that has planned looks at every pending entry.
     mutating func summarize(into effects: inout [SyncEffect]) {
@@ -81,8 +87,12 @@ extension SyncCore {
             self.progress.pendingBytes &+= changed?.sizeBytes ?? 0
             if entry.awaitsApproval { deleted.append(id) }
         }
+        self.schedule.served = self.schedule.served.filter { self.trees[$0]?.isSettled == false }
+        self.schedule.confirmedMoves = self.schedule.confirmedMoves.filter {
+            self.trees[$0.key]?.isMoved(on: .local) == true
+        }
         self.schedule.deletions = self.deletions(among: deleted)
-        self.deletionGuard.keep(self.schedule.deletions)
+        self.trees.deletionGuard.keep(self.schedule.deletions)
     }
 
     /// Visits what is stuck, with its entry or else its folder. Paths are computed on demand.
@@ -95,14 +105,16 @@ extension SyncCore {
             visit(id, { self.path(of: id) }, error)
         }
         for id in self.schedule.readOnly { visit(id, { self.path(of: id) }, .readOnly) }
+        for id in self.trees.deletionGuard.heldMoves {
+            visit(id, { self.path(of: id) }, .unsyncedContents)
+        }
         for (path, error) in self.folder.stranded.sorted(by: { $0.key < $1.key }) {
             visit(.root, { path }, error)
         }
         for (folder, names) in self.folder.skipped.sorted(by: { $0.key < $1.key }) {
-            for (name, (error, _)) in names.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) })
-            {
+            for (name, item) in names.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
                 let parts = [self.path(of: folder), String(repairing: name)]
-                visit(folder, { parts.filter { !$0.isEmpty }.joined(separator: "/") }, error)
+                visit(folder, { parts.filter { !$0.isEmpty }.joined(separator: "/") }, item.error)
             }
         }
     }

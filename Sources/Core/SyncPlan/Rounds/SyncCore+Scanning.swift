@@ -13,17 +13,19 @@ extension SyncCore {
         let requests = self.round.requests
         let isRequested = requests != UserRequests()
         // Files that change during each download would otherwise keep their lane forever.
-        self.trees.postpone(
-            self.round.jobs.joined().compactMap {
-                if case .download = $0.intent.operation { $0.intent.entry.id } else { nil }
-            })
+        let served = self.round.jobs.joined().compactMap {
+            if case .download = $0.intent.operation { $0.intent.entry.id } else { nil }
+        }
+        self.trees.postpone(served)
+        self.schedule.served.formUnion(served)
         effects.append(.mark(.events))
         if isRequested { self.holds.retryAll(at: self.now) }
         if requests.verifies { self.schedule.busyFiles = BusyFiles() }
         // Without change times, a stamp can't prove that a file is unchanged.
-        if requests.verifies, !self.options.hasChangeTimes {
-            self.trees.walk(.root, on: .local) { entry in
-                self.observe(.mayHaveChanged(entry.id))
+        if requests.comparesContents || (requests.verifies && !self.options.hasChangeTimes) {
+            self.trees.walk(.root, on: .local) { [trees] entry in
+                let reason: Recheck = requests.comparesContents ? .requested : .routine
+                if !entry.isFolder { trees.update(entry.id) { $0.hashAgain(reason) } }
                 return true
             }
         }
@@ -52,7 +54,7 @@ extension SyncCore {
     /// Holds what has changed until it is quiet, and schedules the next full scan.
     mutating func review(_ scan: ScanResult, into effects: inout [SyncEffect]) {
         let changes = exchange(&self.changes, with: [])
-        self.isCopy = false
+        (self.isCopy, self.written) = (false, [])
         for (id, change) in changes where self.options.isContinuous {
             self.hold(id, after: change)
         }
@@ -85,7 +87,8 @@ extension SyncCore {
     }
 
     private mutating func hold(_ id: EntryID, after change: LocalChange) {
-        guard change == .written, let content = self.trees[id]?.local?.content, !content.isLink
+        guard change == .written || change == .saved, let content = self.trees[id]?.local?.content,
+            !content.isLink
         else { return self.holds.hold(id, until: self.now + change.delay) }
         let (due, isLagging) = self.schedule.busyFiles.didChange(
             id, sizeBytes: content.sizeBytes, at: self.now, delay: change.delay)
@@ -122,10 +125,13 @@ extension SyncCore {
 /// What a scan has found that the user did to an item.
 enum LocalChange {
     case written, moved, deleted
+    /// A synced file was written and closed.
+    case saved
 
     /// How long to wait for more changes. An editor may move or delete a file in order to save it.
     fileprivate var delay: Duration {
         switch self {
+        case .saved: .milliseconds(5)
         case .written: .milliseconds(50)
         case .moved: .seconds(1)
         case .deleted: .seconds(2)

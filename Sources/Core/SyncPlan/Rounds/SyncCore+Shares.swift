@@ -91,7 +91,7 @@ extension SyncCore {
     ) {
         let (id, last) = (intent.entry.id, self.shares.newFolders[intent.entry.id])
         guard let probe, probe != last?.probe else {
-            return effects.append(self.preparation(of: intent))
+            return effects.append(.prepare(intent))
         }
         self.shares.newFolders[id] = (probe, last?.since ?? self.now)
         let isEmpty = probe.counts[Array(intent.path.utf8)] == 0
@@ -117,7 +117,7 @@ extension SyncCore {
             return !isMoving
         }
         if isMoving { return self.fail(entry.id, .moving, into: &effects) }
-        effects.append(self.preparation(of: intent))
+        effects.append(.prepare(intent))
     }
 
     /// Tells the other agents what this one has yet to upload, after a scan.

@@ -32,7 +32,7 @@ public struct SyncCore {
         case scan
         case reviewScan(ScanResult)
         case awaitQuiet([EntryID])
-        case adoptPrefixes, maintain, approveDeletions, plan
+        case adoptPrefixes, reviewTransfers, maintain, approveDeletions, plan
         case finishPlan(began: Instant)
         case dispatch
         case fill(JobLane, slots: Int)
@@ -51,7 +51,8 @@ public struct SyncCore {
     var holds = Holds()
     var schedule = Schedule()
     var shares: ShareWaits
-    var deletionGuard = DeletionGuard()
+    /// The entries that another device is moving in several steps.
+    var inTransit: Set<EntryID> = []
     var isWritable = true
     /// The server's clock at an instant.
     var serverTime: (time: Timestamp, at: Instant)
@@ -71,6 +72,8 @@ public struct SyncCore {
     var dueBeforeScan: [EntryID] = []
     /// The changes of files and the deletions that the current scan has found.
     var changes: [(id: EntryID, change: LocalChange)] = []
+    /// The files that events since the last scan report as written.
+    var written: Set<EntryID> = []
     /// The stages that are left, with the next one at the end.
     private var stages: [Stage] = []
 
@@ -136,8 +139,8 @@ public struct SyncCore {
         // The agent's own work is recorded first. In the feed, it would look like another user's.
         if self.schedule.isFirstRound { stages.append(.recover) }
         // The scan is the last to change a tree, so that the plan sees the newest local state.
-        stages += [.applyFeed, .scan, .adoptPrefixes, .maintain, .approveDeletions, .plan]
-        self.runNext(stages + [.dispatch, .startJobs, .summarize])
+        stages += [.applyFeed, .scan, .adoptPrefixes, .reviewTransfers, .maintain]
+        self.runNext(stages + [.approveDeletions, .plan, .dispatch, .startJobs, .summarize])
     }
 
     /// Puts stages ahead of those that are left.
@@ -155,6 +158,7 @@ public struct SyncCore {
         case .reviewScan(let scan): self.review(scan, into: &effects)
         case .awaitQuiet(let ids): _ = self.isQuiet(orHolds: ids)
         case .adoptPrefixes: self.adoptPrefixes(into: &effects)
+        case .reviewTransfers: self.reviewTransfers(into: &effects)
         case .maintain: self.maintain(into: &effects)
         case .approveDeletions:
             if self.progress.isPlanFresh {

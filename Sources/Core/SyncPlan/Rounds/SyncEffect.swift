@@ -27,10 +27,17 @@ public enum SyncEffect {
     /// Puts a download in its place. The answer is `installed` or `installFailed`.
     case install(Intent, over: SyncEntry, Content, NodeAttributes)
     /// Builds a request, and reserves space for it. The answer is `prepared` or `failed`.
-    case prepare(Intent, beginsJob: Bool)
+    case prepare(Intent)
     /// Starts a job, whose results come with a later round.
     case start(JobLane, [Intent])
+    /// Stops the transfer of a file, whose result still comes with a later round. An upload can be
+    /// resumed unless it `isAbandoned`.
+    case cancel(EntryID, isAbandoned: Bool)
+    /// Tells a running upload the new path of its file, which it checks before it commits.
+    case relocate(EntryID, path: String)
     case logSent(Intent)
+    /// Tells the user that a content differs although nothing shows a write.
+    case reportHiddenChange(path: String, Recheck)
     case removeDownload(EntryID)
     /// Creates the agent's own files if they are missing.
     case repairLayout
@@ -85,10 +92,17 @@ public struct Intent: Sendable {
     var sent: SentChange?
     /// Whether to hash what a growing file has so far.
     public var isPrefix = false
+    /// The content with which that prefix must begin, if any.
+    public var requiredBeginning: Content?
     /// Whether an earlier attempt has failed.
     public var isRetry = false
 
     public var sizeBytes: UInt64 { self.operation.sizeBytes(of: self.entry) }
+
+    /// Whether it uploads or downloads content.
+    public var isTransfer: Bool {
+        if case .download = self.operation { true } else { self.operation == .upload }
+    }
 
     /// Returns whether `error` says that the server doesn't store the modes of folders yet.
     func isRefusedFolderMode(_ error: ItemError) -> Bool {

@@ -62,6 +62,8 @@ public enum SyncInput {
     /// The paths at and below which formerly ignored files may be uploaded.
     public var uploads: [String] = []
     public var verifies = false
+    /// Whether the verification also reads every file, and compares it with its hash.
+    public var comparesContents = false
 }
 
 /// One complete pass over the change feed.
@@ -85,9 +87,21 @@ public enum SyncInput {
     public var hasUnscanned = false
     public var isWatching = true
     /// The names that can't be synced, by folder. The empty name is the folder itself.
-    public var skipped: [EntryID: [[UInt8]: (error: ItemError, inode: UInt64?)]] = [:]
+    public var skipped: [EntryID: [[UInt8]: SkippedItem]] = [:]
     /// The displaced files that have edits and couldn't be put back, by their path.
     public var stranded: [String: ItemError] = [:]
+
+    var misplacedInodes: Set<UInt64> {
+        Set(self.skipped.values.flatMap { $0.values.flatMap(\.inodes) })
+    }
+}
+
+/// A file or folder that can't be synced.
+@Memberwise public struct SkippedItem {
+    @Label("_") public let error: ItemError
+    /// The inodes of synced items that now have this name, or are in this folder. They are missing
+    /// from the local tree, but the user hasn't deleted them.
+    public var inodes: Set<UInt64> = []
 }
 
 /// How a scan has ended. What it found has been observed already.

@@ -15,6 +15,8 @@ package struct FileUploads: Sendable {
     package static let minChunkBytes: UInt64 = 256 << 10
 
     let drives: DriveAccess
+    /// Whether the last chunk to arrive completes its upload.
+    package var completesWithLastChunk = true
 
     package init(_ drives: DriveAccess) { self.drives = drives }
 
@@ -129,6 +131,7 @@ package struct FileUploads: Sendable {
                 }
             return try await self.repeated(chunk, sha256, now, name, by: subject, loop, deadline)
         }
+        guard self.completesWithLastChunk else { return (stored.etag, stored.sizeBytes, nil) }
         let deadline = max(deadline, self.drives.stepDeadline)
         let now = try await self.drives.query(FileUploadQuery(name), deadline: deadline)
         guard now.isComplete else { return (stored.etag, stored.sizeBytes, nil) }

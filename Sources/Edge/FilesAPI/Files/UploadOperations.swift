@@ -238,13 +238,19 @@ enum UploadOperations {
         guard size < sizes.upperBound else {
             return try await self.store(body, declared, as: number, of: upload, name, request)
         }
-        let (offset, file) = try await request.uploads.append(
+        let (offset, file) = try await self.chunkStore(request).append(
             range, to: number, of: upload, name, body, sha256: declared.sha256, by: subject,
             on: request.exchange.loop, deadline: request.deadline)
         let response = StoredChunkDocument(
             status: offset < sizes.upperBound ? "uploading" : "uploaded", offset: offset,
             file: file.map { .make($0, in: name.bucket) })
         await request.respond(.ok, response)
+    }
+
+    private static func chunkStore(_ request: FilesRequest) throws -> FileUploads {
+        var uploads = request.uploads
+        uploads.completesWithLastChunk = try request.choice("complete") ?? true
+        return uploads
     }
 
     /// Returns what a request says about the chunk that it sends.
@@ -269,7 +275,7 @@ enum UploadOperations {
     ) async throws {
         let stored: FileUploads.StoredChunk?
         do {
-            stored = try await request.uploads.store(
+            stored = try await self.chunkStore(request).store(
                 number, of: upload, name, body, declared: declared, by: request.subject,
                 on: request.exchange.loop, deadline: request.deadline)
         } catch AccessError.preconditionFailed where upload.plan.isUneven {

@@ -60,6 +60,10 @@ struct SyncCommand {
         Verb("restore", "[FOLDER] [--quiet]", help: "undo held deletions") {
             try await Self($0).decide(SyncControl.Request.restore)
         },
+        Verb(
+            "verify", "[FOLDER] [--quiet]",
+            help: "read every file, and keep both contents of any that the disk has changed"
+        ) { try await Self($0).verify() },
         Verb("undo", "ID", help: "ID: undo a mass deletion or rewrite from the server") {
             try await Self($0).undo()
         },
@@ -82,7 +86,7 @@ struct SyncCommand {
         Settings of sync, sync install and sync set are saved, and apply at once:
           --exclude PATH         keep PATH, relative to FOLDER, only on the server. The
                                  local copy goes once uploaded; a whole share stays
-          --include PATH         sync an excluded path again
+          --include PATH         sync an excluded path again, or one inside it
           --upload-limit RATE, --download-limit RATE   bytes per second (500K), or off
           --shares on|off        sync shared folders and team drives at the top, too
         FOLDER/.holdfastignore lists files that are never synced, in gitignore syntax.
@@ -133,6 +137,10 @@ struct SyncCommand {
         do {
             try await self.pass(.verify, self.setUp(mayBeRunning: true))
         } catch let error as FileClientError { throw CommandError.failed(error.description) }
+    }
+
+    private func verify() async throws {
+        try await self.pass(.compareContents, self.selectedFolder())
     }
 
     private func install() async throws {
@@ -213,15 +221,18 @@ struct SyncCommand {
             do { try await environment.loops[0].sleep(for: .milliseconds(100)) } catch {}
             report = try await control.send(.status) ?? report.withoutAgent(isPaused: false)
         }
-        try ExitStatus.check(Self.finish(report, display))
+        try ExitStatus.check(Self.finish(request, with: report, display))
     }
 
     /// Shows the result of a pass, and returns the exit status.
-    static func finish(_ report: SyncReport, _ display: SyncDisplay) -> Int32 {
+    static func finish(
+        _ request: SyncControl.Request, with report: SyncReport, _ display: SyncDisplay
+    ) -> Int32 {
         display.show(report, isLast: true)
         if report.state.isBusy {
             ErrorLine.note("not up to date: the folder kept changing, or the pass was interrupted")
         }
+        if request == .compareContents, report.hasHiddenChanges { return ExitStatus.failure }
         return report.state == .upToDate ? ExitStatus.success : ExitStatus.failure
     }
 

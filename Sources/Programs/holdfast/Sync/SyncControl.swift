@@ -11,6 +11,8 @@ struct SyncControl: Sendable {
         /// Restart the agent with the saved settings, or exit if there are none.
         case reload
         case verify
+        /// Like `verify`, but also read every file.
+        case compareContents
         /// Decide for the drive that a relative path is in, or for all if that is empty.
         case confirm(String), restore(String)
         /// Upload the formerly ignored files at or below a path relative to the folder.

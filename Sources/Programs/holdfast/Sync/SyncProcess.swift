@@ -91,8 +91,9 @@ final class SyncProcess: Sendable {
         }
         monitor.cancel()
         await self.stopAgent()
-        guard self.pass != nil else { return ExitStatus.success }
-        return SyncCommand.finish(self.state.withLock { $0.result } ?? self.report, self.display)
+        guard let pass else { return ExitStatus.success }
+        let result = self.state.withLock { $0.result } ?? self.report
+        return SyncCommand.finish(pass, with: result, self.display)
     }
 
     private var report: SyncReport {
@@ -199,6 +200,7 @@ extension SyncAgent {
         switch request {
         case .status, .state, .reload: break
         case .verify: self.verify()
+        case .compareContents: self.verify(contents: true)
         case .confirm(let path): self.confirm(at: path)
         case .upload(let path): self.confirmUpload(path)
         case .restore(let path): self.restoreDeletions(at: path)

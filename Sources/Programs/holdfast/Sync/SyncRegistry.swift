@@ -95,7 +95,7 @@ struct SyncRegistry: Sendable {
         defer { lock.close() }
         guard var saved = JSONValue(try files.contents(of: path))?.decode(as: SyncedFolder.self)
         else { return }
-        saved.excludedPaths = saved.excludedPaths.map { moves[$0] ?? $0 }.sorted()
+        saved.excludedPaths = Set(saved.excludedPaths.map { moves[$0] ?? $0 }).sorted()
         try files.replace(path, with: Array(JSONLine.text(saved).utf8))
     }
 

@@ -1,6 +1,7 @@
 import FileClient
 import Primitives
 import SyncAgent
+import SyncPlan
 
 extension SyncedFolder {
     /// Applies `--exclude`, or else `--include`, to a path that is absolute or relative to the
@@ -17,11 +18,22 @@ extension SyncedFolder {
         func isAtOrBelow(_ inner: String, _ outer: String) -> Bool {
             DrivePath(inner).names(below: DrivePath(outer)) != nil
         }
+        // A new rule replaces those at and below its path, and the nearest one above it decides
+        // whether it is needed at all.
         let others = self.excludedPaths.filter { !isAtOrBelow($0, path) }
-        if let parent = others.first(where: { isAtOrBelow(path, $0) }) {
-            if isExcluded { return }
-            throw CommandError.usage("cannot include \(path) while \(parent) is excluded")
+        let suffix = SyncRules.inclusionSuffix
+        let rules = others.map { rule in
+            let isInclusion = rule.hasByteSuffix(suffix)
+            return (
+                path: isInclusion ? String(rule.dropLast(suffix.count)) : rule,
+                isExcluded: !isInclusion
+            )
         }
-        self.excludedPaths = (others + (isExcluded ? [path] : [])).sorted()
+        let nearest = rules.filter { isAtOrBelow(path, $0.path) }.max {
+            $0.path.count < $1.path.count
+        }
+        let isNeeded = isExcluded != (nearest?.isExcluded ?? false)
+        self.excludedPaths = (others + (isNeeded ? [isExcluded ? path : path + suffix] : []))
+            .sorted()
     }
 }

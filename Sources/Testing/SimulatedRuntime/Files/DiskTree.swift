@@ -22,9 +22,9 @@ class DiskInode {
     }
 
     /// Tells the watchers of its directory that it has changed.
-    func notifyWatchers() {
+    func notifyWatchers(isClosed: Bool = false) {
         guard let parent, parent.names[self.name]?.inode === self else { return }
-        parent.notifyWatchers(of: self.name)
+        parent.notifyWatchers(of: self.name, isClosed: isClosed)
     }
 }
 
@@ -68,9 +68,10 @@ final class DiskDirectory: DiskInode {
         return nil
     }
 
-    func notifyWatchers(of name: String) {
+    func notifyWatchers(of name: String, isClosed: Bool = false) {
+        let event = isClosed ? FolderEvent.closed : FolderEvent.changed
         for (watcher, number) in self.watches {
-            watcher.report(.changed(watch: number, name: SimulatedFolderTree.bytes(of: name)))
+            watcher.report(event(number, SimulatedFolderTree.bytes(of: name)))
         }
     }
 }

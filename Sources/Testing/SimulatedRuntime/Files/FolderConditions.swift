@@ -22,5 +22,8 @@ package struct FolderConditions: Sendable, Equatable {
     /// mmap(2) or on an NFS server.
     package var eventLossProbability = 0.0
 
+    /// Whether the file system admits that it may lose events, as NFS and FUSE do by their type.
+    package var isRemote = false
+
     package init() {}
 }

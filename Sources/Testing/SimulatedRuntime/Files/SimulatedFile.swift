@@ -189,6 +189,6 @@ package final class SimulatedFile: File, @unchecked Sendable {
         self.disk.tree.modify(self.file) { $0.openCount -= 1 }
         guard !self.isReadOnly else { return }
         self.file.writerCount -= 1
-        self.file.notifyWatchers()
+        self.file.notifyWatchers(isClosed: true)
     }
 }

@@ -113,6 +113,8 @@ package final class SimulatedFolderTree: FolderTree, @unchecked Sendable {
         return self.disk.tree.directory(self.rootPath) === self.root
     }
 
+    package func isLocal() -> Bool { !self.conditions.isRemote }
+
     package func watcher(on loop: any EventLoop) -> (any FolderWatcher)? {
         self.conditions.maxWatches > 0 ? SimulatedFolderWatcher(self) : nil
     }

@@ -32,6 +32,11 @@ extension DeviceUser {
                 if entry.status.kind == .directory {
                     _ = try tree.removeFolder(entry.path)
                 } else {
+                    // If `A` couldn't be synced beside `a`, removing only `a` replaces it.
+                    let key = FoldedName.of(Self.text(entry.path))
+                    if entries.count(where: { FoldedName.of(Self.text($0.path)) == key }) > 1 {
+                        self.model.release(try self.edit(entry, in: tree))
+                    }
                     try tree.remove(entry.path)
                 }
                 try tree.sync([entry.path])

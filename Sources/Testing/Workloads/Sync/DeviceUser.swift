@@ -39,6 +39,8 @@ final class DeviceUser {
     private var overwritten: (path: [UInt8], content: [UInt8])?
     /// The writes that a power cut may lose or tear.
     private var unsynced: [(inode: UInt64, edit: Int)] = []
+    /// The inodes of the files whose edits have kept the modification time.
+    private var hidden: Set<UInt64> = []
     private var powerCutCount = 0
     /// The folder as the only writer left it.
     private var expected: [SyncItem]?
@@ -206,6 +208,7 @@ extension DeviceUser {
                 try tree.status(file.path)?.changedNanoseconds != file.status.changedNanoseconds
             else { return }
             try tree.setModified(file.path, nanoseconds: file.status.modifiedNanoseconds)
+            self.hidden.insert(file.status.identity.inode)
         case (.undo, _, _):
             guard let (path, content) = self.overwritten else { return }
             try self.write(content, to: path, in: tree)
@@ -216,16 +219,19 @@ extension DeviceUser {
             self.note("opens \(Self.text(file.path))")
         case (.move, _, let entry?): try self.move(entry.path, to: place, in: tree)
         case (.swap, _, let entry?):
-            guard let other = self.random.pick(entries), try tree.exchange(entry.path, other.path)
-            else { return }
+            guard let other = self.random.pick(entries) else { return }
+            for path in [entry.path, other.path] { try self.showEdit(of: path, in: tree) }
+            guard try tree.exchange(entry.path, other.path) else { return }
             self.note("swaps \(Self.text(entry.path)) and \(Self.text(other.path))")
         case (.delete, _, let entry?):
             let below = entries.filter { $0.path.starts(with: entry.path + [Self.slash]) }
             for entry in below.reversed() + [entry] { try self.delete(entry, in: tree) }
         case (.toggleExecutable, let file?, _):
+            try self.showEdit(of: file.path, in: tree)
             try tree.setExecutable(file.path, !file.status.isExecutable)
             self.note("sets executable of \(Self.text(file.path)) to \(!file.status.isExecutable)")
         case (.toggleOwnerOnly, _, let entry?):
+            try self.showEdit(of: entry.path, in: tree)
             try tree.setOwnerOnly(entry.path, !entry.status.isOwnerOnly)
         case (.touch, let file?, _): _ = try tree.touch(file.path)
         case (.create, _, _), (_, nil, _), (_, _, nil):
@@ -269,6 +275,15 @@ extension DeviceUser {
         }
         self.reviewOwnFolder()
         if !movesFirst { try self.move(item.path, to: target, in: tree) }
+    }
+
+    /// Touches a file with a hidden edit before its change time is set for another reason. The edit
+    /// would otherwise look like corruption, whose conflict copy the only writer doesn't expect.
+    private func showEdit(of path: [UInt8], in tree: SimulatedFolderTree) throws(FileError) {
+        guard self.isOnlyWriter, let inode = try tree.status(path)?.identity.inode,
+            self.hidden.contains(inode)
+        else { return }
+        _ = try tree.touch(path)
     }
 
     /// Returns a new edit that keeps most of a file, at the same offsets or shifted.
@@ -338,6 +353,7 @@ extension DeviceUser {
         if let status = try tree.status(to), try status != tree.status(from) {
             replaced = try self.edit((to, status), in: tree)
         }
+        try self.showEdit(of: from, in: tree)
         try tree.rename(from, to: to, replacesFile: true)
         self.model.release(replaced)
         self.note("moves \(Self.text(from)) to \(Self.text(to))")

@@ -89,7 +89,8 @@ final class EditModel {
     func show(_ items: [SyncItem]) {
         for item in items {
             guard let edit = item.edit else { continue }
-            self.shown[String(item.path.prefix { $0 != "/" }), default: []].insert(edit)
+            let top = item.path[..<(item.path.firstByteIndex(of: "/") ?? item.path.endIndex)]
+            self.shown[String(top), default: []].insert(edit)
         }
     }
 

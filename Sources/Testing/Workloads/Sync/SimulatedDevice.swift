@@ -173,7 +173,7 @@ final class SimulatedDevice: @unchecked Sendable {
         }
         let codes = status.problems.map(\.code)
         if codes.contains("no-longer-ignored") { agent.confirmUpload("") }
-        if codes.contains("local-trash-full") || codes.contains("newly-ignored") {
+        if codes.contains(where: ["local-trash-full", "newly-ignored", "move-held"].contains) {
             return agent.confirm()
         }
         guard status.heldDeletions > 0 else { return }

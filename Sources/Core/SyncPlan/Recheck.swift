@@ -1,0 +1,62 @@
+import Primitives
+import Wire
+
+/// Why a synced file is hashed again although nothing proves that it was written.
+///
+/// If its content then differs, with the same size and modification time, either the disk has
+/// corrupted it, or a program has written it without a trace, as VeraCrypt and memory maps do. The
+/// agent can't tell which. So it discards neither content, and always tells the user.
+///
+/// Raw values are stored, and never change.
+public enum Recheck: UInt8, WireMessage {
+    /// A difference is probably an edit: the change time has moved, or the disk has none, as on
+    /// exFAT. The content is uploaded, and the former one stays as a version.
+    case routine = 1
+    /// The file was renamed, copied or given another mode, so its change time proves nothing. The
+    /// server's content keeps the name, and the local one becomes a conflict copy.
+    case suspicious = 2
+    /// The user has asked to verify the file. The outcome is the same, but a new change time still
+    /// shows a write.
+    case requested = 3
+}
+
+extension SyncEntry {
+    /// Whether the last known content of the local file is the synced one.
+    var wasUnedited: Bool {
+        let content = self.local?.content
+        return self.recheck != nil || (content?.hash != nil && content == self.synced?.content)
+    }
+
+    /// Has the file hashed again, for a reason other than a write.
+    mutating func hashAgain(_ reason: Recheck) {
+        if self.wasUnedited, self.recheck != .suspicious, reason != .routine || self.recheck == nil
+        {
+            self.recheck = reason
+        }
+        self.local?.content?.hash = nil
+    }
+
+    /// Returns why a file whose stamp or place has changed is hashed again, or `nil` if it may well
+    /// have been written.
+    ///
+    /// - Parameter isCopy: Whether the whole folder has been copied, as to a new disk.
+    func recheck(finding item: LocalItem, at place: Place, isCopy: Bool) -> Recheck? {
+        guard !item.wasWritten, self.wasUnedited, let old = self.localStamp,
+            let known = self.local ?? self.synced, old.modified == item.stamp.modified,
+            known.content?.sizeBytes == item.content?.sizeBytes
+        else { return nil }
+        if isCopy { return .suspicious }
+        let hasChangeTimeMoved = old.changed != item.stamp.changed
+        // Another inode is another file, unless a remount has only renumbered it.
+        guard old.inode == item.stamp.inode else {
+            return hasChangeTimeMoved ? nil : self.recheck ?? .routine
+        }
+        // A rename and a chmod set the change time too, so it shows no write then. The agent's own
+        // have made the entry suspicious already.
+        let isExplained =
+            self.local?.place != place || old.isOwnerOnly != item.stamp.isOwnerOnly
+            || known.attributes.isExecutable != item.isExecutable || self.recheck == .suspicious
+        // Otherwise it may show a write, or only a `chown` or a new hard link.
+        return isExplained ? .suspicious : hasChangeTimeMoved ? .routine : self.recheck
+    }
+}
