@@ -72,12 +72,19 @@ struct ChunkReuse {
     /// Stores each missing chunk that is a part of the base.
     private mutating func keepParts(of base: UploadBase, _ source: Source) async throws {
         var next: PartNumber? = .min
+        var moved: [[UInt8]: ManifestPart] = [:]
         while let first = next, !self.wanted.isEmpty {
             let page = try await self.parts(of: base.reader.head.manifest, from: first)
             next = page.next?.next
             for part in page where base.hasTrustedHashes || !part.mayHaveUnboundHash {
-                try await self.keep(part, from: source)
+                // Of equal chunks, only the one at the same position has a digest that holds here.
+                try await self.keep(part, from: source) { $0 == part.number }
+                guard let hash = part.sha256, self.wanted[hash] != nil else { continue }
+                if moved[hash] == nil { moved[hash] = part }
             }
+        }
+        for part in moved.values.sorted(by: { $0.number < $1.number }) {
+            try await self.keep(part, from: source)
         }
         try await self.flush(from: source)
     }
@@ -106,9 +113,13 @@ struct ChunkReuse {
     }
 
     /// Adds a part of the source to the batch, wherever the upload has announced its hash.
-    private mutating func keep(_ part: ManifestPart, from source: Source) async throws {
-        guard let hash = part.sha256, let numbers = self.wanted.removeValue(forKey: hash)
+    private mutating func keep(
+        _ part: ManifestPart, from source: Source, at isChosen: (PartNumber) -> Bool = { _ in true }
+    ) async throws {
+        guard let hash = part.sha256, let all = self.wanted[hash], all.contains(where: isChosen)
         else { return }
+        let (numbers, rest) = (all.filter(isChosen), all.filter { !isChosen($0) })
+        self.wanted[hash] = rest.isEmpty ? nil : rest
         let chunks = try await self.chunks(of: part)
         // Some are missing if the part has more than fit into a row.
         guard chunks.reduce(0, { $0 + UInt64($1.plainLength) }) == part.size else { return }
