@@ -87,7 +87,7 @@ extension Planner {
     private func hasUnseenContents(_ folder: EntryID) -> Bool {
         var isFound = false
         self.trees.walk(folder, on: .remote) { child in
-            // Of what file managers leave behind, only `Thumbs.db` and its like have pictures.
+            // Of what file managers leave behind, only `Thumbs.db` and its like have thumbnails.
             let name = child.remote?.place.name ?? ""
             if child.local == nil, child.isExcluded || child.synced == nil {
                 isFound = isFound || !SyncRules.isFolderMetadata(name) || name.hasByteSuffix(".db")

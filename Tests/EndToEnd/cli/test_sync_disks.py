@@ -331,7 +331,7 @@ def test_a_remount_of_exfat_makes_no_conflict_of_identical_files(laptop, desktop
 
 
 @mounts
-def test_downloads_leave_room_on_the_disk(laptop, desktop):
+def test_downloads_leave_free_space_on_the_disk(laptop, desktop):
     for number in range(10):
         (desktop / f"{number}").write_bytes(bytes([number]) * 40_000_000)
     with mounted(laptop, "ext4"):

@@ -42,10 +42,16 @@ extension DriveStore {
     /// Returns the content of a folder's ignore file, which is empty if there is no small one.
     func ignoreFile(in folder: RemotePath) async throws(FileClientError) -> [UInt8] {
         let path = folder.with(key: folder.folderPrefix + SyncRules.ignoreFile)
-        guard let object = try await self.object(at: path), object.file?.isLink == false,
-            object.sizeBytes <= self.maxFetchedBytes
-        else { return [] }
-        let file = WantedFile(object: object, remote: path, name: "", directory: "")
+        let item: FileDocument
+        do throws(FileClientError) {
+            let name = path.description
+            item = try await self.drives.get(["files"], [("path", name)], about: name)
+        } catch .refused(let refusal, _) where refusal.isMissingFile { return [] }
+        guard !item.isFolder, !item.isLink, item.sizeBytes <= self.maxFetchedBytes else {
+            return []
+        }
+        let file = WantedFile(
+            object: RemoteObject(item, key: path.key), remote: path, name: "", directory: "")
         return try await self.fetch([file])[0] ?? []
     }
 

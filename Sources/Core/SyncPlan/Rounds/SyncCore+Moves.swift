@@ -9,12 +9,12 @@ public struct MoveReport: Equatable, Sendable {
     /// When each content stopped leaving. Another agent may notice its arrival only afterwards.
     var left: [Content: Instant] = [:]
     /// The files that are gone from this drive's folder, by their inodes.
-    var departed: [UInt64: Departure] = [:]
+    var missing: [UInt64: SyncedFile] = [:]
     /// What has arrived from another drive, and is still protected.
     public var protected: Set<Content> = []
 
     /// A file as it was last synced.
-    struct Departure: Equatable {
+    struct SyncedFile: Equatable {
         let modified: Int64
         let content: Content
     }
@@ -122,7 +122,7 @@ extension SyncCore {
             guard let stamp = entry.localStamp, let content = entry.synced?.content else {
                 continue
             }
-            new.departed[stamp.inode] = .init(modified: stamp.modified, content: content)
+            new.missing[stamp.inode] = .init(modified: stamp.modified, content: content)
         }
         for content in old.leaving.subtracting(new.leaving) { new.left[content] = self.now }
         self.shares.moves = new
@@ -133,7 +133,7 @@ extension MoveReport {
     /// Returns whether a file has come from this drive with its size and time, but not its content.
     fileprivate func showsHiddenChange(of entry: SyncEntry) -> Bool {
         guard let stamp = entry.localStamp, let new = entry.local?.content,
-            let old = self.departed[stamp.inode], old.content.hash != nil
+            let old = self.missing[stamp.inode], old.content.hash != nil
         else { return false }
         return old.modified == stamp.modified && old.content.sizeBytes == new.sizeBytes
             && old.content != new

@@ -54,15 +54,14 @@ struct SyncCommand {
         Verb("resume", "[FOLDER]") { try await Self($0).setPaused(false) },
         Verb(
             "confirm", "[FOLDER] [--upload] [--quiet]",
-            help: "let held changes through; with --upload PATH, upload formerly ignored files "
-                + "at or below PATH"
+            help: "let held changes through; --upload PATH sends formerly ignored files"
         ) { try await Self($0).confirm() },
         Verb("restore", "[FOLDER] [--quiet]", help: "undo held deletions") {
             try await Self($0).decide(SyncControl.Request.restore)
         },
         Verb(
             "verify", "[FOLDER] [--quiet]",
-            help: "read every file, and keep both contents of any that the disk has changed"
+            help: "read every file, to find any that the disk has corrupted"
         ) { try await Self($0).verify() },
         Verb("undo", "ID", help: "ID: undo a mass deletion or rewrite from the server") {
             try await Self($0).undo()
