@@ -1,12 +1,12 @@
 #define _GNU_SOURCE
 #include "CLinux.h"
+#include "Kernel.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <sys/utsname.h>
 #include <unistd.h>
 
 int holdfast_duplicate(int descriptor) {
@@ -52,7 +52,7 @@ static int allocate(int descriptor, int mode, off_t offset, off_t length) {
     int result;
     do result = fallocate(descriptor, mode, offset, length);
     while (result != 0 && errno == EINTR);
-    return result == 0 ? 0 : -errno;
+    return result == 0 ? 0 : is_unsupported() ? -EOPNOTSUPP : -errno;
 }
 
 int holdfast_preallocate(int descriptor, off_t offset, off_t length) {
@@ -69,10 +69,8 @@ int holdfast_disable_atime(int descriptor) {
 }
 
 bool holdfast_nowait_may_start_io(void) {
-    struct utsname name;
-    int major, minor;
-    if (uname(&name) != 0 || sscanf(name.release, "%d.%d", &major, &minor) != 2) return true;
-    return !((major == 5 && minor >= 9) || (major == 6 && minor <= 10));
+    int version = holdfast_kernel_version();
+    return version < 509 || version > 610;
 }
 
 bool holdfast_lacks_pages(int descriptor, uint64_t offset, uint64_t length) {
@@ -86,12 +84,13 @@ bool holdfast_lacks_pages(int descriptor, uint64_t offset, uint64_t length) {
 ssize_t holdfast_read_nowait(int descriptor, void *bytes, size_t count, off_t offset) {
     struct iovec vector = {bytes, count};
     ssize_t result = preadv2(descriptor, &vector, 1, offset, RWF_NOWAIT);
-    return result < 0 ? -errno : result;
+    return result >= 0 ? result : is_unsupported() ? -EOPNOTSUPP : -errno;
 }
 
 int holdfast_start_writeback(int descriptor, off_t offset, off_t length) {
     int result = sync_file_range(descriptor, offset, length, SYNC_FILE_RANGE_WRITE);
-    return result == 0 ? 0 : -errno;
+    // The sync that follows then does all the work.
+    return result == 0 || is_unsupported() ? 0 : -errno;
 }
 
 int holdfast_file_status(const char *path, bool follow, holdfast_status *status) {

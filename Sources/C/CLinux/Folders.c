@@ -1,11 +1,15 @@
 #define _GNU_SOURCE
 #include "CLinux.h"
+#include "Kernel.h"
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <linux/magic.h>
 #include <linux/openat2.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/inotify.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
@@ -13,6 +17,26 @@
 #include <sys/sysmacros.h>
 #include <sys/vfs.h>
 #include <unistd.h>
+
+// Does what openat2 does below, by opening each name in the folder that the last one led to.
+static int open_by_names(int folder, const char *path, const struct open_how *how) {
+    char names[PATH_MAX], *rest = names;
+    if (snprintf(names, sizeof names, "%s", path) >= (int)sizeof names) return -ENAMETOOLONG;
+    int current = folder;
+    while (rest != NULL && current >= 0) {
+        const char *name = strsep(&rest, "/");
+        int flags = rest == NULL ? (int)how->flags : O_PATH | O_DIRECTORY | O_CLOEXEC;
+        int next = -EXDEV;
+        if (name[0] != 0 && strcmp(name, "..") != 0) {
+            do next = openat(current, name, flags | O_NOFOLLOW, (mode_t)how->mode);
+            while (next < 0 && errno == EINTR);
+            if (next < 0) next = -errno;
+        }
+        if (current != folder) close(current);
+        current = next;
+    }
+    return current;
+}
 
 int holdfast_open_beneath(int folder, const char *path, int flags) {
     struct open_how how = {
@@ -23,7 +47,8 @@ int holdfast_open_beneath(int folder, const char *path, int flags) {
     long descriptor;
     do descriptor = syscall(SYS_openat2, folder, path, &how, sizeof how);
     while (descriptor < 0 && errno == EINTR);
-    return descriptor < 0 ? -errno : (int)descriptor;
+    if (descriptor >= 0) return (int)descriptor;
+    return is_missing() ? open_by_names(folder, path, &how) : -errno;
 }
 
 // Clamps times that 64 bits of nanoseconds can't hold, which any program can set.
@@ -33,10 +58,56 @@ static int64_t nanoseconds(struct statx_timestamp time) {
     return seconds * 1000000000 + time.tv_nsec;
 }
 
+// Returns the ID of the mount that a descriptor is on, or -1. See proc_pid_fdinfo(5).
+static int mount_id(int descriptor) {
+    char path[40], text[128] = "";
+    snprintf(path, sizeof path, "/proc/self/fdinfo/%d", descriptor);
+    int file = open(path, O_RDONLY | O_CLOEXEC);
+    if (file < 0) return -1;
+    const char *line = read(file, text, sizeof text - 1) > 0 ? strstr(text, "mnt_id:") : NULL;
+    close(file);
+    return line == NULL ? -1 : atoi(line + strlen("mnt_id:"));
+}
+
+// Returns 1 if something is mounted on an entry, which statx tells only since Linux 5.8. Comparing
+// devices would miss a bind mount, whose files sync would take for deleted once it is unmounted.
+static int is_mount_point(int folder, const char *name, const struct statx *found) {
+    if (folder == AT_FDCWD || name[0] == 0) return 0;
+    int entry = openat(folder, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    if (entry < 0) return -errno;
+    int inner = mount_id(entry), outer = mount_id(folder);
+    close(entry);
+    if (inner >= 0 && outer >= 0) return inner != outer;
+    // Without /proc, only the devices are left. Those of files also differ within an overlay.
+    struct stat parent;
+    if (fstat(folder, &parent) != 0) return -errno;
+    return S_ISDIR(found->stx_mode)
+        && parent.st_dev != makedev(found->stx_dev_major, found->stx_dev_minor);
+}
+
+// glibc has such a fallback too, but not after EPERM, and it refuses AT_STATX_DONT_SYNC.
+static int emulate_statx(int folder, const char *name, int flags, struct statx *found) {
+    struct stat old;
+    if (fstatat(folder, name, &old, flags & ~AT_STATX_SYNC_TYPE) != 0) return -1;
+    *found = (struct statx){
+        .stx_mode = old.st_mode, .stx_nlink = old.st_nlink, .stx_ino = old.st_ino,
+        .stx_dev_major = major(old.st_dev), .stx_dev_minor = minor(old.st_dev),
+        .stx_size = old.st_size, .stx_mtime = {old.st_mtim.tv_sec, old.st_mtim.tv_nsec},
+        .stx_ctime = {old.st_ctim.tv_sec, old.st_ctim.tv_nsec},
+    };
+    return 0;
+}
+
 static int entry_status(int folder, const char *name, int flags, holdfast_entry *entry) {
     struct statx found;
     flags |= AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT;
-    if (statx(folder, name, flags, STATX_BASIC_STATS | STATX_BTIME, &found) != 0) return -errno;
+    if (statx(folder, name, flags, STATX_BASIC_STATS | STATX_BTIME, &found) != 0
+        && (!is_unsupported() || emulate_statx(folder, name, flags, &found) != 0))
+        return -errno;
+    int is_mounted = found.stx_attributes_mask & STATX_ATTR_MOUNT_ROOT
+        ? (found.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0
+        : is_mount_point(folder, name, &found);
+    if (is_mounted < 0) return is_mounted;
     *entry = (holdfast_entry){
         .mode = found.stx_mode,
         .link_count = found.stx_nlink,
@@ -46,7 +117,7 @@ static int entry_status(int folder, const char *name, int flags, holdfast_entry 
         .created = found.stx_mask & STATX_BTIME ? nanoseconds(found.stx_btime) : 0,
         .modified = nanoseconds(found.stx_mtime),
         .changed = nanoseconds(found.stx_ctime),
-        .is_mount_point = found.stx_attributes & STATX_ATTR_MOUNT_ROOT,
+        .is_mount_point = is_mounted,
         .is_owner_only = (S_ISREG(found.stx_mode) || S_ISDIR(found.stx_mode)) &&
                          holdfast_is_owner_only(folder, name, found.stx_mode),
     };
@@ -78,9 +149,12 @@ bool holdfast_is_local(int descriptor) {
 int holdfast_rename(int source, const char *from, int target, const char *to, bool exchanges) {
     unsigned flags = exchanges ? RENAME_EXCHANGE : RENAME_NOREPLACE;
     if (renameat2(source, from, target, to, flags) == 0) return 0;
-    if (errno != EINVAL || exchanges) return -errno;
+    // EPERM may be about the files. It is about the call if one without files gets it too.
+    int error = errno;
+    if (is_missing() && renameat2(-1, "", -1, "", flags) != 0 && is_missing()) error = EINVAL;
+    if (error != EINVAL || exchanges) return -error;
     // NFS has no RENAME_NOREPLACE.
-    if (faccessat(target, to, F_OK, AT_SYMLINK_NOFOLLOW) == 0) return -EEXIST;
+    if (fstatat(target, to, &(struct stat){0}, AT_SYMLINK_NOFOLLOW) == 0) return -EEXIST;
     if (errno != ENOENT) return -errno;
     return renameat(source, from, target, to) == 0 ? 0 : -errno;
 }
@@ -91,7 +165,8 @@ int holdfast_copy_file(int source, int folder, const char *name) {
     ssize_t count;
     do {
         count = copy_file_range(source, NULL, target, NULL, 1 << 30, 0);
-        if (count < 0 && errno == EXDEV) count = sendfile(target, source, NULL, 1 << 30);
+        if (count < 0 && (errno == EXDEV || is_unsupported()))
+            count = sendfile(target, source, NULL, 1 << 30);
     } while (count > 0 || (count < 0 && errno == EINTR));
     int result = count < 0 ? -errno : 0;
     close(target);
@@ -122,7 +197,12 @@ bool holdfast_has_writers(int descriptor) {
     return type != NFS_SUPER_MAGIC && type != CIFS_SUPER_MAGIC && type != SMB2_SUPER_MAGIC;
 }
 
-int holdfast_sync_containing(int descriptor) { return syncfs(descriptor) == 0 ? 0 : -errno; }
+int holdfast_sync_containing(int descriptor) {
+    if (syncfs(descriptor) == 0) return holdfast_kernel_version() >= 508;
+    if (!is_missing()) return -errno;
+    sync();
+    return 0;
+}
 
 int holdfast_inotify_create(void) {
     int descriptor = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);

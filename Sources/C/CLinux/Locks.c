@@ -127,7 +127,9 @@ static int watch(void *context) {
     setsid();
     await_parent_thread(watched);
     bool before[max_owners] = {false};
-    for (int delay = min_poll_milliseconds; poll(&watched->process, 1, delay) == 0;) {
+    // Without a pidfd, `poll` only sleeps, and a new parent shows that the node has ended.
+    for (int delay = min_poll_milliseconds;
+         poll(&watched->process, 1, delay) == 0 && getppid() == watched->id;) {
         if (delay < max_poll_milliseconds) delay += delay / 4;
         bool is_alive[max_owners] = {false};
         // A listing can skip a thread while another one exits, so two must agree.
@@ -140,7 +142,7 @@ static int watch(void *context) {
         if (visit_all("/proc/self/fd", release, is_alive)) memcpy(before, is_alive, sizeof before);
     }
     // Exiting would first free the node's memory, while the next process needs the ports.
-    if (watched->process.revents & POLLIN) close_range(0, ~0U, 0);
+    if (watched->process.revents & POLLIN || getppid() != watched->id) close_range(0, ~0U, 0);
     return 0;
 }
 
@@ -148,7 +150,6 @@ void holdfast_watch_exit(void) {
     static _Alignas(16) char stack[128 << 10];
     struct watched watched = {.id = getpid(), .parent_thread = gettid()};
     watched.process = (struct pollfd){.fd = pidfd_open(watched.id, 0), .events = POLLIN};
-    if (watched.process.fd < 0) return;
     snprintf(watched.threads, sizeof watched.threads, "/proc/%d/task", watched.id);
     // The child uses this thread's thread-local storage, so the thread must do nothing but wait.
     sigset_t all;
@@ -156,5 +157,5 @@ void holdfast_watch_exit(void) {
     pthread_sigmask(SIG_SETMASK, &all, NULL);
     int child = clone(watch, stack + sizeof stack, CLONE_VM | CLONE_FILES, &watched);
     if (child > 0) syscall(SYS_wait4, child, NULL, __WALL, NULL);
-    close(watched.process.fd);
+    if (watched.process.fd >= 0) close(watched.process.fd);
 }

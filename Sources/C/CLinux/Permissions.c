@@ -1,5 +1,6 @@
 #define _GNU_SOURCE
 #include "CLinux.h"
+#include "Kernel.h"
 #include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -89,5 +90,7 @@ int holdfast_copy_permissions(const char *source, int target, bool is_owner_only
 
 int holdfast_create_unnamed(int folder) {
     int descriptor = openat(folder, ".", O_TMPFILE | O_RDWR | O_CLOEXEC, 0666);
-    return descriptor < 0 ? -errno : descriptor;
+    if (descriptor >= 0) return descriptor;
+    // A kernel that doesn't know the flag tries to open the folder for writing.
+    return is_unsupported() || errno == EISDIR ? -EOPNOTSUPP : -errno;
 }

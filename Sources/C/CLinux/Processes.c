@@ -1,8 +1,10 @@
 #define _GNU_SOURCE
 #include "CLinux.h"
+#include "Kernel.h"
 #include <malloc.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <sched.h>
 #include <signal.h>
 #include <spawn.h>
@@ -115,13 +117,32 @@ int holdfast_memory_file(void) {
     return file < 0 ? -errno : file;
 }
 
-int holdfast_open_process(int process) {
-    int descriptor = pidfd_open(process, 0);
-    return descriptor < 0 ? -errno : descriptor;
+// Signals an eventfd once a child has exited, and leaves the child to `holdfast_reap`. The upper
+// half of `context` is the process ID, and the lower half a descriptor that this thread closes.
+static void *await_child(void *context) {
+    int descriptor = (int)(uint32_t)(uintptr_t)context;
+    id_t process = (id_t)((uintptr_t)context >> 32);
+    while (waitid(P_PID, process, &(siginfo_t){0}, WEXITED | WNOWAIT) != 0 && errno == EINTR) {}
+    holdfast_eventfd_add(descriptor, 1);
+    close(descriptor);
+    return NULL;
 }
 
-int holdfast_signal_process(int process_descriptor, int signal_number) {
-    return pidfd_send_signal(process_descriptor, signal_number, NULL, 0) == 0 ? 0 : -errno;
+int holdfast_open_process(int process) {
+    int descriptor = pidfd_open(process, 0);
+    if (descriptor >= 0 || !is_missing()) return descriptor < 0 ? -errno : descriptor;
+    if ((descriptor = holdfast_eventfd(false)) < 0) return descriptor;
+    int copy = holdfast_duplicate(descriptor);
+    void *context = (void *)((uintptr_t)process << 32 | (uint32_t)copy);
+    pthread_t thread;
+    int error = copy < 0 ? -copy : pthread_create(&thread, NULL, await_child, context);
+    if (error == 0) {
+        pthread_detach(thread);
+        return descriptor;
+    }
+    if (copy >= 0) close(copy);
+    close(descriptor);
+    return -error;
 }
 
 int holdfast_reap(int process, bool *was_signalled, int *status) {

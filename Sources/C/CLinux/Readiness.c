@@ -1,8 +1,10 @@
 #define _GNU_SOURCE
 #include "CLinux.h"
+#include "Kernel.h"
 #include <errno.h>
 #include <poll.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <time.h>
@@ -43,12 +45,24 @@ int holdfast_epoll_remove(int epoll, int descriptor) {
     return epoll_ctl(epoll, EPOLL_CTL_DEL, descriptor, NULL) == 0 ? 0 : -errno;
 }
 
+static int wait_for_events(int epoll, struct epoll_event *events, int count, int64_t nanoseconds) {
+    static atomic_bool lacks_pwait2;
+    struct timespec limit = {nanoseconds / 1000000000, nanoseconds % 1000000000};
+    if (!atomic_load_explicit(&lacks_pwait2, memory_order_relaxed)) {
+        int result = epoll_pwait2(epoll, events, count, nanoseconds < 0 ? NULL : &limit, NULL);
+        if (result >= 0 || !is_missing()) return result;
+        atomic_store_explicit(&lacks_pwait2, true, memory_order_relaxed);
+    }
+    if (nanoseconds <= 0) return epoll_wait(epoll, events, count, nanoseconds < 0 ? -1 : 0);
+    // epoll_wait counts milliseconds, so each shorter pause would last a whole one.
+    int result = ppoll(&(struct pollfd){.fd = epoll, .events = POLLIN}, 1, &limit, NULL);
+    return result <= 0 ? result : epoll_wait(epoll, events, count, 0);
+}
+
 int holdfast_epoll_wait(int epoll, holdfast_readiness *ready, int capacity, int64_t nanoseconds) {
     enum { BATCH = 256 };
     struct epoll_event events[BATCH];
-    struct timespec limit = {nanoseconds / 1000000000, nanoseconds % 1000000000};
-    int count = epoll_pwait2(
-        epoll, events, capacity < BATCH ? capacity : BATCH, nanoseconds < 0 ? NULL : &limit, NULL);
+    int count = wait_for_events(epoll, events, capacity < BATCH ? capacity : BATCH, nanoseconds);
     if (count < 0) return errno == EINTR ? 0 : -errno;
     for (int each = 0; each < count; each++) {
         uint32_t seen = events[each].events;

@@ -6,8 +6,10 @@
 #include <linux/filter.h>
 #include <linux/landlock.h>
 #include <linux/seccomp.h>
+#include <malloc.h>
 #include <sched.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -242,6 +244,22 @@ size_t allowed_memory_bytes(void) {
     return memory_bytes < max_memory_bytes ? memory_bytes : max_memory_bytes;
 }
 
+/// Before Linux 4.7, RLIMIT_DATA ignores mappings, so that a decoder could take all memory. This
+/// then limits the growth of the address space instead.
+static bool limit_mappings(rlim_t memory_bytes) {
+    int flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE;
+    void *excess = mmap(NULL, memory_bytes, PROT_READ | PROT_WRITE, flags, -1, 0);
+    if (excess == MAP_FAILED) return true;
+    munmap(excess, memory_bytes);
+    // Each thread's own arena would take 64 MiB of addresses.
+    mallopt(M_ARENA_MAX, 1);
+    unsigned long pages;
+    FILE *sizes = fopen("/proc/self/statm", "re");
+    if (sizes == NULL || fscanf(sizes, "%lu", &pages) != 1 || fclose(sizes) != 0) return false;
+    rlim_t bytes = pages * (rlim_t)getpagesize() + memory_bytes;
+    return limit(RLIMIT_AS, bytes, bytes);
+}
+
 static bool restrict_resources(rlim_t memory_bytes, rlim_t file_bytes) {
     lower_priority();
     return limit(RLIMIT_CORE, 0, 0) && limit(RLIMIT_FSIZE, file_bytes, file_bytes)
@@ -253,7 +271,9 @@ static bool restrict_resources(rlim_t memory_bytes, rlim_t file_bytes) {
 
 bool enter_sandbox(enum privilege privilege) {
     return restrict_resources(allowed_memory_bytes(), frame_bytes)
-        && (privilege == COMPUTE || restrict_files(NULL)) && restrict_calls(privilege, false);
+        // A kernel with Landlock is new enough to count mappings.
+        && (privilege == COMPUTE ? limit_mappings(allowed_memory_bytes()) : restrict_files(NULL))
+        && restrict_calls(privilege, false);
 }
 
 bool enter_office_sandbox(const char *folder, size_t memory_bytes) {

@@ -37,7 +37,7 @@ public final class ChildProcess: Sendable {
     private static let pauseWhenFull = Duration.milliseconds(50)
 
     public let processID: Int32
-    /// A pidfd, which is immune to the reuse of process IDs.
+    /// Becomes readable when the process exits.
     private let handle: Int32
     private let loop: EpollLoop
     private let exit = Mutex<ExitStatus?>(nil)
@@ -60,7 +60,11 @@ public final class ChildProcess: Sendable {
         self.processID = try Self.spawn(
             command, input: input, output: output.number, errors: errors.number)
         self.handle = holdfast_open_process(self.processID)
-        invariant(self.handle >= 0, "cannot open a pidfd for a child process")
+        guard self.handle >= 0 else {
+            self.send(.kill)
+            waitpid(self.processID, nil, 0)
+            throw .notStarted(program: command.program, errno: -self.handle)
+        }
     }
 
     deinit {
@@ -73,7 +77,8 @@ public final class ChildProcess: Sendable {
     /// Sends a signal. Returns false if the process no longer exists.
     @discardableResult
     public func send(_ signal: ProcessSignal) -> Bool {
-        holdfast_signal_process(self.handle, signal.rawValue) == 0
+        // No other process can get the ID until the child is reaped, which takes this lock.
+        self.exit.withLock { $0 == nil && kill(self.processID, signal.rawValue) == 0 }
     }
 
     /// Waits for the process to exit. Use `exitStatus(by:)` if it may hang.
@@ -94,7 +99,7 @@ public final class ChildProcess: Sendable {
 
     /// Waits for the exit or the deadline. It may return early.
     private func ended(by deadline: Instant) async {
-        // Duplicate the pidfd, so that several tasks can wait.
+        // Duplicate the handle, so that several tasks can wait.
         let copy = holdfast_duplicate(self.handle)
         do throws(StreamError) {
             guard copy >= 0 else { throw .system(call: "fcntl", errno: -copy) }

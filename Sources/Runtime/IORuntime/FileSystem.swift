@@ -103,8 +103,12 @@ public protocol File: AnyObject, Sendable {
     func startWriteback(_ range: Range<UInt64>) throws(FileError)
     func truncate(to sizeBytes: UInt64) throws(FileError)
     /// Reserves disk space for a range without changing the file's size.
+    ///
+    /// - Throws: An error that `isUnsupported` on some file systems, such as ext3.
     func preallocate(_ range: Range<UInt64>) throws(FileError)
     /// Deallocates a range, which then reads as zeros.
+    ///
+    /// - Throws: An error that `isUnsupported` on some file systems, such as NFS before 4.2.
     func punchHole(_ range: Range<UInt64>) throws(FileError)
     func sizeBytes() throws(FileError) -> UInt64
     /// Takes an exclusive lock until the file is closed. Returns false if it is already locked.
@@ -124,6 +128,9 @@ public enum FileError: Error, Equatable, Sendable {
 
     /// Whether the file system is read-only (EROFS).
     public var isReadOnly: Bool { if case .system(_, _, 30) = self { true } else { false } }
+
+    /// Whether the file system lacks the operation (EOPNOTSUPP).
+    public var isUnsupported: Bool { if case .system(_, _, 95) = self { true } else { false } }
 }
 
 extension FileError: CustomStringConvertible {

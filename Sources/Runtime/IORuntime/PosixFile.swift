@@ -137,6 +137,10 @@ final class PosixFile: File {
             // A read at the end of the file may return a partial block.
             guard done % BlockBuffer.blockBytes == 0, let number = self.directNumber() else {
                 let rest = UnsafeMutableRawBufferPointer(rebasing: blocks[done...])
+                // The pages of a failed write count as clean, so this drops them too.
+                _ = posix_fadvise(
+                    self.number, off_t(offset) + off_t(done), off_t(rest.count),
+                    POSIX_FADV_DONTNEED)
                 return done + (try self.read(into: rest, at: offset + UInt64(done)))
             }
             let position = off_t(offset) + off_t(done)

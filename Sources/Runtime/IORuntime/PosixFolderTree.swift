@@ -22,8 +22,8 @@ final class SharedDescriptor: Sendable {
     }
 }
 
-/// A real folder. Every call resolves its path with openat2(2), which can neither follow a link nor
-/// leave the root.
+/// A real folder. Every call resolves its path with `holdfast_open_beneath`, which can neither
+/// follow a link nor leave the root.
 final class PosixFolderTree: FolderTree {
     /// Above this many paths, one syncfs(2) is faster than an fsync(2) of each.
     private static let maxSeparateSyncs = 16
@@ -307,7 +307,8 @@ final class PosixFolderTree: FolderTree {
     }
 
     func sync(_ paths: [[UInt8]]) throws(FileError) {
-        guard paths.count <= Self.maxSeparateSyncs else { return try self.syncAll() }
+        // On an old kernel, only the separate syncs report errors. They have nothing left to write.
+        if paths.count > Self.maxSeparateSyncs, try self.syncAll() { return }
         var synced: Set<[UInt8]> = []
         for var path in paths {
             while synced.insert(path).inserted {
@@ -316,7 +317,10 @@ final class PosixFolderTree: FolderTree {
                     let entry: SharedDescriptor
                     do throws(FileError) {
                         entry = SharedDescriptor(adopting: try self.descriptor(path, O_RDONLY))
-                    } catch { return try self.syncAll() }
+                    } catch {
+                        if try self.syncAll() { return }
+                        break
+                    }
                     let result = try entry.use { Self.result(fsync($0)) }
                     // Some file systems can't sync a folder.
                     if result != -EINVAL { try self.check(result, "fsync", path) }
@@ -326,8 +330,11 @@ final class PosixFolderTree: FolderTree {
         }
     }
 
-    private func syncAll() throws(FileError) {
-        try self.check(try self.folder([]).use { holdfast_sync_containing($0) }, "syncfs", [])
+    /// Syncs the file system, and returns whether a failed write would have been reported.
+    private func syncAll() throws(FileError) -> Bool {
+        let result = try self.folder([]).use { holdfast_sync_containing($0) }
+        try self.check(result, "syncfs", [])
+        return result == 1
     }
 }
 

@@ -3,8 +3,8 @@ import Glibc
 import Primitives
 import Synchronization
 
-/// The production `Environment`: epoll loops, thread pools, and the machine's files and clocks. It
-/// requires Linux 5.11 or later, for epoll_pwait2.
+/// The production `Environment`: epoll loops, thread pools, and the machine's files and clocks. See
+/// `ops/reference/kernel.md` for what it needs from the kernel.
 public final class RealEnvironment: Environment {
     /// Longer log lines are truncated. This is PIPE_BUF, the size up to which pipe writes are
     /// atomic.
@@ -155,11 +155,19 @@ extension RealEnvironment {
     }
 
     /// Listens on an IP address. Host names are rejected, because resolving one could block or
-    /// yield several addresses.
+    /// yield several addresses. `::` stands for all addresses, also on a machine without IPv6.
     public func listen(
         on address: SocketAddress, loop: any EventLoop
     ) throws(StreamError) -> any Listener {
-        try TCPListener(on: address, loop: self.ours(loop), registry: self.listeners)
+        do throws(StreamError) {
+            return try TCPListener(on: address, loop: self.ours(loop), registry: self.listeners)
+        } catch {
+            guard address.host == "::", case .system(_, let code) = error,
+                [EAFNOSUPPORT, EPERM, ENOSYS].contains(code)
+            else { throw error }
+            let all = SocketAddress(host: "0.0.0.0", port: address.port)
+            return try self.listen(on: all, loop: loop)
+        }
     }
 
     func ours(_ loop: any EventLoop) -> EpollLoop {
@@ -209,6 +217,12 @@ extension RealEnvironment {
         loopCount: Int = 2, separatesRoles: Bool = false, usesWeakPasswordHashes: Bool = false,
         _ main: @escaping @Sendable (RealEnvironment) async -> Int32
     ) -> Never {
+        if let call = holdfast_prepare_kernel() {
+            Terminal.write(
+                "error: the system call \(String(cString: call)) is not available. Use Linux 4.4 "
+                    + "or later, and allow the call in any seccomp profile\n", to: .errors)
+            _exit(1)
+        }
         let environment = RealEnvironment(
             loopCount: loopCount, separatesRoles: separatesRoles,
             usesWeakPasswordHashes: usesWeakPasswordHashes)

@@ -95,6 +95,7 @@ void *_Nullable holdfast_map_memory(size_t count);
 void holdfast_unmap_memory(void *_Nonnull base, size_t count);
 int holdfast_lock(int descriptor);
 void holdfast_unlock(int descriptor);
+/// These two fail with EOPNOTSUPP if the kernel or the file system can't do it.
 int holdfast_preallocate(int descriptor, off_t offset, off_t length);
 int holdfast_punch_hole(int descriptor, off_t offset, off_t length);
 int holdfast_disable_atime(int descriptor);
@@ -125,7 +126,8 @@ int holdfast_file_system_space(
 
 // --- Users' folders: openat2(2), statx(2), inotify(7)
 
-/// Opens a path below `folder` without blocking. Fails with ELOOP if any component is a link.
+/// Opens a path below `folder` without blocking. Fails with ELOOP or ENOTDIR if any component is
+/// a link.
 int holdfast_open_beneath(int folder, const char *_Nonnull path, int flags);
 
 /// Times are in nanoseconds since 1970. `created` is 0 if it is unknown.
@@ -164,7 +166,8 @@ int holdfast_copy_permissions(const char *_Nonnull source, int target, bool is_o
 int holdfast_create_unnamed(int folder);
 /// Returns whether a read lease shows that the file is open for writing in any process.
 bool holdfast_has_writers(int descriptor);
-/// Calls syncfs(2).
+/// Syncs a whole file system. Returns 1 if that would have reported a failed write, which it does
+/// only since Linux 5.8, and otherwise 0.
 int holdfast_sync_containing(int descriptor);
 
 int holdfast_inotify_create(void);
@@ -198,9 +201,8 @@ int holdfast_spawn(
 void holdfast_watch_exit(void);
 /// Creates an empty in-memory file.
 int holdfast_memory_file(void);
-/// Returns a pidfd, which becomes readable when the process exits.
+/// Returns a descriptor that becomes readable when a child exits.
 int holdfast_open_process(int process);
-int holdfast_signal_process(int process_descriptor, int signal_number);
 /// Reaps a child without blocking. Returns 1 and stores its status, or 0 if it is still running.
 int holdfast_reap(int process, bool *_Nonnull was_signalled, int *_Nonnull status);
 /// Returns whether a read would not block.
@@ -209,6 +211,10 @@ bool holdfast_is_readable(int descriptor);
 bool holdfast_is_writable(int descriptor);
 
 // --- System
+
+/// Returns the name of a required system call that is missing, or NULL. Call it before starting
+/// threads, which may depend on a workaround that it installs.
+const char *_Nullable holdfast_prepare_kernel(void);
 
 /// Fills the buffer with SHAKE256 (FIPS 202) of a 32-byte key and a cycle count.
 int holdfast_mix_random(
