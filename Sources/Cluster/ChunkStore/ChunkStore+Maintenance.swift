@@ -101,8 +101,9 @@ extension ChunkStore {
         let (current, now) = (self.writer.current?.number, self.loop.now)
         self.maintenance.postponed = self.maintenance.postponed.filter { $0.value > now }
         let stuck = self.maintenance.stuck.union(self.maintenance.postponed.keys)
+        let hasHoles = self.files.hasHoles
         let candidates = self.maintenance.sparse.values.lazy.filter {
-            $0.segment != current && !stuck.contains($0.segment)
+            $0.segment != current && !stuck.contains($0.segment) && $0.isSparse(hasHoles: hasHoles)
         }
         guard let victim = candidates.min(by: { $0.isSparser($1) })?.segment else { return false }
         guard let seen = await self.copyLive(outOf: victim) else { return false }
@@ -200,7 +201,7 @@ private struct HolePunching: Sendable {
         let file: any File
         do throws(FileError) {
             file = try files.file(segment)
-            for one in all { try file.punchHole(one.range) }
+            for one in all { try files.erase(one, in: file) }
         } catch {
             // A missing segment has no records left. After other errors, retry later.
             if case .notFound = error { self.dead += all }

@@ -205,7 +205,7 @@ package actor ChunkStore {
                 let hasEnded = self.writer.current?.number != result.writer.current?.number
                 self.writer = result.writer
                 for (segment, usage) in result.usages {
-                    self.maintenance.sparse[segment] = usage.isSparse ? usage : nil
+                    self.maintenance.sparse[segment] = usage.mayBeSparse ? usage : nil
                 }
                 self.counters.syncs.add(result.syncs)
                 self.counters.chunksDeleted.add(result.tombstones)

@@ -19,6 +19,7 @@ final class SegmentFiles: Sendable {
     private let access: Mutex<FileMode>
     private let marker: String?
     private let syncError = Mutex<FileError?>(nil)
+    private let lacksHoles = Atomic(false)
     private let open = Mutex(Open())
     /// The segments of the last listing, with the changes since.
     private let known = Mutex<Set<UInt64>>([])
@@ -58,6 +59,42 @@ final class SegmentFiles: Sendable {
         if let failure { throw failure }
     }
 
+    /// Whether `erase` frees space, which is assumed until it has found otherwise.
+    var hasHoles: Bool { !self.lacksHoles.load(ordering: .relaxed) }
+
+    /// Makes a dead record unreadable, without syncing.
+    ///
+    /// Where holes can't be punched, it overwrites the header, and only compaction frees the space.
+    /// If the record stayed readable, its tombstone would have to stay too, and compaction would
+    /// move segments full of tombstones forever.
+    func erase(_ record: ChunkIndex.DeadRecord, in file: any File) throws(FileError) {
+        do throws(FileError) { try file.punchHole(record.range) } catch {
+            guard error.isUnsupported else { throw error }
+            self.lacksHoles.store(true, ordering: .relaxed)
+            let zeros = [UInt8](repeating: 0, count: SegmentFormat.alignment)
+            try file.write(zeros, at: record.position.offset)
+        }
+    }
+
+    /// Does to a scratch file what storing a chunk does to a segment. A disk may accept a write to
+    /// its marker, and still refuse a new file or one of these calls.
+    func rehearseWrite() throws(FileError) {
+        try self.checkMarker()
+        let (path, bytes) = (self.directory + "/probe", UInt64(BlockBuffer.blockBytes))
+        let block = BlockBuffer(capacityBytes: BlockBuffer.blockBytes)
+        let file = try self.files.open(path, .openOrCreate)
+        defer {
+            withExtendedLifetime(block) { file.close() }
+            // The next rehearsal reuses a leftover file.
+            do throws(FileError) { try self.files.remove(path) } catch {}
+        }
+        try file.preallocateIfSupported(0..<bytes)
+        try file.writeBlocks(UnsafeRawBufferPointer(block.bytes), at: 0)
+        try file.startWriteback(0..<bytes)
+        try file.truncate(to: bytes)
+        try file.sync()
+    }
+
     /// Releases the cached files, so that the disk can be unmounted.
     func closeAll() { self.open.withLock { $0 = Open() } }
 
@@ -81,7 +118,7 @@ final class SegmentFiles: Sendable {
         try self.checkMarker()
         let file = try self.files.open(self.path(number), .create)
         do throws(FileError) {
-            try file.preallocate(0..<bytes)
+            try file.preallocateIfSupported(0..<bytes)
             try self.files.syncDirectory(self.directory)
         } catch {
             file.close()
@@ -150,6 +187,13 @@ final class SegmentFiles: Sendable {
 }
 
 extension File {
+    /// Without preallocation, it is the write that finds the disk full.
+    func preallocateIfSupported(_ range: Range<UInt64>) throws(FileError) {
+        do throws(FileError) { try self.preallocate(range) } catch {
+            guard error.isUnsupported else { throw error }
+        }
+    }
+
     /// Sets the size, and frees the preallocated space beyond it. The first truncation may add the
     /// last record's padding, and ext4 frees nothing when a file grows.
     func trim(to sizeBytes: UInt64) throws(FileError) {

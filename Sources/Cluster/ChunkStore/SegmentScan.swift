@@ -88,7 +88,7 @@ struct SegmentScan {
         if findings.records + findings.tombstones + findings.torn > 0 {
             _ = try self.index.flush()
         }
-        findings.sparse = try self.index.usages().filter(\.isSparse)
+        findings.sparse = try self.index.usages().filter(\.mayBeSparse)
         return findings
     }
 

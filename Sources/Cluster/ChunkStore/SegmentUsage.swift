@@ -15,8 +15,16 @@ package struct SegmentUsage: Equatable, Sendable {
     /// The live share at or below which a segment is compacted. It is low because holes have
     /// already freed most space; compaction saves only tombstones, files and extents.
     package static let sparsePercent: UInt64 = 25
+    /// That share on a disk without holes, where nothing else frees space.
+    private static let sparsePercentWithoutHoles: UInt64 = 75
 
-    package var isSparse: Bool { self.liveBytes * 100 <= self.endBytes * Self.sparsePercent }
+    /// Whether the segment is worth compacting on some kind of disk.
+    var mayBeSparse: Bool { self.isSparse(hasHoles: false) }
+
+    func isSparse(hasHoles: Bool) -> Bool {
+        let percent = hasHoles ? Self.sparsePercent : Self.sparsePercentWithoutHoles
+        return self.liveBytes * 100 <= self.endBytes * percent
+    }
 
     /// Orders segments for compaction: by live share, then by age.
     func isSparser(_ other: SegmentUsage) -> Bool {

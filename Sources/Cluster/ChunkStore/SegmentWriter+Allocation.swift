@@ -9,7 +9,13 @@ extension SegmentWriter {
     static let minStepBytes: UInt64 = 1 << 20
     static let maxStepBytes: UInt64 = 16 << 20
 
-    enum Purpose { case chunk, tombstones }
+    enum Purpose {
+        case chunk
+        /// A chunk that compaction moves on a disk without holes. It may use half of the reserve,
+        /// or no delete would ever free space on a full disk.
+        case compaction
+        case tombstones
+    }
 
     /// The disk's free space, measured at most once per commit.
     struct FreeSpace {
@@ -26,7 +32,12 @@ extension SegmentWriter {
         mutating func holds(_ bytes: UInt64, for purpose: Purpose) throws -> Bool {
             let free = try self.freeBytes ?? self.files.freeBytes()
             self.freeBytes = free
-            let reserve = purpose == .chunk ? self.reserveBytes : 0
+            let reserve: UInt64 =
+                switch purpose {
+                case .chunk: self.reserveBytes
+                case .compaction: self.reserveBytes / 2
+                case .tombstones: 0
+                }
             return free >= reserve && free - reserve >= bytes
         }
 
@@ -45,7 +56,7 @@ extension SegmentWriter {
             try self.endSegment()
             syncs += 1
         }
-        if purpose == .chunk, try !space.holds(0, for: .chunk) { return false }
+        if purpose != .tombstones, try !space.holds(0, for: purpose) { return false }
         if let current = self.current, current.offset + bytes <= current.allocatedBytes {
             return true
         }
@@ -55,11 +66,7 @@ extension SegmentWriter {
             return true
         }
         guard purpose == .tombstones else { return false }
-        if self.current != nil {
-            try self.endSegment()
-            syncs += 1
-        }
-        return try self.beginSpare()
+        return try self.beginSpare(&syncs)
     }
 
     /// Returns the allocation sizes to try for a record that ends at `end`: first with
@@ -98,7 +105,7 @@ extension SegmentWriter {
             let more = end - current.allocatedBytes
             guard try space.holds(more, for: purpose) else { continue }
             do {
-                try current.file.preallocate(current.allocatedBytes..<end)
+                try current.file.preallocateIfSupported(current.allocatedBytes..<end)
                 space.take(more)
                 self.current?.allocatedBytes = end
                 return true
@@ -108,7 +115,11 @@ extension SegmentWriter {
     }
 
     /// Switches to the spare file, so that deletes can free space on a completely full disk.
-    private mutating func beginSpare() throws -> Bool {
+    mutating func beginSpare(_ syncs: inout UInt64) throws -> Bool {
+        if self.current != nil {
+            try self.endSegment()
+            syncs += 1
+        }
         let number = self.nextSegment
         guard let adopted = try self.files.adoptSpare(number) else { return false }
         self.nextSegment += 1

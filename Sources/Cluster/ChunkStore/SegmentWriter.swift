@@ -143,9 +143,9 @@ struct SegmentWriter: Sendable {
     private mutating func writeUnwritten(
         afterReclaiming dead: [ChunkIndex.DeadRecord]
     ) throws -> Bool {
-        guard !dead.isEmpty, !self.files.isReadOnly else { return false }
+        guard !dead.isEmpty, !self.files.isReadOnly, self.files.hasHoles else { return false }
         for one in dead {
-            try self.files.file(one.position.segment).punchHole(one.range)
+            try self.files.erase(one, in: self.files.file(one.position.segment))
         }
         return try self.writeUnwritten()
     }
@@ -207,7 +207,7 @@ extension SegmentWriter.Result {
         }
         let known = try edit.location(of: record.name)
         if let known, let answer = self.answer(again: record, at: known) { return answer }
-        return try self.write(piece, &edit, &space)
+        return try self.write(piece, for: .chunk, &edit, &space)
     }
 
     /// Answers a put of a chunk that is already indexed, or returns `nil` if the existing copy is
@@ -234,11 +234,12 @@ extension SegmentWriter.Result {
 
     /// Appends a chunk's record and makes it the live one.
     private mutating func write(
-        _ piece: SegmentWriter.NewRecord, _ edit: inout IndexEdit,
+        _ piece: SegmentWriter.NewRecord, for purpose: SegmentWriter.Purpose,
+        _ edit: inout IndexEdit,
         _ space: inout SegmentWriter.FreeSpace
     ) throws -> SegmentWriter.Answer {
         let bytes = UInt64(piece.record.recordBytes)
-        guard try self.writer.allocate(bytes, for: .chunk, &space, &self.syncs) else {
+        guard try self.writer.allocate(bytes, for: purpose, &space, &self.syncs) else {
             return .full
         }
         let location: ChunkIndex.Location
@@ -270,7 +271,6 @@ extension SegmentWriter.Result {
         var rest = chunks[...]
         while !rest.isEmpty {
             let part = Array(rest.prefix(SegmentFormat.maxTombstones))
-            rest = rest.dropFirst(part.count)
             let bytes = UInt64(SegmentFormat.alignment)
             guard try self.writer.allocate(bytes, for: .tombstones, &space, &self.syncs) else {
                 return .full
@@ -279,8 +279,11 @@ extension SegmentWriter.Result {
             do throws(FileError) {
                 position = try self.writer.append(.init(deletedAt: time, chunks: part))
             } catch {
+                // Not every file system keeps the space that was allocated. There is one spare.
+                if case .full = error, try self.writer.beginSpare(&self.syncs) { continue }
                 return SegmentWriter.Answer(error)
             }
+            rest = rest.dropFirst(part.count)
             try edit.wroteTombstones(at: position)
             for chunk in part { try edit.remove(chunk.name) }
             self.tombstones += UInt64(part.count)
@@ -304,7 +307,8 @@ extension SegmentWriter.Result {
             // A record with a corrupt frame is moved as it is, so that it stays detectable.
             var staged = piece
             _ = staged.stage(copiedBytes: self.writer.counters.bytesCopied)
-            let answer = try self.write(staged, &edit, &space)
+            let purpose: SegmentWriter.Purpose = self.writer.files.hasHoles ? .chunk : .compaction
+            let answer = try self.write(staged, for: purpose, &edit, &space)
             guard answer == .done else { return answer }
         }
         for tombstones in batch.tombstones {

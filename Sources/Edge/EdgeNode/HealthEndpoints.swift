@@ -22,12 +22,22 @@ package final class HealthEndpoints: Sendable {
     /// How often checks refresh the node records, which otherwise show a removal only after 5 s.
     private static let refreshPeriod: Duration = .milliseconds(500)
 
+    private struct Store {
+        var canStore: @Sendable () -> Bool = { true }
+    }
+
     private let cluster: ClusterClient
     let drain = DrainSignal()
     private let lastRefresh = Mutex<Instant?>(nil)
     private let isBootstrapped = Atomic<Bool>(false)
+    private let store = Mutex(Store())
 
     package init(_ cluster: ClusterClient) { self.cluster = cluster }
+
+    /// Makes readiness depend on the node's store.
+    package func requireStore(_ canStore: @escaping @Sendable () -> Bool) {
+        self.store.withLock { $0.canStore = canStore }
+    }
 
     /// Returns whether a request is a health check. The paths are also valid bucket names, but a
     /// request for a bucket has a signature in its query or its headers.
@@ -78,8 +88,11 @@ package final class HealthEndpoints: Sendable {
         guard await self.areGroupsBootstrapped() else { return "starting" }
         let verdict = cluster.clock.verdict
         guard let offset = verdict.offset else { return "the clock has not been checked yet" }
-        guard verdict.exceedsEdgeLimit else { return nil }
-        return "clock offset is \(offset); rejecting signed requests and URLs"
+        if verdict.exceedsEdgeLimit {
+            return "clock offset is \(offset); rejecting signed requests and URLs"
+        }
+        if self.store.withLock({ $0 }).canStore() { return nil }
+        return "cannot store: no chunk disk takes writes; see holdfast disk list"
     }
 
     /// Returns whether the data groups in which this node votes have their first entry, which

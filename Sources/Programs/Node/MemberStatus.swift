@@ -57,6 +57,7 @@ final class MemberStatus: AdminSource {
         self.process = ProcessMetrics(startup)
         self.growth = GrowthWatch(startup)
         self.replacements = ReplacementWatch(startup: startup, cluster: cluster)
+        if let store { readiness.requireStore { store.hasWritableDisk } }
     }
 
     // MARK: - Monitoring

@@ -108,11 +108,22 @@ struct DiskSetTests {
         self.machine.runDisks { set in
             try await self.sleep(70)
             await Self.expectReadable(set)
+            #expect(!set.hasWritableDisk)
             let chunk = TestChunk(99)
             #expect(await set.put(chunk.request, chunk.body) != .stored)
             try await set.delete(Self.names)
         }
         self.machine.runDisks { set in #expect(await set.status().chunks == 0) }
+    }
+
+    @Test func `a disk that refuses new files is offline, although its marker is writable`() throws
+    {
+        let lock = try #require(self.first.filePaths.first { $0.hasSuffix("/lock") })
+        try self.machine.files.makeDirectory("\(lock.dropLast(4))segments/probe")
+        self.machine.runDisks { set in
+            #expect(await set.reports().map(\.state) == [.offline, .online])
+            #expect(set.hasWritableDisk)
+        }
     }
 
     @Test func `a read-only disk whose reads fail is offline`() {

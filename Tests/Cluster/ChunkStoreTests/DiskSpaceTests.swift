@@ -58,6 +58,49 @@ struct DiskSpaceTests {
         }
     }
 
+    @Test func `without fallocate, deleting half of a full disk makes space`() throws {
+        let machine = StoreMachine(
+            capacityBytes: 1 << 20, segmentBytes: 64 << 10, reserveBytes: 256 << 10)
+        machine.node.disk.conditions.hasFallocate = false
+        let chunks = (1...64).map { TestChunk($0, plainBytes: 15_000) }
+        let kept = Notes<TestChunk>()
+        machine.run { store in
+            var deleted: [ChunkName] = []
+            for (number, chunk) in chunks.enumerated() {
+                guard await store.put(chunk) == .stored else { break }
+                if number % 2 == 0 { kept.add(chunk) } else { deleted.append(chunk.name) }
+            }
+            #expect((16...24).contains(deleted.count))
+            try await store.delete(deleted)
+            await store.maintenanceFinished()
+            for chunk in chunks.suffix(12) {
+                #expect(await store.put(chunk) == .stored)
+                kept.add(chunk)
+            }
+        }
+        try machine.loseIndex()
+        machine.run { store in
+            #expect(await store.status().chunks == UInt64(kept.all.count))
+            for chunk in kept.all { #expect(await store.holds(chunk)) }
+        }
+    }
+
+    @Test func `without fallocate, a disk that another writer has filled allows deletes`() {
+        let machine = StoreMachine(segmentBytes: 64 << 10)
+        machine.node.disk.conditions.hasFallocate = false
+        let chunks = (1...6).map { TestChunk($0, plainBytes: 15_000) }
+        machine.run { store in
+            for chunk in chunks { #expect(await store.put(chunk) == .stored) }
+            await store.maintenanceFinished()
+            machine.node.disk.capacityBytes = machine.node.disk.usedBytes
+            // The index's rows may not fit, and are then written with the next job.
+            do { try await store.delete(chunks.map(\.name)) } catch {}
+            machine.node.disk.capacityBytes = 64 << 20
+            #expect(await store.put(TestChunk(7)) == .stored)
+            #expect(await store.status().chunks == 1)
+        }
+    }
+
     @Test func `chunks are refused while only the reserve is free`() {
         let machine = StoreMachine(
             capacityBytes: 200 << 10, segmentBytes: 64 << 10, reserveBytes: 64 << 10)

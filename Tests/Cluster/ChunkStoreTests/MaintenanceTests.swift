@@ -111,13 +111,28 @@ struct MaintenanceTests {
     func `a crash at any disk operation loses nothing and resurrects nothing`(
         death: CrashKind, isIndexLost: Bool
     ) throws {
+        try self.crashAtEachOperation(death, isIndexLost: isIndexLost, hasFallocate: true)
+    }
+
+    @Test(.full, arguments: [false, true])
+    func `without fallocate, a power cut loses nothing and resurrects nothing`(
+        isIndexLost: Bool
+    ) throws {
+        try self.crashAtEachOperation(.powerCut, isIndexLost: isIndexLost, hasFallocate: false)
+    }
+
+    private func crashAtEachOperation(_ death: CrashKind, isIndexLost: Bool, hasFallocate: Bool)
+        throws
+    {
         let intact = self.machine(seed: 1)
+        intact.node.disk.conditions.hasFallocate = hasFallocate
         self.work(intact, Model())
         let operations = intact.node.disk.operationCount
         #expect(operations > 100)
         // Losing the index forces a rebuild, so a sample of the crashes suffices.
         for count in stride(from: 0, through: operations, by: isIndexLost ? 7 : 1) {
             let machine = self.machine(seed: UInt64(count))
+            machine.node.disk.conditions.hasFallocate = hasFallocate
             let model = Model()
             machine.node.die(death, afterDiskOperations: count)
             self.work(machine, model)

@@ -91,7 +91,8 @@ def test_a_read_only_disk_serves_reads_and_is_drained(tmp_path, mounts):
         pathlib.Path(f"/sys/fs/ext4/{device}/trigger_fs_error").write_text("test")
         wait_for("the disk is named", lambda: "it is read-only" in status(cluster), seconds=40)
         cluster.kill(1)
-        cluster.start(1)
+        cluster.start(1, wait=False)
+        cluster.wait_until_it_only_cannot_store(1)
         assert user.send("GET", f"content/{user.name}/first") == first
 
         disk(cluster, 1, "add", mounts[1])
@@ -109,7 +110,8 @@ def replace_node_3(cluster, new, path):
     home = cluster.directory / f"node-{new}"
     with open(home / "options", "a") as options:
         options.write(f"\n--disks {path}")
-    cluster.start(new)
+    cluster.start(new, wait=False)
+    cluster.wait_until_it_only_cannot_store(new)
     assert "node remove 3 --lost" in disk(cluster, new, "add", "--adopt", path, status=1)
     cluster.admin("node", "remove", "3", "--lost")
     wait_for("the new node knows", lambda: "3 removed" in (home / "identity/nodes").read_text())

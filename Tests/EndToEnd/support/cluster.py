@@ -164,16 +164,23 @@ class Cluster:
         (self.directory / f"node-{node}/options").write_text("\n".join(words))
 
     def is_ready(self, node):
+        return self.readiness(node) == "ok"
+
+    def wait_until_it_only_cannot_store(self, node):
+        wait_for(f"node {node} only lacks a disk", lambda: self.readiness(node).startswith("cannot store"), seconds=60)
+
+    def readiness(self, node):
+        """What the node's `/readyz` says, or nothing if it doesn't answer."""
         assert self.processes[node].poll() is None, self.log_tails()
         home = self.directory / f"node-{node}"
         if (home / "options").exists() and not (home / "identity/running.conf").exists():
-            return False
+            return ""
         with contextlib.closing(http.client.HTTPConnection(self.setting(node, "admin"), timeout=2)) as admin:
             try:
                 admin.request("GET", "/readyz")
-                return admin.getresponse().status == 200
+                return admin.getresponse().read().decode().strip()
             except OSError:
-                return False
+                return ""
 
     def kill(self, node, number=signal.SIGKILL):
         self.processes[node].send_signal(number)

@@ -288,6 +288,11 @@ package final class DiskSet: Sendable {
         return reports
     }
 
+    /// Whether any disk is online and not read-only. It may be full, which only deletes can change.
+    package var hasWritableDisk: Bool {
+        self.disks.contains { $0.state.withLock { $0.isOnline && !$0.isReadOnly } }
+    }
+
     /// The disks whose segments are being indexed.
     package var indexing: [NodeActivity.Indexing] {
         self.disks.compactMap { disk -> NodeActivity.Indexing? in

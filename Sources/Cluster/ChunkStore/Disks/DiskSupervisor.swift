@@ -165,6 +165,7 @@ struct DiskSupervisor: Sendable {
             } catch { return true }
         }
         if isSeparate { await self.set.setFlag(self.disk.id + ".mounted", to: true) }
+        await self.rehearseWrite(store.files)
         await self.measure(store)
         self.disk.state.withLock { if $0.cause == nil { ($0.store, $0.isNew) = (store, false) } }
         await self.watch(store, at: path, isSeparate: isSeparate)
@@ -176,6 +177,18 @@ struct DiskSupervisor: Sendable {
             }
             await store.close()
         }.finished()
+    }
+
+    /// Keeps a disk offline that can't store chunks. A full or read-only one still serves reads.
+    private func rehearseWrite(_ files: SegmentFiles) async {
+        guard !files.isReadOnly else { return }
+        do throws(FileError) {
+            try await self.disk.lane.run { () throws(FileError) in try files.rehearseWrite() }
+        } catch {
+            if case .full = error { return }
+            if error.isReadOnly { return files.turnReadOnly() }
+            self.disk.takeOffline("\(error)", isBroken: true)
+        }
     }
 
     /// Probes an open store's disk. Returns when the store must be closed.

@@ -24,13 +24,24 @@ struct Ballast: Sendable {
         do throws(FileError) {
             let file = try self.files.open(self.path, .openOrCreate)
             defer { file.close() }
-            try file.preallocate(0..<self.bytes)
+            do throws(FileError) { try file.preallocate(0..<self.bytes) } catch {
+                guard error.isUnsupported else { throw error }
+                try self.fill(file)
+            }
             try file.truncate(to: self.bytes)
             try file.sync()
             try self.files.syncDirectory(self.directory)
         } catch {
             try self.release()
             throw error
+        }
+    }
+
+    /// Takes the space by writing to it, which costs time, but works on any file system.
+    private func fill(_ file: any File) throws(FileError) {
+        let zeros = [UInt8](repeating: 0, count: 1 << 20)
+        for offset in stride(from: 0, to: self.bytes, by: zeros.count) {
+            try file.write(Array(zeros.prefix(Int(self.bytes - offset))), at: offset)
         }
     }
 

@@ -12,6 +12,8 @@ package struct DiskConditions: Sendable, Equatable {
     package var queueingDelay: ClosedRange<Duration> = .microseconds(5)...(.microseconds(200))
     /// A factor on all latencies: 1 for a healthy disk, 10 to 100 for a slow one.
     package var slowdown = 1.0
+    /// Whether the file system can preallocate and punch holes.
+    package var hasFallocate = true
 
     private var errorProbabilities: [DiskError: Double] = [:]
     /// The probability that `OrderedStore.getIfCached` misses.

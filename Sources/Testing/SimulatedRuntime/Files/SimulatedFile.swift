@@ -153,8 +153,16 @@ package final class SimulatedFile: File, @unchecked Sendable {
         self.disk.tree.modify(self.file) { $0.content.resize(to: Int(sizeBytes)) }
     }
 
-    package func preallocate(_ range: Range<UInt64>) throws(FileError) {
+    private func beginFallocate() throws(FileError) {
         try self.begin(.extentChange, "fallocate", changes: true)
+        // EOPNOTSUPP
+        guard self.disk.conditions.hasFallocate else {
+            throw .system(call: "fallocate", path: self.path, errno: 95)
+        }
+    }
+
+    package func preallocate(_ range: Range<UInt64>) throws(FileError) {
+        try self.beginFallocate()
         let range = Int(range.lowerBound)..<Int(range.upperBound)
         let needed = UInt64(self.file.content.newPages(for: range) * PagedContent.pageBytes)
         if needed > self.disk.freeBytes { throw .full(path: self.path) }
@@ -162,7 +170,7 @@ package final class SimulatedFile: File, @unchecked Sendable {
     }
 
     package func punchHole(_ range: Range<UInt64>) throws(FileError) {
-        try self.begin(.extentChange, "fallocate", changes: true)
+        try self.beginFallocate()
         let range = Int(range.lowerBound)..<Int(range.upperBound)
         self.disk.tree.modify(self.file) { $0.content.punch(range) }
     }
