@@ -41,8 +41,16 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
     public var problems: [HealthProblem] = []
     /// The tenants that have used the edges the most in the last minute, heaviest first.
     public var tenants: [TenantUsage] = []
+    /// What edges lack for previews and search, or `nil` if that is not known.
+    public var missingPackages: [MissingPackage]?
 
     public init(node: UInt32) { self.node = node }
+
+    @Memberwise public struct MissingPackage: Codable, Equatable, Sendable {
+        public let name: String
+        /// The number of files that wait for it.
+        public let files: UInt64
+    }
 
     @Memberwise public struct Member: Codable, Equatable, Sendable {
         public enum State: String, Codable, Sendable {

@@ -225,6 +225,7 @@ final class MemberStatus: AdminSource {
     func clusterStatus() async -> ClusterStatus {
         var status = await HealthMonitor(self.cluster).check()
         if !self.startup.configuration.roles.contains(.edge) { status.caches = [] }
+        await MissingPackages(self.cluster).add(to: &status)
         if !self.cluster.isKnownToHaveReached(.secondRelease) {
             status.problems = status.problems.map(\.forFirstRelease)
         }

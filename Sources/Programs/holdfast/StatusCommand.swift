@@ -71,7 +71,10 @@ enum StatusCommand {
         if !options.isGiven("admin"), try options.contact() != nil {
             let call = Invocation(
                 command: "status", operands: [], options: options, environment: environment)
-            return try await Self.fetch(from: try await call.cluster())
+            let client = try await call.cluster()
+            var status = try await Self.fetch(from: client)
+            await MissingPackages(client.cluster).add(to: &status)
+            return status
         }
         let (client, addresses) = try await options.admin(in: environment)
         do throws(NodeStatusError) {

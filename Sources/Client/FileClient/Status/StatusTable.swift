@@ -11,7 +11,8 @@ package struct StatusTable: Sendable {
         let caches = CacheTable([self.status])
         let sections = [
             self.nodeLines, self.diskLines, self.groupLines, caches.isInUse ? caches.lines : [],
-            self.tenantLines, self.operationLines, self.summaryLines, self.problemLines,
+            self.tenantLines, self.operationLines, self.packageLines, self.summaryLines,
+            self.problemLines,
         ]
         return sections.filter { !$0.isEmpty }.joined(separator: [""]).map {
             TransferText.printable($0)
@@ -98,6 +99,11 @@ package struct StatusTable: Sendable {
             ]
         }
         return TextTable.lines([["GROUP", "LEADER", "TERM", "APPLIED", "VOTERS"]] + rows)
+    }
+
+    private var packageLines: [String] {
+        let rows = (self.status.missingPackages ?? []).map { [$0.name, "\($0.files)"] }
+        return rows.isEmpty ? [] : TextTable.lines([["MISSING FOR PREVIEWS", "FILES"]] + rows)
     }
 
     private var tenantLines: [String] {

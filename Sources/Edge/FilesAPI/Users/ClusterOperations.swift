@@ -66,18 +66,8 @@ enum ClusterOperations {
 
     /// Lists the packages that edges lack, with the number of files that wait for each.
     static func listPackages(_ request: FilesRequest) async throws {
-        let (cluster, deadline) = (request.cluster, request.deadline)
-        var files: [UInt8: UInt64] = [:]
-        if try await cluster.hasReached(.secondRelease, by: deadline) {
-            for group in cluster.dataGroups {
-                let answer = try await cluster.query(
-                    AwaitedPackagesQuery(), in: group, freshness: .linearizable, deadline: deadline)
-                files.merge(answer.found?.files ?? [:]) { $0 &+ $1 }
-            }
-        }
-        let documents = DecoderPackage.allCases.compactMap { awaited in
-            files[awaited.rawValue].map { PackageDocument(name: awaited.title, files: $0) }
-        }
+        let awaited = try await MissingPackages(request.cluster).list(by: request.deadline)
+        let documents = awaited.map { PackageDocument(name: $0.name, files: $0.files) }
         await request.respond(.ok, DocumentList(documents))
     }
 
