@@ -16,6 +16,7 @@ class Shell:
     def __init__(self, cluster, home, name, password):
         self.cluster, self.home, self.name, self.password = cluster, home, name, password
         self.env = {"HOME": str(home), "PATH": os.environ["PATH"]}
+        self.prefix = ()  # The command through which `attempt` runs the program.
         self.session_file = home / ".config/holdfast/session"
 
     def __str__(self):
@@ -23,8 +24,8 @@ class Shell:
 
     def attempt(self, *arguments, stdin="", timeout=120, **variables):
         """Runs a command in the home directory, and returns the process, whatever its status."""
-        return subprocess.run([PROGRAM, *map(str, arguments)], input=stdin, env=self.env | variables, cwd=self.home,
-                              capture_output=True, text=True, timeout=timeout)
+        return subprocess.run([*self.prefix, PROGRAM, *map(str, arguments)], input=stdin, env=self.env | variables,
+                              cwd=self.home, capture_output=True, text=True, timeout=timeout)
 
     def run(self, *arguments, **options):
         """Runs a command that must succeed, and returns its standard output."""
