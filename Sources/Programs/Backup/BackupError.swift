@@ -33,6 +33,8 @@ package enum BackupError: Error, Equatable, Sendable {
     case changed(location: String)
     /// The destination is inside this data, chunk or identity directory.
     case insideNode(directory: String)
+    /// The destination is a bucket or drive of the cluster that is being backed up.
+    case insideCluster(location: String)
     /// The destination has too little free space.
     case full(String)
     /// The repository has this backup, which the cluster doesn't remember making.
@@ -99,6 +101,9 @@ extension BackupError: CustomStringConvertible {
         case .insideNode(let directory):
             "the destination is inside a node's directory, \(directory), and would be lost with "
                 + "the node; choose another"
+        case .insideCluster(let location):
+            "\(location) is in this cluster, so the backups would be lost with it, and each would "
+                + "contain the earlier ones; choose another, or check AWS_ENDPOINT_URL"
         case .lockWeakened(let old):
             "the destination no longer has a default retention of \(old.days) days in \(old.mode) "
                 + "mode; set it again, or confirm with 'holdfast backup create --adopt'"

@@ -45,3 +45,17 @@ def test_a_backup_in_s3_is_restored_into_a_cluster_with_other_groups_and_keys(tm
             assert "is intact" in new.admin("backup", "verify", "--from", place)
             folder = keeper.send("GET", f"files?path={keeper.name}/backups")["id"]
             assert len(keeper.send("GET", f"files/{folder}/children")["files"]) == 2
+
+
+def test_a_backup_into_its_own_cluster_is_refused_but_not_one_into_a_namesake(tmp_path, monkeypatch):
+    def use(endpoint, key, secret):
+        for name, value in ("ENDPOINT_URL", endpoint), ("ACCESS_KEY_ID", key), ("SECRET_ACCESS_KEY", secret):
+            monkeypatch.setenv(f"AWS_{name}", value)
+
+    with Cluster(tmp_path / "own", nodes=1) as own, Cluster(tmp_path / "other", nodes=1) as other:
+        create = ("backup", "create", "--to", "s3://ada/backups")
+        for cluster in own, other:
+            key = cluster.sign_in("ada", cluster.admin("user", "add", "ada")).send("POST", "access-keys", status=201)
+            use(cluster.url().replace("127.0.0.1", "localhost"), key["id"], key["secret"])
+            assert ("is in this cluster" if cluster is own else "created backup") in own.admin(*create, fails=cluster is own)
+        assert "is intact" in own.admin("backup", "verify", "--from", "s3://ada/backups")

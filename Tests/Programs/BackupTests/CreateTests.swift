@@ -199,10 +199,8 @@ import Wire
         }
     }
 
-    @Test(.ci) func `nodes that share a schedule and an S3 prefix back up once per interval`()
-        throws
-    {
-        try BackupWorld.run(nodes: 3) { world in
+    @Test func `a bucket of the same cluster is refused, and stays empty`() throws {
+        try BackupWorld.run { world in
             let cluster = world.testbed.cluster
             let location = try RepositoryLocation(
                 "s3://photos/my backups/",
@@ -211,20 +209,40 @@ import Wire
                     "AWS_ACCESS_KEY_ID": cluster.credentials.accessKey,
                     "AWS_SECRET_ACCESS_KEY": cluster.credentials.secret,
                 ])
+            try await world.operate {
+                let storage = try await location.storage(world.environment)
+                let run = BackupRun(
+                    cluster: cluster.makeOperator().cluster, id: world.id, storage: storage,
+                    masterKeys: world.keys, environment: world.environment)
+                await #expect(throws: BackupError.insideCluster(location: storage.location)) {
+                    try await run.create()
+                }
+                #expect(try await storage.list("") == [])
+            }
+        }
+    }
+
+    @Test(.ci) func `nodes that share a schedule and a destination back up once per interval`()
+        throws
+    {
+        try BackupWorld.run(nodes: 3) { world in
+            // The schedules run on one machine, whose disk stands for a share that all have
+            // mounted.
+            let location = try RepositoryLocation("/backups", variables: [:])
             var settings = BackupSchedule()
             (settings.location, settings.interval) = (location, .seconds(8))
             settings.retention = BackupRetention(newest: 2)
             let schedule = settings
-            let tasks = try (0..<3).map { index in
-                let (node, environment) = (
-                    try world.testbed.node(index), world.testbed[index].environment
+            let tasks = (0..<3).map { _ in
+                let (cluster, environment) = (
+                    world.testbed.cluster.makeOperator().cluster, world.environment
                 )
                 let logger = Logger(
                     component: "backup", minimum: .error, clock: { environment.wallClock },
                     sink: { Issue.record("\($0)") })
-                return node.cluster.loop.spawn {
+                return cluster.loop.spawn {
                     await schedule.run(
-                        cluster: node.cluster, id: world.id, masterKeys: { world.keys },
+                        cluster: cluster, id: world.id, masterKeys: { world.keys },
                         environment: environment, logger: logger)
                 }
             }

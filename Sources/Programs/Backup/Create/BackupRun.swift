@@ -161,6 +161,7 @@ package struct BackupRun: Sendable {
         let (time, storage) = (self.cluster.clock.time, try await self.storage.forWriting())
         let (lockedUntil, status) = (storage.lockedUntil, try await self.status())
         try await storage.requireOutsideNodes()
+        try await self.requireOutsideCluster()
         // Views check the master keys, which a new repository needs first. Otherwise they wait for
         // the scrub, because they pin disk space.
         let isNew = try await storage.list("\(self.id)/\(RepositoryFormat.keys)").isEmpty

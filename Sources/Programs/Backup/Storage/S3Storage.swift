@@ -35,7 +35,7 @@ struct S3Storage: RepositoryStorage {
 
     let location: String
     let steps = StepCounter()
-    private let bucket: Bucket
+    let bucket: Bucket
     private let environment: any Environment
     private let http: HTTPClient
     private(set) var lock: BucketLock?
