@@ -1,3 +1,5 @@
+import Primitives
+
 /// The questions that the status and the commands put to `loss`.
 extension ClusterStatus {
     /// Whether no node, link or copy is missing. The status shows its promises only then.
@@ -124,6 +126,15 @@ extension ClusterStatus {
     /// `nil` for a single node, or if the layout isn't known.
     public var zoneSummary: String? {
         guard self.soleZones != nil, self.nodes.count > 1 else { return nil }
+        // As in `NodeDescriptor.hasNamedZone`. Such a node may well stand in one of the named
+        // racks, whose loss would then cost more than the verdict says.
+        let unnamed = self.nodes.filter { $0.zone.hasBytePrefix("node-") }.map { "\($0.id)" }
+        guard !unnamed.isEmpty, unnamed.count < self.nodes.count else { return self.zoneVerdict }
+        let subject = unnamed.count == 1 ? "node \(unnamed[0]) has" : "\(unnamed.count) nodes have"
+        return self.zoneVerdict + "; but \(subject) no named zone: see holdfast node set-zone"
+    }
+
+    private var zoneVerdict: String {
         let zones = Set(self.nodes.map(\.zone)).sorted()
         guard zones.count > 1 else { return "all nodes are in \(zones[0]), which may not be lost" }
         guard self.isIntact, !self.nodes.contains(where: \.hasDiskTrouble) else {

@@ -29,6 +29,27 @@ struct ReplacementPlanTests {
         expectEqual(successors(running: [1, 3]), ["2 by 3"])
     }
 
+    @Test func `a new node inherits the named zone of its machine, or else of its address`() {
+        let records = [
+            Self.record(1, at: "a", zone: "old", bootID: "node-m1"),
+            Self.record(2, at: "b", zone: "node-m2", bootID: "node-m2"),
+            Self.record(3, at: "c", zone: "gone", bootID: "node-m3").with(.removed),
+            Self.record(4, at: "a", zone: "rack", bootID: "node-m1"),
+            Self.record(5, at: "d", zone: "other", bootID: "node-m5"),
+            Self.record(6, at: "e", zone: "beside", bootID: "node-m1"),
+        ]
+        func zone(_ host: String, on machine: String, wanted: String? = nil) -> String? {
+            let bootID = NodeRecord.bootID(ofMachine: machine)
+            return ReplacementPlan.zone(
+                wanted: wanted ?? bootID, at: "\(host):1", bootID: bootID, among: records)
+        }
+        expectEqual(
+            ["m1", "new", "m5", "m2"].map { zone("a", on: $0) },
+            ["rack", "rack", "other", "node-m2"])
+        expectEqual(Set(["b", "c", "f"].map { zone($0, on: "new") }), ["node-new"])
+        expectEqual(zone("a", on: "m1", wanted: "chosen"), "chosen")
+    }
+
     @Test func `a zone follows a named machine, unless the operator has named the zone`() {
         let machine = NodeRecord.bootID(ofMachine: "b")
         let records = [

@@ -143,6 +143,19 @@ def test_the_first_node_returns_empty_as_a_new_node_and_only_with_a_quorum(tmp_p
 
 
 @pytest.mark.long
+def test_a_node_that_is_replaced_on_another_machine_keeps_its_named_zone(tmp_path):
+    with IdenticalNodes(tmp_path, 4) as cluster:
+        cluster.start(*cluster.nodes)
+        cluster.operate(1, "node", "set-zone", "1=a", "2=b", "3=c", "4=c")
+        cluster.empty(4)
+        options = cluster.home(4) / "options"
+        options.write_text(options.read_text().replace("--machine m4", "--machine m9"))
+        cluster.start(4)
+        assert cluster.settle() == [1, 2, 3, 5]
+        assert [member["zone"] for member in json.loads(cluster.get(1, "/status/cluster")[1])["nodes"]] == list("abcc")
+
+
+@pytest.mark.long
 def test_a_founding_resumes_after_all_nodes_are_killed_and_members_need_no_secret(tmp_path):
     with IdenticalNodes(tmp_path, 3) as cluster:
         home = cluster.home(1)

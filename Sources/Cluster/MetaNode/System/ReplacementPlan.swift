@@ -23,6 +23,26 @@ package enum ReplacementPlan {
         return successors
     }
 
+    /// Returns the zone for a new node, or `nil` to leave it to `AdmitNode`.
+    ///
+    /// Unless it asks for a named zone, it inherits one: from the members on its machine, or else
+    /// from the member whose address it takes. Otherwise `holdfast node set-zone` would last only
+    /// until a pod's volume is replaced.
+    ///
+    /// - Parameter wanted: The node's `--zone`, or the zone of its named machine.
+    package static func zone(
+        wanted: String?, at address: String, bootID: String?, among records: [NodeRecord]
+    ) -> String? {
+        if let wanted, wanted != NodeRecord.zone(ofMachine: bootID) { return wanted }
+        let members = records.filter(\.isPeer).sorted { $0.id > $1.id }
+        let neighbors = members.filter { $0.bootID != nil && $0.bootID == bootID }
+        let source =
+            (neighbors.isEmpty ? members : neighbors).first { $0.address == address }
+            ?? neighbors.first
+        guard let descriptor = source?.descriptor, descriptor.hasNamedZone else { return wanted }
+        return descriptor.zone
+    }
+
     /// Moves nodes to the zones of their named machines. A zone that the operator has named stays.
     package static func zoneUpdates(for records: [NodeRecord]) -> [NodeID: NodeUpdate] {
         var updates: [NodeID: NodeUpdate] = [:]

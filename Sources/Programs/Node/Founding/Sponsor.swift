@@ -2,6 +2,8 @@ import Catalog
 import ClusterClient
 import Cryptography
 import IORuntime
+import MetaNode
+import Placement
 import Primitives
 import Telemetry
 import Wire
@@ -83,12 +85,15 @@ struct Sponsor: Sendable {
             throw EnrollmentError.unavailable(
                 "the cluster's upgrade is unfinished; run `holdfast upgrade confirm`")
         }
-        let command = AdmitNode(
-            key: key, address: peer.address, zone: peer.zone, bootID: peer.bootID)
+        try await cluster.refreshTables(by: deadline)
+        let zone = ReplacementPlan.zone(
+            wanted: peer.zone, at: peer.address, bootID: peer.bootID, among: cluster.nodes)
+        let command = AdmitNode(key: key, address: peer.address, zone: zone, bootID: peer.bootID)
         switch try await cluster.submitIdempotent(command, deadline: deadline) {
         case .nodeAdmitted(let record):
             self.renewal.logger.info(
-                "admitted a new node", ["peer": record.id, "address": record.address])
+                "admitted a new node",
+                ["peer": record.id, "address": record.address, "zone": record.descriptor.zone])
             return try await self.issuer.configuration(of: record)
         }
     }
