@@ -31,6 +31,8 @@ package final class HealthEndpoints: Sendable {
     private let lastRefresh = Mutex<Instant?>(nil)
     private let isBootstrapped = Atomic<Bool>(false)
     private let store = Mutex(Store())
+    /// Why the process needs a restart, if it does. All checks then fail.
+    package let notAliveReason = Mutex<String?>(nil)
 
     package init(_ cluster: ClusterClient) { self.cluster = cluster }
 
@@ -58,7 +60,9 @@ package final class HealthEndpoints: Sendable {
     }
 
     func respond(to head: RequestHead, _ exchange: HTTPExchange) async {
-        let reason = Self.isReadiness(head) ? await self.notReadyReason() : nil
+        let reason =
+            Self.isReadiness(head)
+            ? await self.notReadyReason() : self.notAliveReason.withLock { $0 }
         await Self.respond(notReady: reason, exchange)
     }
 
@@ -75,6 +79,7 @@ package final class HealthEndpoints: Sendable {
     /// Returns why the node can't serve requests, or `nil` if it can.
     package func notReadyReason() async -> String? {
         let cluster = self.cluster
+        if let reason = self.notAliveReason.withLock({ $0 }) { return reason }
         if self.drain.isRaised { return "draining" }
         if cluster.isRemoved(cluster.node) { return "removed from the cluster" }
         if !cluster.isStarted { return "starting" }

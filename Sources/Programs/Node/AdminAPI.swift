@@ -13,6 +13,8 @@ import Telemetry
 protocol AdminSource: Sendable {
     /// Returns the metrics in the Prometheus text format.
     func metrics() async -> String
+    /// Why the process needs a restart, if it does. It must not wait for any other loop.
+    var notAliveReason: String? { get }
     func notReadyReason() async -> String?
     /// Returns why the process hasn't caught up since its start, or `nil` if it has.
     func startingReason() async -> String?
@@ -23,6 +25,7 @@ protocol AdminSource: Sendable {
 }
 
 extension AdminSource {
+    var notAliveReason: String? { nil }
     func startingReason() async -> String? { await self.notReadyReason() }
     func route(of client: IPAddress) -> CacheRoute? { nil }
 }
@@ -66,6 +69,10 @@ struct AdminAPI: HTTPResponder {
             }
             guard method == .get || method == .head else {
                 return try await exchange.respond(OutgoingResponse(.methodNotAllowed))
+            }
+            // The status and the metrics would wait for the blocked loop.
+            if let reason = self.source.notAliveReason {
+                return await HealthEndpoints.respond(notReady: reason, exchange)
             }
             switch path {
             case "/metrics":

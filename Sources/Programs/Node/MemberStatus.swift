@@ -70,6 +70,7 @@ final class MemberStatus: AdminSource {
         }
         if self.meta != nil {
             loop.spawn { await self.growth.follow(self.cluster) { await self.pause() } }
+            self.watchLiveness()
         }
         if let meta = self.meta, self.startup.options.placement.replacesNodes {
             loop.spawn { await self.replacements.run(on: meta) { await self.pause() } }
@@ -97,6 +98,19 @@ final class MemberStatus: AdminSource {
                     log.note(status.problems, at: loop.now)
                 }
             }
+        }
+    }
+
+    private func watchLiveness() {
+        let environment = self.startup.environment
+        let (raft, own) = (self.startup.loop, environment.loopRoles.watchdog)
+        // In the simulator, one loop has both roles.
+        guard own !== raft else { return }
+        own.spawn {
+            await LivenessWatch(of: raft, logger: self.startup.logger).run(
+                on: own,
+                report: { reason in self.readiness.notAliveReason.withLock { $0 = reason } },
+                end: { await environment.terminate(status: $0, reason: $1) })
         }
     }
 
@@ -245,6 +259,8 @@ final class MemberStatus: AdminSource {
         let isSecure = self.startup.options.edge.publicURL?.isSecure == true
         return CacheRoute(for: client, isSecure: isSecure, in: self.cluster)
     }
+
+    var notAliveReason: String? { self.readiness.notAliveReason.withLock { $0 } }
 
     func notReadyReason() async -> String? { await self.readiness.notReadyReason() }
 

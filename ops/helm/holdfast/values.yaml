@@ -117,7 +117,7 @@ securityContext:
     drop: [ALL]
 
 # A node has 30 minutes to open its data. Neither this probe nor the liveness probe depends on other
-# nodes, so a pod is restarted if its admin port hangs, but not while it waits for them.
+# nodes, so a pod is restarted if its Raft loop or admin port hangs, but not while it waits for them.
 startupProbe:
   httpGet: {path: /healthz, port: admin}
   periodSeconds: 2
