@@ -30,6 +30,7 @@ tests:
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="certificate_expiring"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="acme_failing"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="geoip_failing"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="setting_ignored"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="scrub_errors"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="sso_failing"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="no_backup"}', values: 0 1x40}
@@ -208,6 +209,14 @@ tests:
             exp_annotations:
               summary: A GeoIP database is unusable
               runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#geoip_failing
+      - {alertname: HoldfastSettingIgnored, eval_time: 1m30s}
+      - alertname: HoldfastSettingIgnored
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: A changed setting hasn't replaced a secret
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#setting_ignored
       - {alertname: HoldfastScrubErrors, eval_time: 1m30s}
       - alertname: HoldfastScrubErrors
         eval_time: 2m

@@ -172,6 +172,14 @@ groups:
           summary: A GeoIP database is unusable
           runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#geoip_failing
 
+      - alert: HoldfastSettingIgnored
+        expr: max by (job) (holdfast_health_check{check="setting_ignored"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A changed setting hasn't replaced a secret
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#setting_ignored
+
       - alert: HoldfastScrubErrors
         expr: max by (job) (holdfast_health_check{check="scrub_errors"}) == 1
         for: 1m

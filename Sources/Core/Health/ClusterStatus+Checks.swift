@@ -55,6 +55,8 @@ extension ClusterStatus {
                 guard let problem = report.activity?.geoIPProblem else { return [] }
                 return ["can't use its database: \(problem)"]
             }
+        case .settingIgnored:
+            Set(self.reports.flatMap { $0.activity?.ignoredSettings ?? [] }).sorted()
         case .scrubErrors:
             self.onEachNode { report in
                 let count = report.store?.badChunks ?? 0

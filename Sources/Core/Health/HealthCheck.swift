@@ -29,6 +29,7 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
     case certificateExpiring = "certificate_expiring"
     case acmeFailing = "acme_failing"
     case geoIPFailing = "geoip_failing"
+    case settingIgnored = "setting_ignored"
     case scrubErrors = "scrub_errors"
     case signOnFailing = "sso_failing"
     case noBackup = "no_backup"
@@ -75,6 +76,7 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
         case .certificateExpiring: "A certificate is expiring"
         case .acmeFailing: "A certificate can't be ordered or renewed"
         case .geoIPFailing: "A GeoIP database is unusable"
+        case .settingIgnored: "A changed setting hasn't replaced a secret"
         case .scrubErrors: "A scrub found corrupt chunks"
         case .signOnFailing: "Single sign-on fails or lacks a claim"
         case .noBackup: "The cluster has no backup"
@@ -113,6 +115,7 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
         case .certificateExpiring: "See the node's log for why it wasn't renewed, or replace it."
         case .acmeFailing: "Run holdfast config test acme, and fix what it reports."
         case .geoIPFailing: "Install a valid city database on that node. Downloads still work."
+        case .settingIgnored: "Revoke the old key or reset the password, or remove the setting."
         case .scrubErrors: "Check the node's disk. After the repair, holdfast scrub clears this."
         case .signOnFailing:
             "If a user is named, fix the claim. Otherwise run holdfast config test sso."

@@ -31,6 +31,8 @@ import Wire
     @Limit(Self.maxTextBytes) public var geoIPProblem: String?
     /// Whether the store has pending copies, and no space for any of them.
     public var isRepairOutOfSpace = false
+    /// The details of `setting_ignored`. It needs the cluster version of release 0.3.0.
+    @Limit(Self.maxCount, Self.maxTextBytes) public var ignoredSettings: [String]?
 
     @Wire public struct Scrub: WireMessage, Codable, Equatable {
         public var percent: UInt8 = 0
@@ -57,7 +59,7 @@ import Wire
     private var isWellFormed: Bool {
         let texts: [String?] = [self.backupProgress, self.backupStall] + self.moves.map(\.failure)
         return texts.allSatisfy { NodeReport.isPrintable($0 ?? "") }
-            && self.stalls.allSatisfy(NodeReport.isPrintable)
+            && (self.stalls + (self.ignoredSettings ?? [])).allSatisfy(NodeReport.isPrintable)
             && NodeReport.isPrintable(self.geoIPProblem ?? "")
     }
 }

@@ -4,7 +4,7 @@ import IORuntime
 import Primitives
 import Settings
 
-/// What the operator has chosen for a new cluster. A node that has an identity never reads it.
+/// What the operator has chosen for a new cluster. Later, only `InitialValueReview` reads it.
 package struct InitialSettings: Sendable {
     package var accessKey: SecretSetting?
     package var secretKey: SecretSetting?
@@ -12,6 +12,12 @@ package struct InitialSettings: Sendable {
     package var password: SecretSetting?
     /// Whether the values are ignored, so that the cluster is empty enough for a restore.
     package var isForRestore = false
+
+    /// Whether a new cluster would get any of the values.
+    var isGiven: Bool {
+        !self.isForRestore
+            && [self.accessKey, self.secretKey, self.buckets, self.password].contains { $0 != nil }
+    }
 }
 
 /// The validated access key, buckets and password with which a cluster begins.
@@ -60,14 +66,14 @@ package struct InitialValues: Sendable {
         _ = try Self.readPassword(settings, files)
     }
 
-    private static func readPassword(
+    static func readPassword(
         _ settings: InitialSettings, _ files: any FileSystem
     ) throws -> String? {
         guard let setting = settings.password else { return nil }
         return try Self.read(setting, bytes: Accounts.passwordBytes, files)
     }
 
-    private static func readKey(
+    static func readKey(
         _ settings: InitialSettings, _ files: any FileSystem
     ) throws -> Key? {
         if settings.accessKey == nil, settings.secretKey == nil { return nil }
@@ -83,7 +89,7 @@ package struct InitialValues: Sendable {
         return (id, try Self.read(secret, bytes: Self.secretKeyBytes, files))
     }
 
-    private static func readBuckets(
+    static func readBuckets(
         _ settings: InitialSettings, _ files: any FileSystem
     ) throws -> [BucketName] {
         guard let setting = settings.buckets else { return [] }

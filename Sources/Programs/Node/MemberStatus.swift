@@ -40,6 +40,8 @@ final class MemberStatus: AdminSource {
     let backupState = Mutex(BackupSchedule.State())
     /// The stalled operations of the last round, if this node is a monitor.
     private let stalls = Mutex<[String]>([])
+    /// The details of `setting_ignored`.
+    private let ignoredSettings = Mutex<[String]>([])
 
     init(
         _ startup: NodeStartup, cluster: ClusterClient, peers: PeerConnections, meta: MetaNode?,
@@ -71,6 +73,9 @@ final class MemberStatus: AdminSource {
         if self.meta != nil {
             loop.spawn { await self.growth.follow(self.cluster) { await self.pause() } }
             self.watchLiveness()
+            if self.startup.options.initial.isGiven {
+                loop.spawn { await self.reviewInitialValues() }
+            }
         }
         if let meta = self.meta, self.startup.options.placement.replacesNodes {
             loop.spawn { await self.replacements.run(on: meta) { await self.pause() } }
@@ -112,6 +117,13 @@ final class MemberStatus: AdminSource {
                 report: { reason in self.readiness.notAliveReason.withLock { $0 = reason } },
                 end: { await environment.terminate(status: $0, reason: $1) })
         }
+    }
+
+    private func reviewInitialValues() async {
+        // A new cluster creates its first key and user just before it becomes ready.
+        repeat { guard await self.pause() else { return } } while await self.notReadyReason() != nil
+        await InitialValueReview(startup: self.startup, cluster: self.cluster).run(
+            pause: self.pause, report: { found in self.ignoredSettings.withLock { $0 = found } })
     }
 
     func stop() { self.isStopping.store(true, ordering: .relaxed) }
@@ -220,6 +232,10 @@ final class MemberStatus: AdminSource {
         activity.backupStall = backup.stall.map(NodeReport.text)
         let geoIPProblem = self.cluster.locator.problem(at: self.startup.loop.now)
         activity.geoIPProblem = geoIPProblem.map(NodeReport.text)
+        let ignored = self.ignoredSettings.withLock { $0 }
+        if !ignored.isEmpty, self.cluster.isKnownToHaveReached(.thirdRelease) {
+            activity.ignoredSettings = ignored.map(NodeReport.text)
+        }
         activity.indexing = self.store?.indexing ?? []
         self.maintenance?.describe(in: &activity)
         return activity

@@ -25,6 +25,13 @@ package struct NodeSetting: Sendable {
     let read: @Sendable (SettingSources, inout NodeOptions) throws(SettingsError) -> Void
     /// Whether it is a `SecretSetting`, which has no option.
     private(set) var isSecret = false
+    /// The roles of which a node needs one for the setting to have an effect, or `nil` for any.
+    var roles: NodeRoles?
+    /// When the setting has no effect even on such a node.
+    var exception: Exception?
+
+    /// A condition, and the phrase that completes "has no effect".
+    typealias Exception = (phrase: String, holds: @Sendable (NodeOptions, NodeRoles) -> Bool)
 
     package static let all = NodeSettingGroup.all.flatMap(\.settings)
     package static let optionNames: [String] = NodeSetting.all.filter { !$0.isSecret }.map(\.name)
@@ -68,6 +75,24 @@ package struct NodeSetting: Sendable {
                 if let value = convert(found.value) { return value }
                 throw .malformed(found.origin, value: found.value, expected: expected ?? range)
             })
+    }
+
+    // MARK: - When it has an effect
+
+    /// Restricts the setting to nodes with one of some roles.
+    func on(_ roles: NodeRoles) -> Self {
+        var setting = self
+        setting.roles = roles
+        return setting
+    }
+
+    /// Declares when the setting has no effect.
+    func ignored(
+        _ phrase: String, if holds: @escaping @Sendable (NodeOptions, NodeRoles) -> Bool
+    ) -> Self {
+        var setting = self
+        setting.exception = (phrase, holds)
+        return setting
     }
 
     // MARK: - Kinds of values

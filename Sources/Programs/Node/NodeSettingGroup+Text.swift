@@ -31,6 +31,9 @@ extension NodeSettingGroup {
         precedence. The systemd unit reads variables from `/etc/default/holdfast`. Restart the node
         to apply a change.
 
+        A setting that has no effect logs the warning `setting ignored` at the start: one that needs
+        another role or setting, a misspelled variable, or one that an option overrides.
+
         Secrets and initial values have no option. Their variable with `_FILE` names a file that has
         the value; final line breaks are ignored.
 

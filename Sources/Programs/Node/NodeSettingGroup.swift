@@ -4,11 +4,13 @@ import EdgeNode
 import HTTPTransport
 import MetaNode
 import ObjectAccess
+import Primitives
 import StoreNode
 
 /// The table of node settings, in groups that each fit on one help page.
 ///
 /// To add a setting, add a row with its name, its range, the property that it sets, and its help.
+/// If it needs a role or another setting, say so there, and `IgnoredSettings` tells the operator.
 /// The default is the initial value of that property. Then regenerate the reference page with
 /// `REWRITE=1 ops/test NodeTests`.
 package struct NodeSettingGroup: Sendable {
@@ -16,6 +18,19 @@ package struct NodeSettingGroup: Sendable {
     package let topic: String
     package let title: String
     let settings: [NodeSetting]
+
+    /// `roles` and `ignored` apply to the settings that don't have their own.
+    private init(
+        topic: String, title: String, roles: NodeRoles? = nil,
+        ignored: NodeSetting.Exception? = nil, settings: [NodeSetting]
+    ) {
+        (self.topic, self.title) = (topic, title)
+        self.settings = settings.map { own in
+            var setting = own
+            (setting.roles, setting.exception) = (own.roles ?? roles, own.exception ?? ignored)
+            return setting
+        }
+    }
 
     package static let all: [Self] = [
         .general, .addresses, .edge, .diskCache, .acme, .proxy, .storage, .raft, .garbageCollection,
@@ -57,13 +72,16 @@ package struct NodeSettingGroup: Sendable {
                     + "name. Add the port that nodes dial if it differs from --peer-listen."),
             .listener(
                 "https-listen", AddressSettings.defaultHTTPS, \.addresses.https,
-                "HTTPS for users. A port alone keeps the IP address; [::]:PORT adds IPv6."),
+                "HTTPS for users. A port alone keeps the IP address; [::]:PORT adds IPv6."
+            ).on([.edge, .cache]),
             .listener(
                 "http-listen", AddressSettings.defaultHTTP, \.addresses.http,
-                "Unencrypted HTTP, for a reverse proxy."),
+                "Unencrypted HTTP, for a reverse proxy."
+            ).on([.edge, .cache]),
             .listener(
                 "peer-listen", AddressSettings.defaultPeer, \.addresses.peer,
-                "Mutual TLS for other nodes and operator commands."),
+                "Mutual TLS for other nodes and operator commands."
+            ).on(.all),
             .listener(
                 "admin-listen", AddressSettings.defaultAdmin, \.addresses.admin,
                 "Metrics, health and status, without authentication."),
@@ -72,15 +90,17 @@ package struct NodeSettingGroup: Sendable {
                 "Names of the admin port, besides IP addresses, --host and names without a dot."),
             .machine(
                 "machine", \.addresses.machineName,
-                "Nodes with the same name here are one zone, unless --zone is set."),
+                "Nodes with the same name here are one zone, unless --zone is set."
+            ).on(.all).ignored("with --zone") { options, _ in options.addresses.zone != nil },
             .zone(
                 "zone", \.addresses.zone,
                 "The rack or site of a new node without a token. "
-                    + "Later, use holdfast node set-zone."),
+                    + "Later, use holdfast node set-zone."
+            ).on(.all),
         ])
 
     private static let edge = Self(
-        topic: "node-edge", title: "Links and client limits",
+        topic: "node-edge", title: "Links and client limits", roles: .edge,
         settings: [
             // Below two seconds, edges would query their groups constantly. A minute is the longest
             // that the response to a link may be cached.
@@ -106,7 +126,8 @@ package struct NodeSettingGroup: Sendable {
                 "Traffic per second for each address and session; 0 means unlimited."),
             .count(
                 "max-client-connections", 0...1_000_000, \.edge.http.maxConnectionsPerClient,
-                "Connections and HTTP/2 streams per non-loopback address; 0 means unlimited."),
+                "Connections and HTTP/2 streams per non-loopback address; 0 means unlimited."
+            ).on([.edge, .cache]),
             .toggle(
                 "compression", \.access.isCompressing,
                 "Compress new data if a sample compresses well. Old data stays readable."),
@@ -116,7 +137,7 @@ package struct NodeSettingGroup: Sendable {
         ])
 
     private static let diskCache = Self(
-        topic: "node-cache", title: "Disk cache",
+        topic: "node-cache", title: "Disk cache", roles: [.edge, .cache],
         settings: [
             .directory(
                 "cache-dir", \.access.diskCache.directory,
@@ -125,28 +146,35 @@ package struct NodeSettingGroup: Sendable {
                     + "disk cache."),
             .size(
                 "cache-size", \.access.diskCache.capacityBytes,
-                "The disk cache's size limit; 0 turns it off. It shrinks if the disk fills."),
+                "The disk cache's size limit; 0 turns it off. It shrinks if the disk fills."
+            ).ignored("without --cache-dir") {
+                $0.access.diskCache.directory == nil && $1 != .cache
+            },
         ])
 
     private static let acme = Self(
-        topic: "node-acme", title: "A cache node's certificate",
+        topic: "node-acme", title: "A cache node's certificate", roles: .cache,
         settings: [
             .acme(
                 "host", "NAME", "a full host name", \.acme.host,
                 "Order a certificate for this name, and accept the CA's terms of service."),
             .acme(
                 "contact", "EMAIL", "an email address", \.acme.contact,
-                "An address to which the CA may write."),
+                "An address to which the CA may write."
+            ).ignored("without --cache-acme-host") { options, _ in options.acme.host.isEmpty },
             .acme(
-                "directory", "URL", "an https URL", \.acme.directory, "The CA's ACME directory."),
+                "directory", "URL", "an https URL", \.acme.directory, "The CA's ACME directory."
+            ).ignored("without --cache-acme-host") { options, _ in options.acme.host.isEmpty },
         ])
 
     private static let proxy = Self(
         topic: "node-proxy", title: "Reverse proxies, the access log and GeoIP",
+        roles: [.edge, .cache],
         settings: [
             .url(
                 "public-url", \.edge.publicURL,
-                "The URL at which users reach the cluster. Links, cookies and the web app use it."),
+                "The URL at which users reach the cluster. Links, cookies and the web app use it."
+            ).on([.edge, .meta]),
             .networks(
                 "trusted-proxies", \.edge.http.trustedProxies.networks,
                 "Proxies whose Forwarded, X-Forwarded-* and PROXY protocol v2 headers are used."),
@@ -155,16 +183,21 @@ package struct NodeSettingGroup: Sendable {
                 "Log every request with its ID, user and client address, at any log level."),
             .file(
                 "geoip-database", \.edge.geoIPDatabase,
-                "A city database (.mmdb) that sends clients to the nearest cache node."),
+                "A city database (.mmdb) that sends clients to the nearest cache node."
+            ).on(.edge),
             .location(
-                "location", \.edge.location, "Where this edge is. --geoip-database needs it."),
+                "location", \.edge.location, "Where this edge is. --geoip-database needs it."
+            ).on(.edge).ignored("without --geoip-database") { options, _ in
+                options.edge.geoIPDatabase == nil
+            },
         ])
 
     private static let storage = Self(
-        topic: "node-storage", title: "Disks and repair",
+        topic: "node-storage", title: "Disks and repair", roles: [.meta, .store],
         settings: [
             .directories(
-                "disks", \.disks, "The chunk disks of the first start. Later, use holdfast disk."),
+                "disks", \.disks, "The chunk disks of the first start. Later, use holdfast disk."
+            ).on(.store),
             .mebibytes(
                 "reserve-mib", 1...1_048_576, \.reserveBytes,
                 "Disk space that chunks leave free for metadata and deletes. Must be at least "
@@ -175,26 +208,31 @@ package struct NodeSettingGroup: Sendable {
                     + "is reported, and no_spare_space is off."),
             .mebibytes(
                 "low-space-mib", 1...65_536, \.disk.lowSpaceBytes,
-                "Free disk space below which metadata writes fail with status 507."),
+                "Free disk space below which metadata writes fail with status 507."
+            ).on(.meta),
             .mebibytes(
                 "ballast-mib", 0...65_536, \.disk.ballastBytes,
-                "Size of a file that is deleted when space is low, so deletes still work."),
+                "Size of a file that is deleted when space is low, so deletes still work."
+            ).on(.meta),
             .duration(
                 "store-timeout", Self.upToAYear, \.placement.storeTimeout,
                 "How long a store may be unreachable before its chunks are re-replicated."),
             .mebibytes(
                 "repair-rate-mib", 1...65_536, \.maintenance.copyBytesPerSecond,
-                "The maximum rate, per second and disk, at which this node restores copies."),
+                "The maximum rate, per second and disk, at which this node restores copies."
+            ).on(.store),
             .mebibytes(
                 "scrub-rate-mib", 1...65_536, \.maintenance.scrubBytesPerSecond,
-                "The maximum rate, per second, at which a scrub reads each disk."),
+                "The maximum rate, per second, at which a scrub reads each disk."
+            ).on(.store),
             .duration(
                 "scrub-interval", Self.upToAYear, \.maintenance.scrubPeriod,
-                "How often a store reads and verifies all its chunks."),
+                "How often a store reads and verifies all its chunks."
+            ).on(.store),
         ])
 
     private static let raft = Self(
-        topic: "node-raft", title: "Raft groups and logs",
+        topic: "node-raft", title: "Raft groups and logs", roles: .meta,
         settings: [
             .mebibytes(
                 "group-size-mib", 1...1_048_576, \.slotMoves.groupBytes,
@@ -218,7 +256,8 @@ package struct NodeSettingGroup: Sendable {
         ])
 
     private static let backups = Self(
-        topic: "node-backup", title: "Scheduled backups",
+        topic: "node-backup", title: "Scheduled backups", roles: .meta,
+        ignored: ("without --backup-to", { options, _ in options.backups.location == nil }),
         settings: [
             .directory(
                 "backup-to", \.backups.destination,
@@ -248,12 +287,12 @@ package struct NodeSettingGroup: Sendable {
         ])
 
     private static let initial = Self(
-        topic: "node-initial", title: "Initial values of a new cluster",
+        topic: "node-initial", title: "Initial values of a new cluster", roles: .meta,
         settings: [
             .secret(
                 "initial-access-key", "3 to 128 characters", \.initial.accessKey,
                 "The ID of the first access key, instead of a random one. Like the next three, it "
-                    + "never changes an existing cluster."),
+                    + "never changes an existing cluster, whose nodes warn if it differs."),
             .secret(
                 "initial-secret-key", "8 to 128 bytes", \.initial.secretKey,
                 "The secret of that access key."),
@@ -275,7 +314,8 @@ package struct NodeSettingGroup: Sendable {
                 "peers", \.founding.peers,
                 "All nodes that have the cluster secret, including this one. An empty node joins "
                     + "their cluster, or founds one once all of them answer and are empty. The "
-                    + "default port is that of --peer-listen."),
+                    + "default port is that of --peer-listen."
+            ).on(.all),
             .secret(
                 "cluster-secret", "32 or more characters", \.founding.secret,
                 "The secret by which those nodes recognize each other. It gives full control of "
@@ -283,21 +323,26 @@ package struct NodeSettingGroup: Sendable {
         ])
 
     private static let garbageCollection = Self(
-        topic: "node-gc", title: "Garbage collection",
+        topic: "node-gc", title: "Garbage collection", roles: .meta,
         settings: [
             .duration(
                 "deletion-grace", Self.upToAYear, \.sweep.grace,
                 "How long a chunk is kept after its last reference is removed."),
             .duration(
                 "full-disk-grace", Self.upToAYear, \.sweep.graceWhenFull,
-                "Replaces --deletion-grace while a disk is full, if it is shorter."),
+                "Replaces --deletion-grace while a disk is full, if it is shorter."
+            ).ignored("above --deletion-grace") { options, _ in
+                options.sweep.graceWhenFull > options.sweep.grace
+            },
             .duration(
                 "upload-lifetime", Self.upToAYear, \.access.uploadLifetime,
-                "How long a stored chunk may wait for its upload to be committed."),
+                "How long a stored chunk may wait for its upload to be committed."
+            ).on(.edge),
             .duration(
                 "orphan-grace", Self.upToAYear, \.maintenance.orphanGrace,
                 "The age at which a chunk that was never committed is deleted. Must be longer than "
-                    + "--upload-lifetime."),
+                    + "--upload-lifetime."
+            ).on(.store),
             .duration(
                 "abandoned-upload-grace", Self.upToAYear, \.sweep.uploadTimeout,
                 "How long a multipart upload may wait for its next part."),
@@ -306,10 +351,12 @@ package struct NodeSettingGroup: Sendable {
                 "How often each group looks for unreferenced chunks."),
             .duration(
                 "deletion-interval", Self.upToAWeek, \.maintenance.pullPeriod,
-                "How often a store polls for chunks to delete."),
+                "How often a store polls for chunks to delete."
+            ).on(.store),
             .duration(
                 "orphan-interval", Self.upToAWeek, \.maintenance.scanPeriod,
-                "How often a store scans for chunks that were never committed."),
+                "How often a store scans for chunks that were never committed."
+            ).on(.store),
             .duration(
                 "recount-interval", Self.upToAWeek, \.sweep.recountPeriod,
                 "How often the references to chunks are recounted."),

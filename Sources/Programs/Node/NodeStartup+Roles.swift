@@ -72,12 +72,18 @@ extension NodeStartup {
         let settings = DiskSet.Settings(
             store: store, firstDisks: self.options.disks,
             absenceTimeout: self.options.placement.storeTimeout)
+        let disks: DiskSet
         do {
-            return try await DiskSet(
+            disks = try await DiskSet(
                 settings, in: self.environment, loop: self.loop, stores: self.stores,
                 registry: self.registry, logger: self.logger.component("store"),
                 clock: { clock.time })
         } catch { throw NodeError.store("\(error)") }
+        for path in self.options.disks where !disks.disks.contains(where: { $0.path == path }) {
+            let reason = "--disks applies only to the first start, and \(path) isn't in use"
+            self.logger.warning("setting ignored", ["reason": reason + "; see holdfast disk add"])
+        }
+        return disks
     }
 
     func makeMaintenance(_ store: DiskSet, _ cluster: ClusterClient) -> StoreMaintenance {
@@ -93,11 +99,7 @@ extension NodeStartup {
     func scheduleBackups(_ meta: MetaNode?, _ cluster: ClusterClient, _ status: MemberStatus)
         -> SpawnedTask?
     {
-        guard self.options.backups.location != nil else { return nil }
-        guard let meta else {
-            self.logger.warning("--backup-to is ignored on a node without the meta role")
-            return nil
-        }
+        guard self.options.backups.location != nil, let meta else { return nil }
         return self.loop.spawn {
             await self.options.backups.run(
                 cluster: cluster, id: self.configuration.cluster,
@@ -112,9 +114,6 @@ extension NodeStartup {
     func startEdge(
         _ access: ObjectAccess, _ cluster: ClusterClient
     ) async throws -> (node: EdgeNode, certificate: PublicCertificate)? {
-        if !self.options.acme.host.isEmpty {
-            self.logger.warning("--cache-acme-host is ignored; use holdfast config set acme")
-        }
         guard self.configuration.roles.contains(.edge) else { return nil }
         let (site, url) = (PublicCertificate(self, cluster: cluster), self.options.edge.publicURL)
         let certificate = self.security.serverCertificate

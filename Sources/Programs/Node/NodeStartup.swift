@@ -46,10 +46,7 @@ struct NodeStartup: Sendable {
         metered.edge.http.pools = options.edge.http.pools ?? MemoryPools(options.edge.http.memory)
         metered.access.decodingDirectory = options.dataDirectory + "/decoding"
         self.options = metered
-        self.logger = Logger(
-            component: "node", minimum: options.logLevel, clock: { environment.wallClock },
-            sink: { environment.log($0) }
-        ).with(["node": configuration.node])
+        self.logger = Logger(configuration.node, minimum: options.logLevel, in: environment)
         self.data = DataDirectory(
             directory: options.dataDirectory, identityDirectory: options.identityDirectory,
             cluster: configuration.cluster, node: configuration.node,

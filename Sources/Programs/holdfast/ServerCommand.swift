@@ -54,7 +54,7 @@ struct ServerCommand {
     private static let closeTimeout: Duration = .seconds(5)
 
     private let options: NodeOptions
-    private let token: String?
+    private let sources: SettingSources
 
     init(_ parsed: ParsedOptions) throws {
         let sources = SettingSources(
@@ -68,7 +68,7 @@ struct ServerCommand {
         options.memory.available = ProgramEnvironment.memory
         try options.read(sources)
         self.options = options
-        self.token = sources.find("join")?.value
+        self.sources = sources
     }
 
     /// Returns the number of client loops, which is needed before the command runs. Invalid
@@ -116,7 +116,9 @@ struct ServerCommand {
 
     private func start(in environment: RealEnvironment) async throws -> Stop {
         let setup = NodeSetup(self.options, machine: ProgramEnvironment.hostName, in: environment)
-        let identity = try await setup.identity(joining: self.token)
+        let identity = try await setup.identity(joining: self.sources.find("join")?.value)
+        IgnoredSettings(self.options, from: self.sources, on: identity.configuration)
+            .log(in: environment)
         let stop = try await self.start(identity, admin: setup.admin, in: environment)
         var password: String?
         // A full or read-only disk must not stop a node that can serve.

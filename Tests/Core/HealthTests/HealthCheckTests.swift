@@ -83,6 +83,11 @@ struct HealthCheckTests {
         case .geoIPFailing:
             cluster.reports[2]?.activity = .init(geoIPProblem: "/a.mmdb: it is empty")
             return "node 2 can't use its database: /a.mmdb: it is empty"
+        case .settingIgnored:
+            for node: UInt32 in [1, 2] {
+                cluster.reports[node]?.activity = .init(ignoredSettings: ["the old key works"])
+            }
+            return "the old key works"
         case .loopStalled:
             cluster.reports[2]?.stalledLoop = "client-0"
             return "node 2 has stalled on its loop client-0"
@@ -281,5 +286,14 @@ struct HealthCheckTests {
         #expect(cluster.check().zoneSummary == text)
         cluster.reports[5]?.store?.isCheckingHoldings = true
         #expect(cluster.check().zoneSummary?.contains("may be lost") == false)
+    }
+
+    @Test func `the status names a node that was left out when the zones were named`() {
+        var cluster = Cluster()
+        cluster.known.soleZones = []
+        cluster.known.nodes = zip(cluster.known.nodes, ["a", "a", "b", "c", "node-m6"]).map {
+            .init(id: $0.id, zone: $1, address: "a", roles: $0.roles, isDraining: false)
+        }
+        #expect(cluster.check().zoneSummary?.contains("node 5 has no named zone") == true)
     }
 }

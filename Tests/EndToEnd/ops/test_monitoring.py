@@ -256,6 +256,10 @@ class Outages:
         self.cluster.node_options = ("--geoip-database", self.cluster.directory / "missing", "--location", "1,2")
         restart(self.cluster, 3)
 
+    def setting_ignored(self):
+        self.cluster.node_env = os.environ | {"HOLDFAST_INITIAL_ADMIN_PASSWORD": "another password"}
+        restart(self.cluster, 3)
+
     def scrub_errors(self):
         corrupt_chunk(self.cluster, 1)
 

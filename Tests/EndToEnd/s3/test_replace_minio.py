@@ -113,6 +113,38 @@ def test_initial_values_work_at_the_first_healthy_answer_and_never_apply_again(t
 
 
 @pytest.mark.long
+def test_changed_initial_secrets_fail_a_check_until_the_old_ones_stop_working(tmp_path):
+    def findings():
+        status = json.loads(fetch(f"http://{server.settings['ADMIN_LISTEN']}/status/cluster").body)
+        return [line for problem in status["problems"] if problem["check"] == "setting_ignored" for line in problem["details"]]
+
+    def operate(*arguments):
+        subprocess.run([PROGRAM, *arguments, "--dir", tmp_path / "data/identity"], check=True, timeout=60)
+
+    with Server(tmp_path) as server:
+        server.start()
+        server.close()
+        server.start(INITIAL_BUCKETS="logs,other")
+        wait_for("the warning", lambda: "HOLDFAST_INITIAL_BUCKETS doesn't create other;" in server.log.read_text())
+        assert server.log.read_text().count("setting ignored") == 1 and findings() == []
+        server.close()
+
+        (tmp_path / "secret").write_text("a-new-secret")
+        server.start(INITIAL_ADMIN_PASSWORD="a-new-password")
+        wait_for("both findings", lambda: len(findings()) == 2)
+        assert "HOLDFAST_INITIAL_ADMIN_PASSWORD" in findings()[0] and f"access key {KEY}" in findings()[1]
+        assert "a-new-" not in server.log.read_text()
+        operate("user", "reset", "admin")
+        wait_for("only the key is left", lambda: len(findings()) == 1, seconds=30)
+        server.close()
+
+        server.start(INITIAL_ACCESS_KEY="another")
+        wait_for("the first key is named", lambda: f"first key, {KEY}, still works" in "".join(findings()))
+        operate("key", "revoke", KEY)
+        wait_for("the check clears", lambda: not findings(), seconds=30)
+
+
+@pytest.mark.long
 @pytest.mark.parametrize("groups", [0, 1, 2])
 def test_initial_buckets_survive_a_crash_while_the_groups_are_created(tmp_path, groups):
     with Server(tmp_path) as server:
