@@ -35,8 +35,8 @@ package final class IdenticalNodes: TestCluster, @unchecked Sendable {
     /// The environment variables of the nodes that start from now on.
     package var variables: [String: String]
     private var checker: VolumeChecker
-    /// The node of each machine's last process, once that has started.
-    private var nodes: [Node?]
+    /// The node of each machine's last process, once that has started, by the machine's index.
+    private var nodes: [Int: Node] = [:]
     /// The indexes of the machines whose last process has yet to get or read its identity.
     private(set) var waiting: Set<Int> = []
     /// The acknowledged objects. Their keys are their indexes.
@@ -62,7 +62,6 @@ package final class IdenticalNodes: TestCluster, @unchecked Sendable {
         self.machines = machines
         self.clientEnvironment = simulator.makeNode("client", host: "10.0.1.1").environment
         self.checker = VolumeChecker(machines)
-        self.nodes = [Node?](repeating: nil, count: count)
         self.variables = [
             "HOLDFAST_PEERS": names.joined(separator: ","),
             "HOLDFAST_CLUSTER_SECRET": "5f1c0e7a9b3d48e2a6c4f08d17b95e3c",
@@ -126,6 +125,26 @@ package final class IdenticalNodes: TestCluster, @unchecked Sendable {
         } catch {
             guard environment.isAlive else { return }
             self.simulator.fail(.violated("\(machine.name) failed to start: \(error)"))
+        }
+    }
+
+    /// Adds a stopped machine that isn't among `machines`, with empty volumes or a copy of another's.
+    package func addMachine(_ name: String, copying original: SimulatedNode? = nil) -> SimulatedNode
+    {
+        let machine = self.simulator.makeNode(name, host: "10.0.9.\(self.simulator.nodes.count)")
+        machine.crash()
+        if let original { machine.restoreDisk(original.snapshotDisk()) }
+        return machine
+    }
+
+    /// Starts added machines under their own names, with further variables.
+    package func start(apart added: [SimulatedNode], with more: [String: String]) throws {
+        let common = self.variables
+        defer { self.variables = common }
+        for machine in added {
+            self.variables = common.merging(more) { $1 }
+            self.variables["HOLDFAST_HOST"] = machine.name + NameServer.suffix
+            try self.start([machine])
         }
     }
 
@@ -241,7 +260,9 @@ package final class IdenticalNodes: TestCluster, @unchecked Sendable {
         guard let node = self.nodes[machine.index], let meta = node.meta else {
             return "\(machine.name) is starting"
         }
-        let wanted: [NodeID] = self.nodes.compactMap { $0?.identity.configuration.node }.sorted()
+        let wanted: [NodeID] = self.machines.compactMap {
+            self.nodes[$0.index]?.identity.configuration.node
+        }.sorted()
         let members: [NodeID] = node.cluster.nodes.filter { !$0.isRemoved }.map { $0.id }.sorted()
         guard members == wanted else { return "\(machine.name) has the members \(members)" }
         let groups = node.cluster.groupTable?.groups ?? []
@@ -256,6 +277,15 @@ package final class IdenticalNodes: TestCluster, @unchecked Sendable {
             return statuses.map { $0.status.members }
         }
         return actual == assigned ? nil : "\(machine.name) has the voters \(actual ?? [])"
+    }
+
+    /// Sends one S3 request for an object, and returns the response's body if it has succeeded.
+    package func attempt(
+        _ method: String, _ key: String, _ body: [UInt8] = [], at machine: SimulatedNode
+    ) throws -> [UInt8]? {
+        let edge = SimulatedClient.edge(of: machine)
+        let response = try self.request(method, "/photos/\(key)", body, at: edge)
+        return response?.isSuccess == true ? response?.body : nil
     }
 
     /// Sends an S3 request until the node is available, and returns the response's body.

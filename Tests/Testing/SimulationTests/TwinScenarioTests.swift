@@ -1,0 +1,60 @@
+import IORuntime
+import Node
+import Primitives
+import SimulatedRuntime
+import Simulation
+import TestSupport
+import Testing
+
+/// Tests copies of nodes, and second clusters, that run beside a live cluster (P14 and P17).
+@Suite(.full) struct TwinScenarioTests {
+    private static let trial = "t1.cluster,t2.cluster,t3.cluster"
+
+    /// Plays a script on a cluster of three nodes that has stored the object `0`.
+    private static func withCluster(_ script: (IdenticalNodes) throws -> Void) throws {
+        try IdenticalNodes.run(count: 3, seed: 1) { nodes in
+            nodes.simulator.allowsTermination = true
+            try nodes.settle()
+            try script(nodes)
+        }
+    }
+
+    private static func copies(of nodes: IdenticalNodes) -> [SimulatedNode] {
+        nodes.machines.enumerated().map { nodes.addMachine("t\($0 + 1)", copying: $1) }
+    }
+
+    @Test(arguments: [Self.trial, "none"])
+    func `a trial restore takes no write from the live cluster`(peers: String) throws {
+        try Self.withCluster { nodes in
+            let copies = Self.copies(of: nodes)
+            try nodes.start(apart: copies, with: ["HOLDFAST_PEERS": peers])
+            try nodes.pass(.seconds(15))
+            for machine in nodes.machines[0...1] { machine.crash() }
+            try nodes.pass(.seconds(45))
+            try nodes.start(nodes.machines)
+            try nodes.pass(.seconds(10))
+            let acknowledged = try (nodes.machines + copies).filter {
+                try nodes.attempt("PUT", $0.name, [1], at: $0) != nil
+            }
+            for copy in copies { copy.crash() }
+            try nodes.pass(.seconds(40))
+            for name in acknowledged.map(\.name) {
+                #expect(try nodes.attempt("GET", name, at: nodes.machines[0]) == [1], "\(name)")
+            }
+            #expect(acknowledged.map(\.name) == ["n1", "n2", "n3"])
+        }
+    }
+
+    @Test(.ci) func `a second cluster doesn't join the first through a stale name`() throws {
+        try Self.withCluster { nodes in
+            let others = ["t1", "t2"].map { nodes.addMachine($0) }
+            nodes.simulator.network.names["t3.cluster"] = [nodes.machines[0].host]
+            try nodes.start(apart: others, with: ["HOLDFAST_PEERS": Self.trial])
+            try nodes.pass(.seconds(10))
+            for machine in others {
+                #expect(try nodes.attempt("GET", "0", at: machine) == nil)
+                #expect(try nodes.probe("/readyz", of: machine)?.contains("t3.cluster") == true)
+            }
+        }
+    }
+}
