@@ -28,7 +28,7 @@ package enum CallTable {
                 kinds: [
                     MetaCallKind.propose, MetaCallKind.query, MetaCallKind.clock,
                     MetaCallKind.probe, MetaCallKind.forward, StoreCallKind.status,
-                    NodeCallKind.report,
+                    NodeCallKind.report, NodeCallKind.names,
                 ],
                 commands: [SetNodeAddress.self, SetNodeVersion.self],
                 queries: [TablesQuery.self]),

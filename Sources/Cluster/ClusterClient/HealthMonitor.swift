@@ -11,6 +11,8 @@ import Wire
 package enum NodeCallKind {
     /// A monitor's `HealthSummary` or an empty request, answered with a `ReportResponse`.
     package static let report: UInt16 = 0x0401
+    /// Asks whether a twin of the caller runs. See `TwinGuard`.
+    package static let names: UInt16 = 0x0402
 }
 
 /// A node's report, and that of its cache if it is an edge that has served reads.

@@ -37,7 +37,10 @@ struct AddressBook: Sendable {
         let isChanged = self.known.update(addresses: addresses, roles: roles, removed: removed)
         if isChanged { self.loop.spawn { await self.persist() } }
         self.peers?.revoke(removed)
-        self.peers?.setAddresses(addresses, routes: self.configuration.routes)
+        // While a fork's records have the originals' names, `findCopies` chooses the addresses.
+        if self.configuration.withoutOriginals(addresses) == addresses {
+            self.peers?.setAddresses(addresses, routes: self.configuration.routes)
+        }
         self.logger.info(
             "cluster membership changed",
             [

@@ -35,10 +35,10 @@ package struct ClusterOperator: Sendable {
         let loop = environment.loops[0]
         let peers = PeerConnections(
             environment: environment, loop: loop,
-            identity: PeerCredentials(
-                node: OperatorIdentity.node, cluster: configuration.cluster, security: security),
+            identity: configuration.credentials(as: OperatorIdentity.node, security),
             responder: NoRoleResponder())
-        peers.setAddresses(configuration.peers, routes: configuration.routes)
+        peers.setAddresses(
+            configuration.withoutOriginals(configuration.peers), routes: configuration.routes)
         self.configuration = configuration
         self.environment = environment
         // The initial voters may all be gone, so ask every peer; any node can name the voters.
@@ -53,7 +53,8 @@ package struct ClusterOperator: Sendable {
                 SocketAddress(record.address).map { (record.id, $0) }
             }
             peers.setAddresses(
-                Dictionary(uniqueKeysWithValues: addresses), routes: configuration.routes)
+                configuration.withoutOriginals(Dictionary(uniqueKeysWithValues: addresses)),
+                routes: configuration.routes)
         }
     }
 
@@ -432,7 +433,7 @@ package struct ClusterOperator: Sendable {
     }
 }
 
-private struct NoRoleResponder: PeerResponder {
+struct NoRoleResponder: PeerResponder {
     /// This code is part of the wire protocol and must not change.
     private static let noRole: UInt16 = 0x0001
 

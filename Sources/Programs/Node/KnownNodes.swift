@@ -59,12 +59,19 @@ package final class KnownNodes: Sendable {
         }
     }
 
-    /// Returns where to dial each node, including those that only `node.conf` lists so far.
-    func addresses(besides configuration: NodeConfiguration) -> [NodeID: SocketAddress] {
+    /// Returns the recorded name of each node, including those that only `node.conf` lists so far.
+    func names(besides configuration: NodeConfiguration) -> [NodeID: SocketAddress] {
         self.state.withLock { state in
-            configuration.peers.merging(state.addresses) { $1 }.merging(configuration.routes) { $1 }
+            configuration.peers.merging(state.addresses) { $1 }
                 .filter { !state.removed.contains($0.key) }
         }
+    }
+
+    /// Returns where to dial each node.
+    func addresses(besides configuration: NodeConfiguration) -> [NodeID: SocketAddress] {
+        let removed = self.removed
+        return configuration.withoutOriginals(self.names(besides: configuration))
+            .merging(configuration.routes.filter { !removed.contains($0.key) }) { $1 }
     }
 
     /// Returns the nodes to contact at startup, before the voters are known: the initial voters,

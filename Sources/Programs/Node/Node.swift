@@ -2,7 +2,8 @@
 // whose initializer gives the startup order, and `NodeStartup`, which has the steps. `NodeIdentity`
 // is what a node is, and `NodeSettingGroup` is the table of what an operator can tune.
 // A cache node runs `CacheNodeProcess` instead. `Enrollment/` has joining and certificate renewal.
-// `Founding/` lets identical nodes form a cluster by themselves.
+// `Founding/` lets identical nodes form a cluster by themselves, and `Twins/` keeps copies of
+// nodes apart from their originals.
 //
 // The module also has the operator's side: `NewCluster` creates the identities of a cluster, and
 // `ClusterOperator` administers a running one. The caller supplies the `Environment` and the
@@ -75,6 +76,7 @@ package final class Node: Sendable {
             "holdfast_disk_failure_recoveries_total",
             help: "Automatic recoveries from a disk failure at startup.")
         let failure = try await startup.openDataDirectory()
+        try await TwinGuard(startup: startup).waitForName(showingOn: admin)
 
         let router = PeerRouter(startup.configuration, registry: startup.registry)
         let peers = startup.makePeerConnections(router)
@@ -101,6 +103,7 @@ package final class Node: Sendable {
             meta: meta, store: store.map { StoreNode(store: $0, maintenance: maintenance) },
             cluster: cluster)
         router.serve(issuer: await startup.maintainCertificates(cluster: cluster, meta: meta))
+        router.serve(names: TwinGuard(startup: startup), over: peers)
         try startup.connect(peers, cluster)
         meta?.start()
         startup.followClock(of: cluster, peers: peers, meta: meta)

@@ -5,8 +5,8 @@ import Primitives
 
 /// The content of `node.conf`, which describes a node's place in its cluster.
 ///
-/// Each line is `name = value`, and each name appears exactly once, except that `routes` is
-/// optional. Lines that start with `#` are comments.
+/// Each line is `name = value`, and each name appears exactly once, except that the last three
+/// are optional. Lines that start with `#` are comments.
 ///
 ///     cluster = 6c1f…            32 hexadecimal digits
 ///     node = 1
@@ -20,6 +20,8 @@ import Primitives
 ///     voters = 1,2,3,4,5         the voters when the identity was created
 ///     groups = 0,1,2
 ///     routes = 2@127.0.0.1:7000  where to dial nodes whatever their addresses, such as a tunnel
+///     fork = trial               see `Fork`
+///     originals = files1:9201,…
 ///
 /// A cache node lists only the edges and itself as peers, and no voters.
 ///
@@ -38,6 +40,7 @@ import Primitives
     package var voters: [NodeID]
     package var groups: [GroupID]
     package var routes: [NodeID: SocketAddress] = [:]
+    package var fork: Fork?
     /// The ID of the running kernel. It is not stored.
     package var bootID: String?
 
@@ -77,7 +80,7 @@ import Primitives
 
     private static let names = [
         "cluster", "node", "zone", "roles", "peer", "edge", "https", "admin", "peers", "voters",
-        "groups", "routes",
+        "groups", "routes", "fork", "originals",
     ]
 
     /// Parses `node.conf`.
@@ -116,6 +119,12 @@ import Primitives
         self.voters = try read("voters") { isCache && $0.isEmpty ? [] : Self.list($0, Self.node) }
         self.groups = try read("groups") { Self.list($0) { UInt32($0).map { GroupID($0) } } }
         if values["routes"] != nil { self.routes = try read("routes", Self.peers) }
+        if let name = values["fork"] {
+            let originals = try read("originals") {
+                $0.isEmpty ? [] : Self.list($0) { SocketAddress($0) }
+            }
+            self.fork = Fork(name: name, originals: originals)
+        }
         try self.check()
     }
 
@@ -137,6 +146,10 @@ import Primitives
         func list(_ addresses: [NodeID: SocketAddress]) -> String {
             addresses.sorted { $0.key < $1.key }.map { "\($0)@\($1)" }.joined(separator: ",")
         }
+        let fork = self.fork.map {
+            let originals = $0.originals.map(\.description).joined(separator: ",")
+            return "fork = \($0.name)\noriginals = \(originals)\n"
+        }
         return """
             cluster = \(self.cluster)
             node = \(self.node)
@@ -151,6 +164,7 @@ import Primitives
             groups = \(self.groups.map(\.description).joined(separator: ","))
 
             """ + (self.routes.isEmpty ? "" : "routes = \(list(self.routes))\n")
+                + (fork ?? "")
     }
 
     private static func node(_ text: String) -> NodeID? {

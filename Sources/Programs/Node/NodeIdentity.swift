@@ -22,6 +22,7 @@ import Wire
 /// - `acme.cache`: an edge's copy of the ACME certificate and its key; see `PublicCertificate`.
 /// - `begun`: records that the node has data; see `DataDirectory`.
 /// - `damaged`: see `DiskFailureRecord`.
+/// - `name-conflict`: see `NameConflict`.
 /// - `nodes`: see `KnownNodes`.
 /// - `founders`: see `Founders`.
 /// - `pending.key`, `promise`: see `WaitingNode`. They are deleted before the node first runs.
@@ -87,6 +88,7 @@ extension NodeIdentity {
         package static let buckets = "buckets"
         package static let begun = "begun"
         package static let damaged = "damaged"
+        package static let nameConflict = "name-conflict"
         package static let nodes = "nodes"
         package static let addresses = "addresses"
         package static let running = "running.conf"

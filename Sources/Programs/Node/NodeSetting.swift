@@ -319,6 +319,13 @@ package struct NodeSetting: Sendable {
             convert: { NodeDescriptor.isZone($0) ? $0 : String??.none })
     }
 
+    static func label(_ name: String, _ path: Path<String?>, _ help: String) -> Self {
+        Self(
+            name, "NAME", "a name", path, help, unset: ["none", ""],
+            expected: NodeDescriptor.zoneSyntax, format: { $0 ?? "none" },
+            convert: { NodeDescriptor.isZone($0) ? $0 : String??.none })
+    }
+
     static func machine(_ name: String, _ path: Path<String?>, _ help: String) -> Self {
         Self(
             name, "NAME", "a name", path, help, unset: ["auto", ""],

@@ -320,6 +320,15 @@ package struct NodeSettingGroup: Sendable {
                 "cluster-secret", "32 or more characters", \.founding.secret,
                 "The secret by which those nodes recognize each other. It gives full control of "
                     + "the cluster, so generate it at random: openssl rand -hex 32."),
+            .label(
+                "fork", \.founding.fork,
+                "Makes copies of nodes a cluster of their own, for good. Give all of them the same "
+                    + "value, and new names in --host and --peers."
+            ).on(.all),
+            .toggle(
+                "fork-live", \.founding.isForkLive,
+                "Lets a fork make backups, send mail and webhooks, and order certificates."
+            ).on(.meta),
         ])
 
     private static let garbageCollection = Self(

@@ -61,7 +61,9 @@ package struct NodeSetup: Sendable {
             // With the pending key, a node that has lost its data could get its ID and vote again.
             let names = [NodeIdentity.File.pendingKey, NodeIdentity.File.promise, Self.markerFile]
             try IdentityFiles.remove(names, from: self.directory, files)
-            return try NodeIdentity.read(self.directory, files)
+            var identity = try NodeIdentity.read(self.directory, files)
+            try self.applyFork(to: &identity.configuration, files)
+            return identity
         }
         identity.configuration = self.options.addresses.applied(
             to: identity.configuration, machine: self.machine)

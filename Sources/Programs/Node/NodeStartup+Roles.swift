@@ -49,7 +49,7 @@ extension NodeStartup {
         settings.searchIndexBytes = self.options.searchIndexBytes
         let config = MetaConfig(
             publicURL: self.options.edge.publicURL?.description, network: self.security.outbound,
-            mail: self.mail)
+            mail: self.mail, isPaused: self.isPausedFork)
         do throws(MetaError) {
             return try await MetaNode.open(
                 settings, in: self.environment, loop: self.loop, stores: self.stores,
@@ -99,6 +99,12 @@ extension NodeStartup {
     func scheduleBackups(_ meta: MetaNode?, _ cluster: ClusterClient, _ status: MemberStatus)
         -> SpawnedTask?
     {
+        guard !self.isPausedFork else {
+            self.logger.warning(
+                "this is a fork, so backups, mail, webhooks, bucket events and ACME are paused",
+                ["fix": "set HOLDFAST_FORK_LIVE=on if it replaces the original"])
+            return nil
+        }
         guard self.options.backups.location != nil, let meta else { return nil }
         return self.loop.spawn {
             await self.options.backups.run(

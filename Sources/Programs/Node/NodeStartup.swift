@@ -55,6 +55,9 @@ struct NodeStartup: Sendable {
 
     var configuration: NodeConfiguration { self.identity.configuration }
 
+    /// Whether the node is a copy that must not write to the original's backups or users.
+    var isPausedFork: Bool { self.configuration.fork != nil && !self.options.founding.isForkLive }
+
     // MARK: - Disk
 
     /// Checks that the data directory belongs to this node, and loads the known peers.
@@ -107,11 +110,11 @@ struct NodeStartup: Sendable {
     func makePeerConnections(_ router: PeerRouter) -> PeerConnections {
         let metrics = PeerMetrics(self.registry)
         self.security.known.count(by: metrics.refusedCertificates)
+        var identity = self.configuration.credentials(
+            as: self.configuration.node, self.security.peers)
+        identity.address = self.configuration.address
         let peers = PeerConnections(
-            environment: self.environment, loop: self.loop,
-            identity: PeerCredentials(
-                node: self.configuration.node, cluster: self.configuration.cluster,
-                security: self.security.peers, address: self.configuration.address),
+            environment: self.environment, loop: self.loop, identity: identity,
             responder: router, limits: self.options.peers, metrics: metrics, log: self.logger,
             events: { router.peerChanged($0) }, progress: { router.progress(of: $0) })
         peers.revoke(self.security.known.removed)
@@ -135,10 +138,14 @@ struct NodeStartup: Sendable {
         peers.setAddresses(
             self.security.known.addresses(besides: self.configuration),
             routes: self.configuration.routes)
+        self.loop.spawn { await TwinGuard(startup: self).watch(peers) }
         peers.useBulkFormats { [weak cluster] in
             cluster?.versions?.current ?? .first >= .secondRelease
         }
         let book = self.makeAddressBook(peers: peers)
+        if self.configuration.fork != nil {
+            self.loop.spawn { await book.findCopies(among: self.options.listedPeers) }
+        }
         let zone = self.options.addresses.zone
         cluster.onNodesChange { [weak cluster] records in
             book.update(by: records)
@@ -199,7 +206,9 @@ struct NodeStartup: Sendable {
             environment: self.environment, logger: self.logger)
         let secret = await self.readClusterSecret()
         let issuer = cluster.map {
-            CertificateIssuer(renewal: renewal, cluster: $0, meta: meta, secret: secret)
+            CertificateIssuer(
+                renewal: renewal, cluster: $0, meta: meta, secret: secret,
+                listedPeers: self.options.listedPeers)
         }
         await renewal.renewLocally()
         self.loop.spawn { await renewal.run(issuer: meta == nil ? nil : issuer) }

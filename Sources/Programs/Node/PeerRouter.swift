@@ -21,6 +21,7 @@ final class PeerRouter: PeerResponder {
         var edge: EdgeNode?
         var status: MemberStatus?
         var issuer: CertificateIssuer?
+        var names: (TwinGuard, any Peers)?
     }
 
     /// This code is part of the wire protocol and must not change.
@@ -49,6 +50,10 @@ final class PeerRouter: PeerResponder {
 
     func serve(issuer: CertificateIssuer?) { self.roles.withLock { $0.issuer = issuer } }
 
+    func serve(names: TwinGuard, over peers: any Peers) {
+        self.roles.withLock { $0.names = (names, peers) }
+    }
+
     func respond(to request: PeerRequest, from peer: Caller) async -> PeerReply {
         let reply = await self.route(request, from: self.withRoles(peer))
         if case .refused(MetaCallRefusal.forbidden, _) = reply { self.forbiddenCalls.add() }
@@ -74,6 +79,10 @@ final class PeerRouter: PeerResponder {
         case 2:
             guard let store = self.roles.withLock({ $0.store }) else { break }
             return await store.answer(request, from: caller.node)
+        case NodeCallKind.names >> 8 where request.kind == NodeCallKind.names:
+            guard let (names, peers) = self.roles.withLock({ $0.names }) else { break }
+            let answer = await names.answer(request, from: caller.node, peers)
+            return .response(PeerResponse(head: answer.encoded))
         case NodeCallKind.report >> 8:
             guard let status = self.roles.withLock({ $0.status }) else { break }
             return .response(await status.answer(request, from: caller))

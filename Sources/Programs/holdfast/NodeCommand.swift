@@ -45,10 +45,23 @@ enum NodeCommand {
             }
         },
         Verb(
+            "release", "[--dir DIR]",
+            help: "let the node in DIR run although it may be a copy"
+        ) { call in
+            let directory = try call.options.clusterDirectory()
+            let files = call.environment.files
+            let name = try await call.environment.blocking(.disk) {
+                try NameConflict.release(in: directory, files)
+            }
+            guard let name else {
+                throw CommandError.failed("the node in \(directory) isn't waiting for a release")
+            }
+            OutputLine.write("this node may now run as \(name); never start another copy of it")
+        },
+        Verb(
             "add", "[--dir DIR] [OPTIONS]",
             also: "[--zone ZONE] [--expires TIME] [--roles LIST] [--url URL]",
-            help: "print the command with which one new node can join. It becomes a voter if "
-                + "a group needs one", run: Self.add),
+            help: "print the command with which one new node can join", run: Self.add),
         Verb(
             "set-zone", "ID=ZONE… [--dir DIR]",
             help: "change the zones of nodes; voters and copies follow", run: Self.setZones),

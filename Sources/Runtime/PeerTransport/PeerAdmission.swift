@@ -15,6 +15,8 @@ struct PeerAdmission {
         let host: String
         let process: Hello.Process
         let opened: Instant
+        /// The name that the cluster had recorded for the node at that time.
+        let recorded: SocketAddress?
 
         /// The process's address, and its host if that is another one.
         var origin: String {
@@ -81,7 +83,13 @@ struct PeerAdmission {
                 self.open.append(new)
                 return .admitted(displacing: [])
             }
-            let (ours, theirs) = (new.process.progress, max(rival.process.progress, progress))
+            // The name from before the conflict wins. Progress decides only between equal names,
+            // since a copy gets ahead whenever its original is down.
+            let name = contender.first.recorded
+            let ours = (new.process.address == name ? 1 : 0, new.process.progress)
+            let theirs = (
+                rival.process.address == name ? 1 : 0, max(rival.process.progress, progress)
+            )
             if now - max(contender.first.opened, rival.opened) < idleTimeout * 2 {
                 verdict = .postponed(by: self.open.map(\.link))
             } else if ours > theirs || (ours == theirs && new.isOlder(than: rival)) {

@@ -12,6 +12,8 @@ import Wire
     public var security: any ChannelSecurity
     /// The address that the node announces to the peers that it dials.
     public var address: SocketAddress?
+    /// What both ends must announce in place of `cluster`. It keeps copies of a cluster apart.
+    public var announcedCluster: ClusterID?
 }
 
 /// A node's connections to its peers. It makes calls over `PeerLanes`, serves the peers'
@@ -76,7 +78,9 @@ public final class PeerConnections: Peers {
     ) {
         self.context = PeerContext(
             environment: environment, loop: loop, security: identity.security,
-            node: identity.node, cluster: identity.cluster, address: identity.address,
+            node: identity.node, cluster: identity.cluster,
+            announcedCluster: identity.announcedCluster ?? identity.cluster,
+            address: identity.address,
             limits: limits, metrics: metrics,
             log: log.component("peer"),
             process: environment.randomNumber(),
@@ -366,7 +370,7 @@ public final class PeerConnections: Peers {
         from channel: any SecureChannel, _ decoder: inout FrameDecoder, by deadline: Instant
     ) async throws(PeerLinkError) -> Hello {
         let hello = try await Hello.read(from: channel, &decoder, deadline: deadline)
-        guard hello.cluster == self.context.cluster, hello.addressee == self.context.node,
+        guard hello.cluster == self.context.announcedCluster, hello.addressee == self.context.node,
             channel.peer.isNode(hello.sender, of: self.context.cluster)
         else { throw .wrongPeer(claimed: hello.sender) }
         guard !self.state.withLock({ $0.revoked.contains(hello.sender) }) else {
@@ -388,7 +392,7 @@ public final class PeerConnections: Peers {
                 verdict = state.admissions[hello.sender, default: PeerAdmission()].admit(
                     .init(
                         link: number, lane: hello.lane, index: hello.index, host: host,
-                        process: process, opened: now),
+                        process: process, opened: now, recorded: state.addresses[hello.sender]),
                     progress: progress, idleTimeout: self.context.limits.idleTimeout)
                 state.redirect(hello.sender)
             }

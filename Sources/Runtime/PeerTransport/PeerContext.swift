@@ -10,6 +10,7 @@ struct PeerContext: Sendable {
     let security: any ChannelSecurity
     let node: NodeID
     let cluster: ClusterID
+    let announcedCluster: ClusterID
     let address: SocketAddress?
     let limits: PeerLimits
     let metrics: PeerMetrics
@@ -19,7 +20,8 @@ struct PeerContext: Sendable {
     let progress: @Sendable (NodeID) -> UInt64
 
     func hello(to peer: NodeID, on lane: Lane) -> Hello {
-        var hello = Hello(lane: lane, sender: self.node, addressee: peer, cluster: self.cluster)
+        var hello = Hello(
+            lane: lane, sender: self.node, addressee: peer, cluster: self.announcedCluster)
         hello.process = self.address.map {
             Hello.Process(
                 id: self.process, uptime: self.environment.now - self.started,

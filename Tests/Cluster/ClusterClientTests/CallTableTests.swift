@@ -43,7 +43,7 @@ import Wire
                 MetaCallKind.propose, MetaCallKind.query, MetaCallKind.clock, MetaCallKind.probe,
                 MetaCallKind.forward, StoreCallKind.status, StoreCallKind.copyChunk,
                 StoreCallKind.copyChunks, StoreCallKind.hasRecords, NodeCallKind.report,
-                MetaCallKind.storeWork,
+                NodeCallKind.names, MetaCallKind.storeWork,
             ])
         #expect(
             Self.commands(of: Self.store) == [

@@ -9,6 +9,7 @@ import re
 import ssl
 import subprocess
 import sys
+import threading
 
 import pytest
 
@@ -196,7 +197,7 @@ def on_five_machines(stack, directory):
     for server in servers:
         server.send("PUT", f"content/admin/{server.host}", CONTENT, token)
 
-    # The last machine gets another name and port 443, and is needed for a quorum.
+    # The last machine gets another name and port 443. It is needed for a quorum, so it must be released.
     last = servers[-1]
     for server in first, others[0], last:
         server.kill()
@@ -206,6 +207,11 @@ def on_five_machines(stack, directory):
     assert refused.returncode == 1 and "CAP_NET_BIND_SERVICE" in refused.stderr, refused
     last.host, last.port = "renamed", 443
     assign_addresses(servers, hosts, 101)
+    def release():
+        wait_for("the node waits", (last.data / "identity/name-conflict").exists)
+        run(PROGRAM, "node", "release", "--dir", last.data)
+
+    threading.Thread(target=release).start()
     assert "https://renamed," in last.start("--host", "renamed", "--https-listen", "443")
     assert last.send("GET", "content/admin/old", token=token) == CONTENT
 

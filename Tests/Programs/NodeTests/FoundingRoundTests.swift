@@ -92,6 +92,14 @@ import Testing
         }
     }
 
+    @Test func `members that don't confirm their names count only if they are most of the list`() {
+        let (volumes, old) = (Volumes(3), FoundingAnswer.unconfirmedMember(Self.cluster(1)))
+        expectTrue("\(volumes.step(0, [2: old]))".contains("doesn't confirm its name"))
+        expectEqual(
+            volumes.step(0, [1: old, 2: old]),
+            .join(Self.cluster(1), members: Array(volumes.peers[1...]), name: volumes.peers[0]))
+    }
+
     @Test func `one member is enough to join, unless another is of a different cluster`() {
         let (volumes, cluster) = (Volumes(3), Self.cluster(1))
         expectEqual(

@@ -26,12 +26,17 @@ struct CloneTests {
         }
     }
 
-    @Test(arguments: [(UInt64(6), "10.0.0.2"), (7, "10.0.0.2"), (8, "10.0.0.3")])
-    func `of two processes, the one that is behind is refused, or else the newer`(
-        progress: UInt64, winner: String
+    @Test(arguments: [
+        ("10.0.0.9", UInt64(6), "10.0.0.2"), ("10.0.0.9", 7, "10.0.0.2"),
+        ("10.0.0.9", 8, "10.0.0.3"),
+        ("10.0.0.2", 8, "10.0.0.2"), ("10.0.0.3", 6, "10.0.0.3"),
+    ])
+    func `of two processes, the recorded name wins, or else the one that is ahead or older`(
+        recorded: String, progress: UInt64, winner: String
     ) throws {
         let world = try PeerWorld(nodes: 3)
         let (peer, machines, cluster) = (world.start(1), world.machines, world.cluster)
+        peer.setAddresses([NodeID(2): SocketAddress(host: recorded, port: PeerWorld.port)])
         Self.start(on: machines[1], cluster, progress: 7)
         world.run { loop in
             let request = PeerRequest(kind: 1, head: [])

@@ -24,13 +24,13 @@ struct CloneScenarioTests {
     }
 
     private static func warning(_ clone: SimulatedNode) -> String {
-        "node 3 runs at 10.0.0.3:9200, and is refused at \(clone.host):9200"
+        "node 3 runs at 10.0.0.3:9200, and is refused at \(clone.host) as 10.0.0.3:9200"
     }
 
     @Test(.full) func `a clone is named, and stays refused while its original restarts`() throws {
         try Self.testbed().run { testbed throws in
             try await expectEqual(Self.problems(testbed, after: 8), [])
-            let clone = testbed.cluster.startClone(of: testbed[2])
+            let clone = testbed.cluster.startClone(of: testbed[2], advertises: false)
             try await expectEqual(Self.problems(testbed, after: 12), [Self.warning(clone)])
 
             testbed[2].crash()
@@ -43,13 +43,17 @@ struct CloneScenarioTests {
         }
     }
 
-    @Test(.ci) func `a clone takes over once its original has been gone for a while`() throws {
+    @Test(.ci) func `a clone under another name ends, and stays out while its original is down`()
+        throws
+    {
         try Self.testbed().run { testbed throws in
+            testbed.simulator.allowsTermination = true
             try await expectEqual(Self.problems(testbed, after: 8), [])
             let clone = testbed.cluster.startClone(of: testbed[2])
-            try await expectEqual(Self.problems(testbed, after: 12), [Self.warning(clone)])
+            try await testbed.wait("the clone has ended") { _ in !clone.isRunning }
             testbed[2].crash()
-            try await expectEqual(Self.problems(testbed, after: 45), [])
+            testbed.cluster.restart(clone)
+            #expect(try await Self.problems(testbed, after: 45).contains("node 3 is down"))
         }
     }
 

@@ -106,7 +106,9 @@ import Wire
             let served = await testbed.cluster.run(on: testbed[0]) {
                 var served = (0...UInt16.max).filter { EdgeMessageKind(rawValue: $0) != nil }
                 served += [MetaCallKind.raftMessages, MetaCallKind.raftHeartbeats]
-                served += [NodeCallKind.report, MetaCallKind.forwardedApplication]
+                served += [
+                    NodeCallKind.report, NodeCallKind.names, MetaCallKind.forwardedApplication,
+                ]
                 for kind in UInt16(0x0100)...0x02ff {
                     let request = PeerRequest(kind: kind, head: [])
                     let reply =

@@ -45,6 +45,54 @@ import Testing
         }
     }
 
+    @Test(.ci) func `a fork serves the files beside the original, and neither sees the other`()
+        throws
+    {
+        try Self.withCluster { nodes in
+            // The copies' names sort in another order than their node IDs.
+            let copies = zip(["t2", "t1", "t3"], nodes.machines).map {
+                nodes.addMachine($0, copying: $1)
+            }
+            try nodes.start(
+                apart: copies, with: ["HOLDFAST_PEERS": Self.trial, "HOLDFAST_FORK": "trial"])
+            try nodes.pass(.seconds(20))
+            #expect(try nodes.attempt("GET", "0", at: copies[2]) != nil)
+            #expect(try nodes.attempt("PUT", "fork", [1], at: copies[0]) != nil)
+            #expect(try nodes.attempt("GET", "fork", at: nodes.machines[0]) == nil)
+
+            // With the settings of an original, and while that is down, a copy still isn't one.
+            for machine in copies + [nodes.machines[0]] { machine.crash() }
+            try nodes.start([copies[0]])
+            try nodes.pass(.seconds(15))
+            #expect(try nodes.attempt("GET", "0", at: copies[0]) == nil)
+        }
+    }
+
+    @Test func `a node moves to a new name, and its old machine stays out until it is released`()
+        throws
+    {
+        try Self.withCluster { nodes in
+            let old = nodes.machines[2]
+            old.crash()
+            let new = nodes.addMachine("t3", copying: old)
+            try nodes.start(apart: [new], with: [:])
+            try nodes.pass(.seconds(20))
+            #expect(try nodes.attempt("GET", "0", at: new) != nil)
+
+            try nodes.start([old])
+            try nodes.pass(.seconds(30))
+            #expect(!old.isRunning && new.isRunning)
+            new.crash()
+            try nodes.start([old])
+            try nodes.pass(.seconds(45))
+            #expect(try nodes.probe("/readyz", of: old)?.contains("holdfast node release") == true)
+            #expect(try nodes.probe("/healthz", of: old) == nil)
+
+            #expect(try NameConflict.release(in: "/identity", old.externalFiles) != nil)
+            try nodes.settle()
+        }
+    }
+
     @Test(.ci) func `a second cluster doesn't join the first through a stale name`() throws {
         try Self.withCluster { nodes in
             let others = ["t1", "t2"].map { nodes.addMachine($0) }

@@ -25,13 +25,16 @@ package final class MetaConfig: Sendable {
     /// this, because whoever sends a request chooses its `Host`.
     let publicURL: String?
     let mail: (any MailTransport)?
+    /// Whether the duties that call other servers stay off, as in a copy of the cluster.
+    let isPaused: Bool
     private let network: OutboundNetwork
     private let runningTests = Atomic(0)
 
     package init(
         publicURL: String? = nil, network: OutboundNetwork = OutboundNetwork(),
-        mail: (any MailTransport)? = nil
+        mail: (any MailTransport)? = nil, isPaused: Bool = false
     ) {
+        self.isPaused = isPaused
         self.mail = mail
         self.publicURL = publicURL
         self.network = network

@@ -72,6 +72,12 @@ struct LeaderContext: Sendable {
         EventQuota.self, ClaimReview.self, PackageProbe.self,
     ]
 
+    /// The duties that the world outside the cluster would notice.
+    private static let outboundDuties: [any LeaderDuty.Type] = [
+        DeliveryLoop<WebhookDispatch>.self, DeliveryLoop<MailDelivery>.self,
+        DeliveryLoop<EventDelivery>.self, HealthMail.self, CertificateOrders.self,
+    ]
+
     init(_ meta: MetaNode, _ group: GroupID, _ term: Term) {
         self.meta = meta
         self.group = group
@@ -84,7 +90,10 @@ struct LeaderContext: Sendable {
             self.group == .system
             ? [RowExpiry.self, CertificateOrders.self, GroupGrowth.self, BackupWatch.self]
             : Self.duties
-        for duty in duties { self.meta.loop.spawn { await duty.perform(self) } }
+        let paused = self.config.isPaused ? Self.outboundDuties : []
+        for duty in duties where !paused.contains(where: { $0 == duty }) {
+            self.meta.loop.spawn { await duty.perform(self) }
+        }
     }
 
     var environment: any Environment { self.meta.environment }

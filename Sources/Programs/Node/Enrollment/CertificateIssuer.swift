@@ -21,6 +21,7 @@ struct CertificateIssuer: Sendable {
     let cluster: ClusterClient
     let meta: MetaNode?
     let secret: ClusterSecret?
+    let listedPeers: [SocketAddress]
 
     var sponsor: Sponsor? { self.secret.map { Sponsor(issuer: self, secret: $0) } }
     var masterKeys: MasterKeyRing? { self.meta?.masterKeys.ring }
@@ -200,7 +201,8 @@ struct CertificateIssuer: Sendable {
         return NodeConfiguration(
             cluster: self.renewal.configuration.cluster, node: record.id,
             zone: record.descriptor.zone, roles: record.roles, peers: peers,
-            voters: voters.sorted(), groups: groups.map(\.id))
+            voters: voters.sorted(), groups: groups.map(\.id),
+            fork: self.renewal.configuration.fork)
     }
 
     private func read(

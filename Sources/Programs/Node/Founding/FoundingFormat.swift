@@ -15,6 +15,8 @@ private let maxFieldBytes: Int = EnrollmentExchange.responseLimitBytes
     @Tag(2) case identity(IdentityRequest)
     /// Asks a member for `authority/`.
     @Tag(3) case authority
+    /// Asks a member whether this listed name is its own. Release 0.2.0 doesn't answer.
+    @Tag(4) @Limit(CatalogLimits.addressBytes) case confirm(name: String)
 }
 
 @Wire struct IdentityRequest: WireMessage {
@@ -27,10 +29,13 @@ private let maxFieldBytes: Int = EnrollmentExchange.responseLimitBytes
 
 @Wire package enum FoundingAnswer: WireMessage, Equatable {
     @Tag(1) case empty(EmptyPeer)
-    @Tag(2) case member(ClusterID)
+    /// The answer of a member that may not be the node that was dialed.
+    @Tag(2) case unconfirmedMember(ClusterID)
     @Tag(3) case files(IdentityFiles)
     /// Why there is no other answer.
     @Tag(4) @Limit(maxFieldBytes) case unavailable(String)
+    /// The answer of a member that has the dialed name.
+    @Tag(5) case member(ClusterID)
 }
 
 /// What a node without data says about itself.

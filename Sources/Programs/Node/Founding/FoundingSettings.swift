@@ -8,6 +8,10 @@ package struct FoundingSettings: Sendable {
     /// All nodes that have the secret, including this one. Port 0 stands for its own peer port.
     package var peers: [SocketAddress] = []
     package var secret: SecretSetting?
+    /// The name of the `Fork` that this copy of a node belongs to, or is to join.
+    var fork: String?
+    /// Whether a fork makes backups and calls other servers.
+    var isForkLive = false
     /// The size of a new cluster. Only simulations change it.
     package var dataGroups = NewCluster.defaultDataGroups
     package var partitionBits = NewCluster.defaultPartitionBits

@@ -70,7 +70,7 @@ extension IdentityFiles {
         // `node.conf` goes first: with it but without `begun`, the former node would vote again.
         let names: [String] = [
             Name.configuration, Name.begun, Name.damaged, Name.nodes, Name.addresses, Name.running,
-            NewCluster.passwordFile,
+            Name.nameConflict, NewCluster.passwordFile,
         ]
         try Self.remove(names + Self.founding, from: directory, files)
     }

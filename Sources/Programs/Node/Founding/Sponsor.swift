@@ -29,7 +29,9 @@ struct Sponsor: Sendable {
         await self.secret.respond(to: proven, binding: binding) { request in
             do {
                 switch request {
-                case .state: return .member(self.renewal.configuration.cluster)
+                case .state(let name):
+                    return self.answer(to: name, as: FoundingAnswer.unconfirmedMember)
+                case .confirm(let name): return self.answer(to: name, as: FoundingAnswer.member)
                 case .authority:
                     // A removed node that still runs would go on asking for the root key.
                     guard let node = applicant.certifiedNode,
@@ -41,6 +43,18 @@ struct Sponsor: Sendable {
                 }
             } catch { return .unavailable("\(error)") }
         }
+    }
+
+    /// Answers as a member only under a name of this node. A name server may still lead the name of
+    /// another cluster's node to this address, and that cluster may have the same secret.
+    private func answer(to name: String, as member: (ClusterID) -> FoundingAnswer) -> FoundingAnswer
+    {
+        let own = self.renewal.configuration
+        // The list may have an alias of this node, such as its IP address.
+        let recorded = self.renewal.known.names(besides: own).values
+        let names = self.issuer.listedPeers.filter { !recorded.contains($0) } + [own.address]
+        return names.contains { $0.description == name }
+            ? member(own.cluster) : .unavailable("the name leads to \(own.address)")
     }
 
     private func identity(_ request: IdentityRequest, for publicKey: [UInt8]) async throws

@@ -92,9 +92,7 @@ final class WaitingNode: Sendable {
     private func runRounds() async throws {
         var pause = Self.minPause
         while true {
-            let answers = await self.peers.concurrentMap {
-                await self.send(.state(name: $0.description), to: $0)
-            }
+            let answers = await self.peers.concurrentMap { await self.state(of: $0) }
             let round = FoundingRound(
                 key: self.key, promise: self.promise.withLock { $0 }, peers: self.peers,
                 answers: answers)
@@ -117,6 +115,14 @@ final class WaitingNode: Sendable {
             try await self.environment.loops[0].sleep(for: pause)
             pause = min(pause * 2, Self.maxPause)
         }
+    }
+
+    private func state(of peer: SocketAddress) async -> FoundingAnswer {
+        let answer = await self.send(.state(name: peer.description), to: peer)
+        guard case .unconfirmedMember = answer,
+            case .member(let cluster) = await self.send(.confirm(name: peer.description), to: peer)
+        else { return answer }
+        return .member(cluster)
     }
 
     /// Stops a founder whose initial values are invalid. A node that joins never reads them.
