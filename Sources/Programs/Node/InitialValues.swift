@@ -13,10 +13,9 @@ package struct InitialSettings: Sendable {
     /// Whether the values are ignored, so that the cluster is empty enough for a restore.
     package var isForRestore = false
 
-    /// Whether a new cluster would get any of the values.
+    /// Whether any of the values is set.
     var isGiven: Bool {
-        !self.isForRestore
-            && [self.accessKey, self.secretKey, self.buckets, self.password].contains { $0 != nil }
+        [self.accessKey, self.secretKey, self.buckets, self.password].contains { $0 != nil }
     }
 }
 

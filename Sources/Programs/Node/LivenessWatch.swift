@@ -25,11 +25,13 @@ package final class LivenessWatch: Sendable {
     private static let exitRounds = 90
 
     private let raft: any EventLoop
+    private let environment: any Environment
     private let logger: Logger
     /// The rounds that have begun since the loop last ran a task of this watch.
     private let rounds = Atomic(0)
 
-    package init(of raft: any EventLoop, logger: Logger) {
+    package init(of raft: any EventLoop, in environment: any Environment, logger: Logger) {
+        self.environment = environment
         self.raft = raft
         self.logger = logger
     }
@@ -50,15 +52,18 @@ package final class LivenessWatch: Sendable {
                 self.raft.spawn { self.rounds.store(0, ordering: .relaxed) }
                 guard before >= Self.warningRounds else { continue }
                 report(nil)
-                self.logger.info("Raft's loop runs again", ["seconds": before])
+                self.log(from: own) { [before] in
+                    $0.info("Raft's loop runs again", ["seconds": before])
+                }
             } else if waited == Self.warningRounds {
-                self.logger.warning("Raft's loop is blocked", ["seconds": waited])
+                self.log(from: own) { $0.warning("Raft's loop is blocked", ["seconds": waited]) }
             } else if waited == Self.failureRounds {
-                // Before the log line, since a write to the log may be what blocks.
                 report("stuck: Raft's loop hasn't run for a minute; restart this node")
-                self.logger.error(
-                    "Raft's loop is blocked; failing /healthz, and exiting soon",
-                    ["seconds": waited])
+                self.log(from: own) {
+                    $0.error(
+                        "Raft's loop is blocked; failing /healthz, and exiting soon",
+                        ["seconds": waited])
+                }
             } else if waited == Self.exitRounds {
                 await end(
                     Self.exitStatus,
@@ -66,5 +71,11 @@ package final class LivenessWatch: Sendable {
                         + "restart the node. Unless a disk hung, report this as a bug")
             }
         }
+    }
+
+    /// Logs on another thread. A log on a hung disk may be what blocks Raft, and would block this
+    /// too.
+    private func log(from own: any EventLoop, _ write: @escaping @Sendable (Logger) -> Void) {
+        own.spawn { await self.environment.blocking(.compute) { write(self.logger) } }
     }
 }

@@ -112,7 +112,7 @@ final class MemberStatus: AdminSource {
         // In the simulator, one loop has both roles.
         guard own !== raft else { return }
         own.spawn {
-            await LivenessWatch(of: raft, logger: self.startup.logger).run(
+            await LivenessWatch(of: raft, in: environment, logger: self.startup.logger).run(
                 on: own,
                 report: { reason in self.readiness.notAliveReason.withLock { $0 = reason } },
                 end: { await environment.terminate(status: $0, reason: $1) })

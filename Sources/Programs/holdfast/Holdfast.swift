@@ -20,6 +20,9 @@ enum Holdfast {
         if words.count == 3, words[0] == "thumbnail", let size = Int64(words[2]) {
             holdfast_thumbnail_process(words[1], size)
         }
+        if CommandLine.arguments.isEmpty {
+            Self.exit(usage: "cannot read the arguments; mount /proc")
+        }
         guard let name = words.popFirst() else { Self.exit(usage: "missing command") }
         if ["version", "--version"].contains(name) {
             Self.exit(help: "holdfast \(NodeOptions.version) (\(Build.description))\n")

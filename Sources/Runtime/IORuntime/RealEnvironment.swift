@@ -206,6 +206,11 @@ extension RealEnvironment {
     }
 
     public func terminate(status: Int32, reason: String) -> Never {
+        // The write blocks if nobody reads the pipe, or the log is on a disk that hangs.
+        PosixThread.start(name: "exit-timer") {
+            Glibc.sleep(2)
+            _exit(status)
+        }
         Terminal.write("error: \(reason)\n", to: .errors)
         // exit(3) would run its handlers while other threads are still working.
         _exit(status)

@@ -2,6 +2,7 @@
 
 import contextlib
 import ctypes
+import fcntl
 import http.client
 import os
 import pathlib
@@ -11,7 +12,7 @@ import time
 
 import pytest
 
-from support.cluster import Cluster, wait_for
+from support.cluster import PROGRAM, Cluster, wait_for
 
 pytestmark = pytest.mark.long
 
@@ -58,6 +59,20 @@ def test_a_blocked_node_says_so_and_exits_but_one_without_the_meta_role_does_not
         assert "Raft's loop is blocked" in (cluster.directory / "node-1/log").read_text()
         assert not (cluster.directory / "node-1/identity/damaged").exists()
         cluster.start(1)
+
+
+def test_a_blocked_node_exits_although_nobody_reads_its_log(tmp_path):
+    with Cluster(tmp_path / "cluster", nodes=1) as cluster:
+        cluster.kill(1)
+        reader, writer = os.pipe()
+        os.write(writer, bytes(fcntl.fcntl(writer, fcntl.F_GETPIPE_SZ)))
+        node = cluster.directory / "node-1"
+        process = subprocess.Popen([PROGRAM, "server", "--identity", node / "identity", "--data", node / "data"],
+                                   stderr=writer)
+        wait_for("the node is ready", lambda: cluster.is_ready(1))
+        with open(reader), open(writer, "w"), blocked_raft(process) as has_exited:
+            wait_for("the exit", has_exited, seconds=OBSERVATION_SECONDS + 20)
+        assert process.wait(10) == 74
 
 
 def test_a_pause_a_frozen_metadata_disk_and_a_lost_quorum_restart_nothing(tmp_path):

@@ -26,7 +26,8 @@ import Testing
             let other = self.simulator.makeNode("other", host: "10.0.0.3").environment.loops[0]
             other.spawn { do { try await other.sleep(for: .seconds(86_400)) } catch {} }
             self.simulator.allowsTermination = true
-            let watch = LivenessWatch(of: self.raft.environment.loops[0], logger: .silent)
+            let watch = LivenessWatch(
+                of: self.raft.environment.loops[0], in: self.watchdog.environment, logger: .silent)
             let (environment, reason) = (self.watchdog.environment, self.reason)
             environment.loops[0].spawn {
                 await watch.run(
