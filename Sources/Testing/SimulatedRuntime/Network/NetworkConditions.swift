@@ -23,4 +23,10 @@ struct NetworkPath: Hashable {
     let from: Int
     let to: Int
     var reversed: NetworkPath { NetworkPath(from: self.to, to: self.from) }
+
+    /// Stands for all paths from a machine.
+    static func uplink(of machine: Int) -> NetworkPath { NetworkPath(from: machine, to: -1) }
+
+    /// Stands for all paths to a machine.
+    static func downlink(of machine: Int) -> NetworkPath { self.uplink(of: machine).reversed }
 }

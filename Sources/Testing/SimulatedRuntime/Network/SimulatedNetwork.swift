@@ -44,6 +44,8 @@ package final class SimulatedNetwork: @unchecked Sendable {
     private var received: [Int: Int] = [:]
     /// How many bytes the connections that each machine opens carry before they are reset.
     private var cuts: [Int: Range<Int>] = [:]
+    /// The bytes per second of the lines that all paths from or to one machine share.
+    private var lineRates: [NetworkPath: Int] = [:]
     private var busyUntil: [NetworkPath: Instant] = [:]
     private var machines: [String: SimulatedNode] = [:]
     private var listeners: [ListeningPoint: [ListeningSocket]] = [:]
@@ -186,6 +188,13 @@ extension SimulatedNetwork {
         self.delays[node.index] = delay
     }
 
+    /// Limits what a machine sends to all others together, or what it receives from them. The line
+    /// has one queue without a limit, like the worst of home routers. `nil` removes the limit.
+    package func setLine(of node: SimulatedNode, up: Int? = nil, down: Int? = nil) {
+        self.lineRates[.uplink(of: node.index)] = up
+        self.lineRates[.downlink(of: node.index)] = down
+    }
+
     /// Returns the total size of the packets that were sent to a machine.
     package func receivedBytes(of node: SimulatedNode) -> Int { self.received[node.index] ?? 0 }
 
@@ -217,10 +226,17 @@ extension SimulatedNetwork {
     func arrival(on path: NetworkPath, sizeBytes: Int) -> Instant {
         let conditions = self.conditions(of: path)
         var time = self.simulator.now
-        if let rate = conditions.bytesPerSecond {
-            let start = max(time, self.busyUntil[path] ?? time)
+        func pass(_ line: NetworkPath, at rate: Int?) {
+            guard let rate else { return }
+            let start = max(time, self.busyUntil[line] ?? time)
             time = start + .nanoseconds(Int64(sizeBytes) * 1_000_000_000 / Int64(max(rate, 1)))
-            self.busyUntil[path] = time
+            self.busyUntil[line] = time
+        }
+        pass(path, at: conditions.bytesPerSecond)
+        if !self.lineRates.isEmpty, path.from != path.to {
+            for line in [NetworkPath.uplink(of: path.from), .downlink(of: path.to)] {
+                pass(line, at: self.lineRates[line])
+            }
         }
         time = time + self.generator.duration(in: conditions.delay)
         if let delay = self.delays[path.from] ?? self.delays[path.to] { time = time + delay }
