@@ -23,7 +23,7 @@ package struct ChunkFetch: Sendable {
     /// The bytes received, even in vain, and the cost of searches.
     package private(set) var sizeBytes = 0
 
-    /// - Parameter timeout: The time for each call.
+    /// - Parameter timeout: How long each call may go without progress.
     package init(_ cluster: ClusterClient, timeout: Duration, avoiding silent: Set<NodeID> = []) {
         (self.cluster, self.timeout, self.silent) = (cluster, timeout, silent)
     }

@@ -20,10 +20,14 @@ extension CallClient {
             guard case .parked(let stream)? = self.calls[frame.call]?.stage else { return }
             self.calls[frame.call]?.stage = .sending
             self.sendQueue.append(body: stream)
-        case .ping: break
+        case .ping:
+            let count = self.sendQueue.receive(ping: frame, now: now)
+            // With nothing left to send, it isn't the line that keeps a call waiting.
+            if self.sendQueue.hasBodies { self.unreported.sent += count }
         case .hello, .requestHead, .requestPart, .message, .cancel:
             throw .unexpected(frame.kind)
         }
+        self.reportProgress(now: now, into: &effects)
         if !self.waiting.isEmpty { self.admit(now: now, into: &effects) }
         self.wakeWriterIfNeeded(into: &effects)
     }
@@ -72,6 +76,7 @@ extension CallClient {
             frame.payload.count <= missing, frame.isLast == (frame.payload.count == missing)
         else { throw .unexpected(frame.kind) }
         let part = exchange(&frame.payload, with: [])
+        self.unreported.received += part.count
         self.calls[frame.call]?.response?.append(part)
         guard frame.isLast, let whole = self.calls[frame.call]?.response else { return }
         let result = PeerResponse(head: whole.head, body: whole.body)

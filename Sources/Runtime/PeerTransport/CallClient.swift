@@ -13,6 +13,10 @@ struct ClientEffects {
     var armDeadline: Instant?
     var claims: [(ticket: FairBudget.Ticket, sizeBytes: Int, call: UInt64)] = []
     var releases: [FairBudget.Ticket] = []
+    /// The calls for which bytes have moved.
+    var moving: [TransferProgress] = []
+    /// What to pass to `moved` of every lane to the peer.
+    var report: MovedBytes?
     /// The callers whose results are ready for `takeResult`.
     var finished: [UnsafeContinuation<Void, Never>] = []
 }
@@ -36,7 +40,11 @@ struct CallClient: Sendable {
 
     struct Call {
         let caller: UnsafeContinuation<Void, Never>
-        let deadline: Instant
+        let began: Instant
+        /// How long the call may go without progress.
+        let timeout: Duration
+        var deadline: Instant
+        let progress: TransferProgress?
         let responseFormat: PartFormat
         let verifiesResponse: Bool
         var stage: Stage
@@ -94,6 +102,9 @@ struct CallClient: Sendable {
     private var unusedPings = 0
     /// Whether the last connection was closed because it was unused.
     private(set) var wasUnused = false
+    /// The progress since `lastReport`.
+    var unreported = MovedBytes()
+    var lastReport = Instant(nanoseconds: 0)
 
     init(node: NodeID, limits: PeerLimits) {
         self.node = node
@@ -114,9 +125,18 @@ struct CallClient: Sendable {
             return
         }
         self.calls[id] = Call(
-            caller: caller, deadline: deadline, responseFormat: format,
+            caller: caller, began: now, timeout: min(deadline - now, PeerLimits.maxTransferTime),
+            deadline: deadline, progress: request.progress, responseFormat: format,
             verifiesResponse: request.verifiesResponse, stage: .waiting(request))
-        self.waiting.append(id)
+        // On a slow network, a read would otherwise wait a minute for the chunks that are being
+        // sent.
+        if request.bodyBytes == 0, self.sendQueue.stagedCallBytes < self.limits.writeQueueBytes,
+            self.phase == .up
+        {
+            self.stage(id, request, now: now)
+        } else {
+            self.waiting.append(id)
+        }
         self.arm(deadline, into: &effects)
         self.open(into: &effects)
         self.admit(now: now, into: &effects)
@@ -272,9 +292,10 @@ struct CallClient: Sendable {
     }
 
     /// Handles an established connection by admitting the waiting calls.
-    mutating func connected(now: Instant, into effects: inout ClientEffects) {
+    mutating func connected(roundTrip: Duration?, now: Instant, into effects: inout ClientEffects) {
         guard self.phase != .closed else { return }
         (self.phase, self.wasUnused) = (.up, false)
+        self.sendQueue.window.begin(roundTrip: roundTrip, isClient: true)
         self.admit(now: now, into: &effects)
     }
 
@@ -339,10 +360,9 @@ struct CallClient: Sendable {
         spare: inout [UInt8], needsChecksums: Bool, now: Instant, into effects: inout ClientEffects
     ) -> WriterStep {
         guard self.phase == .up else { return .stop }
-        guard let batch = self.sendQueue.takeBatch(spare: &spare, needsChecksums: needsChecksums)
-        else {
-            return .wait
-        }
+        let batch = self.sendQueue.takeBatch(
+            spare: &spare, needsChecksums: needsChecksums, now: now)
+        guard let batch else { return .wait }
         if let id = batch.finishedBody, self.calls[id] != nil {
             self.calls[id]?.stage = .sent(batchesBefore: 0)
         }
@@ -352,7 +372,7 @@ struct CallClient: Sendable {
 
     /// Suspends the writer until there is output, or resumes it immediately.
     mutating func park(writer: UnsafeContinuation<Void, Never>, into effects: inout ClientEffects) {
-        if self.sendQueue.isEmpty, self.phase == .up {
+        if !self.sendQueue.hasOutput, self.phase == .up {
             self.writer = writer
         } else {
             effects.wakeWriter = writer
@@ -372,6 +392,6 @@ struct CallClient: Sendable {
     }
 
     mutating func wakeWriterIfNeeded(into effects: inout ClientEffects) {
-        if !self.sendQueue.isEmpty, let writer = self.writer.take() { effects.wakeWriter = writer }
+        if self.sendQueue.hasOutput, let writer = self.writer.take() { effects.wakeWriter = writer }
     }
 }

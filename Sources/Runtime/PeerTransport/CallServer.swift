@@ -18,7 +18,8 @@ struct CallServer: Sendable {
     private struct Incoming {
         let kind: UInt16
         let head: [UInt8]
-        let deadline: Instant
+        let began: Instant
+        let timeout: Duration
         let responseFormat: PartFormat
         var body: [[UInt8]] = []
         /// Takes the place of `body`, if the responder asks for that.
@@ -51,8 +52,15 @@ struct CallServer: Sendable {
     private var eagerBytes = 0
     private var message: (kind: UInt16, bytes: [UInt8])?
     private var writer: UnsafeContinuation<Void, Never>?
+    /// When the latest part of any request body arrived.
+    private var lastPart = Instant(nanoseconds: 0)
 
-    init(limits: PeerLimits) { self.limits = limits }
+    init(limits: PeerLimits, roundTrip: Duration?) {
+        self.limits = limits
+        self.sendQueue.window.begin(roundTrip: roundTrip, isClient: false)
+    }
+
+    var roundTrip: Duration? { self.sendQueue.window.roundTrip }
 
     /// The number of calls that are being received or are running.
     var callsInFlight: Int { self.incoming.count + self.running.count }
@@ -76,7 +84,7 @@ struct CallServer: Sendable {
             if let stream = self.parked.removeValue(forKey: frame.call) {
                 self.sendQueue.append(body: stream)
             }
-        case .ping: break
+        case .ping: _ = self.sendQueue.receive(ping: frame, now: now)
         case .hello, .responseHead, .responsePart, .refusal: throw .unexpected(frame.kind)
         }
         self.wakeWriterIfNeeded(into: &effects)
@@ -105,7 +113,7 @@ struct CallServer: Sendable {
             throw .unexpected(frame.kind)
         }
         let incoming = Incoming(
-            kind: frame.tag, head: Array(head.head), deadline: now + head.timeLeft,
+            kind: frame.tag, head: Array(head.head), began: now, timeout: head.timeLeft,
             responseFormat: head.body.responseFormat, missingBytes: head.body.sizeBytes,
             eagerBytes: eager, ticket: isEager ? nil : budget.newTicket(), hasCredit: isEager)
         self.eagerBytes += eager
@@ -141,11 +149,13 @@ struct CallServer: Sendable {
         }
         self.incoming[frame.call]?.missingBytes -= count
         if frame.isLast { self.start(frame.call, now: now, into: &effects) }
+        self.lastPart = now
     }
 
     private mutating func start(_ id: UInt64, now: Instant, into effects: inout ServerEffects) {
         guard let whole = self.incoming.removeValue(forKey: id) else { return }
-        guard now < whole.deadline else {
+        // The caller postpones its deadline while parts arrive.
+        guard now < max(whole.began, self.lastPart) + whole.timeout else {
             // The caller has already timed out, so don't run the call.
             self.eagerBytes -= whole.eagerBytes
             if let ticket = whole.ticket { effects.releases.append(ticket) }
@@ -280,12 +290,12 @@ struct CallServer: Sendable {
         effects.wakeWriter = self.writer.take()
     }
 
-    mutating func writerStep(spare: inout [UInt8], needsChecksums: Bool) -> WriterStep {
+    mutating func writerStep(spare: inout [UInt8], needsChecksums: Bool, now: Instant) -> WriterStep
+    {
         guard self.isOpen else { return .stop }
-        guard let batch = self.sendQueue.takeBatch(spare: &spare, needsChecksums: needsChecksums)
-        else {
-            return .wait
-        }
+        let batch = self.sendQueue.takeBatch(
+            spare: &spare, needsChecksums: needsChecksums, now: now)
+        guard let batch else { return .wait }
         return .write(batch)
     }
 
@@ -293,7 +303,7 @@ struct CallServer: Sendable {
     mutating func park(
         writer: UnsafeContinuation<Void, Never>, into effects: inout ServerEffects
     ) {
-        if self.sendQueue.isEmpty, self.isOpen {
+        if !self.sendQueue.hasOutput, self.isOpen {
             self.writer = writer
         } else {
             effects.wakeWriter = writer
@@ -308,6 +318,6 @@ struct CallServer: Sendable {
     var batchesTaken: UInt64 { self.sendQueue.batchesTaken }
 
     private mutating func wakeWriterIfNeeded(into effects: inout ServerEffects) {
-        if !self.sendQueue.isEmpty, let writer = self.writer.take() { effects.wakeWriter = writer }
+        if self.sendQueue.hasOutput, let writer = self.writer.take() { effects.wakeWriter = writer }
     }
 }

@@ -13,23 +13,28 @@ final class IncomingPeerLink: Sendable {
     private let budget: FairBudget
     private let responder: any PeerResponder
     private let channel: any SecureChannel
+    private let line: PeerLine
     private let end: Mutex<CallServer>
 
     init(
         peer: NodeID, channel: any SecureChannel, context: PeerContext, budget: FairBudget,
-        responder: any PeerResponder
+        responder: any PeerResponder, line: PeerLine
     ) {
         self.caller = Caller(peer, roles: channel.peer.roles)
         self.channel = channel
         self.context = context
         self.budget = budget
         self.responder = responder
-        self.end = Mutex(CallServer(limits: context.limits))
+        self.line = line
+        self.end = Mutex(CallServer(limits: context.limits, roundTrip: line.roundTrip))
     }
 
     /// Serves the connection and returns the error that ended it.
-    func run(_ decoder: FrameDecoder) async -> PeerLinkError {
-        await PeerLink(channel: self.channel, end: self, limits: self.context.limits).run(decoder)
+    func run(_ decoder: FrameDecoder, on lane: Lane) async -> PeerLinkError {
+        await PeerLink(
+            channel: self.channel, end: self, limits: self.context.limits, lane: lane,
+            line: self.line
+        ).run(decoder)
     }
 
     /// Starts refusing new calls.
@@ -56,7 +61,8 @@ final class IncomingPeerLink: Sendable {
     private func perform(_ effects: ServerEffects) {
         effects.wakeWriter?.resume()
         for claim in effects.claims {
-            self.budget.claim(claim.sizeBytes, as: claim.ticket) { [weak self] in
+            self.budget.claim(claim.sizeBytes, as: claim.ticket, for: .peer(self.caller.node)) {
+                [weak self] in
                 self?.granted(claim.ticket, to: claim.call)
             }
         }
@@ -86,7 +92,10 @@ final class IncomingPeerLink: Sendable {
 
 extension IncomingPeerLink: PeerLinkEndpoint {
     func writerStep(spare: inout [UInt8], needsChecksums: Bool) -> WriterStep {
-        self.end.withLock { $0.writerStep(spare: &spare, needsChecksums: needsChecksums) }
+        let now = self.channel.loop.now
+        return self.end.withLock {
+            $0.writerStep(spare: &spare, needsChecksums: needsChecksums, now: now)
+        }
     }
 
     func park(writer: UnsafeContinuation<Void, Never>) {
@@ -116,6 +125,8 @@ extension IncomingPeerLink: PeerLinkEndpoint {
     func ping() { self.change { $0.ping(into: &$1) } }
 
     var batchesTaken: UInt64 { self.end.withLock { $0.batchesTaken } }
+
+    var roundTrip: Duration? { self.end.withLock { $0.roundTrip } }
 
     func disconnected() { self.change { $0.close(into: &$1) } }
 }

@@ -29,6 +29,7 @@ public final class PeerConnections: Peers {
         var addresses: [NodeID: SocketAddress] = [:]
         var routes: [NodeID: SocketAddress] = [:]
         var admissions: [NodeID: PeerAdmission] = [:]
+        var incomingLines: [NodeID: PeerLine.Latest] = [:]
         var lastLink: UInt64 = 0
         /// The nodes that are neither served nor called.
         var revoked: Set<NodeID> = []
@@ -89,8 +90,8 @@ public final class PeerConnections: Peers {
         self.local = LocalLane(context: self.context, responder: responder)
         self.events = events
         self.unauthenticated = ConnectionTable(limit: limits.maxUnauthenticated)
-        self.requestBudget = FairBudget(capacity: limits.requestBudgetBytes)
-        self.responseBudget = FairBudget(capacity: limits.responseBudgetBytes)
+        self.requestBudget = FairBudget(amongPeers: limits.requestBudgetBytes)
+        self.responseBudget = FairBudget(amongPeers: limits.responseBudgetBytes)
     }
 
     // MARK: Client
@@ -227,12 +228,17 @@ public final class PeerConnections: Peers {
     }
 
     private func peer(_ node: NodeID, at address: SocketAddress) -> PeerLanes {
+        let lines = PeerLine.Latest()
         func lane(_ lane: Lane, index: UInt8) -> PeerLane {
             PeerLane(
                 node: node, lane: lane, index: index, address: address,
                 context: self.context.context(for: lane, index: index, to: node, isIncoming: false),
-                budget: self.responseBudget, events: self.events
-            ) { [weak self] process in
+                budget: self.responseBudget, lines: lines, events: self.events
+            ) { [weak self] bytes in
+                for lane in self?.state.withLock({ $0.peers[node] })?.all ?? [] {
+                    lane.moved(bytes)
+                }
+            } mayCall: { [weak self] process in
                 guard let self else { return false }
                 let now = self.context.environment.now
                 return self.state.withLock { $0.admissions[node]?.mayCall(process, at: now) }
@@ -327,9 +333,15 @@ public final class PeerConnections: Peers {
         by deadline: Instant
     ) async {
         defer { channel.close() }
+        let lines = self.state.withLock { state -> PeerLine.Latest in
+            let lines = state.incomingLines[hello.sender] ?? PeerLine.Latest()
+            state.incomingLines[hello.sender] = lines
+            return lines
+        }
         let link = IncomingPeerLink(
             peer: hello.sender, channel: channel, context: self.context,
-            budget: self.requestBudget, responder: self.responder)
+            budget: self.requestBudget, responder: self.responder,
+            line: lines.line(of: hello.process?.id))
         guard let number = self.admit(link, hello, from: channel.remoteAddress.host) else { return }
         defer { self.remove(link: number, of: hello.sender) }
         do throws(PeerLinkError) {
@@ -343,7 +355,7 @@ public final class PeerConnections: Peers {
                 lane.skipBackoff()
             }
         }
-        let failure = await link.run(decoder)
+        let failure = await link.run(decoder, on: hello.lane)
         self.context.log.debug(
             "inbound connection closed",
             ["peer": hello.sender, "lane": hello.lane, "error": "\(failure)"])

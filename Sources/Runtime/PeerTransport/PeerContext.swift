@@ -81,3 +81,15 @@ public struct PeerMetrics: Sendable {
             help: "Connections rejected because the peer was removed from the cluster.")
     }
 }
+
+extension FairBudget {
+    /// Creates a budget of which a quarter is only for peers that hold little. One behind a slow
+    /// network holds its part for minutes, and would otherwise keep all others waiting.
+    convenience init(amongPeers sizeBytes: Int) {
+        self.init(capacity: sizeBytes - sizeBytes / 4, reserve: sizeBytes / 4)
+    }
+}
+
+extension Tenant {
+    static func peer(_ node: NodeID) -> Tenant { Tenant(path: ["(node \(node))"]) }
+}

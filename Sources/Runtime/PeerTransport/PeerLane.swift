@@ -20,6 +20,8 @@ final class PeerLane: Sendable {
     private let timer: DeadlineTimer
     private let events: @Sendable (PeerEvent) -> Void
     private let mayCall: @Sendable (_ process: UInt64) -> Bool
+    private let lines: PeerLine.Latest
+    private let report: @Sendable (MovedBytes) -> Void
     let closesWhenUnused = Atomic(false)
     private let lastCall = Atomic<UInt64>(0)
     private let end: Mutex<CallClient>
@@ -40,10 +42,13 @@ final class PeerLane: Sendable {
 
     init(
         node: NodeID, lane: Lane, index: UInt8, address: SocketAddress, context: PeerContext,
-        budget: FairBudget, events: @escaping @Sendable (PeerEvent) -> Void,
+        budget: FairBudget, lines: PeerLine.Latest, events: @escaping @Sendable (PeerEvent) -> Void,
+        report: @escaping @Sendable (MovedBytes) -> Void,
         mayCall: @escaping @Sendable (_ process: UInt64) -> Bool
     ) {
         self.mayCall = mayCall
+        self.lines = lines
+        self.report = report
         self.node = node
         self.lane = lane
         self.index = index
@@ -99,6 +104,12 @@ final class PeerLane: Sendable {
         if !isQueued { self.context.metrics.droppedMessages.add() }
     }
 
+    /// Postpones the deadlines of the calls that were waiting for these bytes.
+    func moved(_ bytes: MovedBytes) {
+        let now = self.context.loop.now
+        self.change { $0.moved(bytes, now: now, into: &$1) }
+    }
+
     /// Ends the backoff early, because the peer is known to be up.
     func skipBackoff() { self.dialing.withLock { $0.pause }?.cancel() }
 
@@ -145,11 +156,14 @@ final class PeerLane: Sendable {
             self.timer.arm(deadline) { [weak self] in self?.deadlinePassed() }
         }
         for claim in effects.claims {
-            self.budget.claim(claim.sizeBytes, as: claim.ticket) { [weak self] in
+            self.budget.claim(claim.sizeBytes, as: claim.ticket, for: .peer(self.node)) {
+                [weak self] in
                 self?.granted(claim.ticket, to: claim.call)
             }
         }
         for ticket in effects.releases { self.budget.release(ticket) }
+        for progress in effects.moving { progress.note(at: self.context.loop.now) }
+        if let bytes = effects.report { self.report(bytes) }
         for caller in effects.finished { caller.resume() }
     }
 
@@ -232,9 +246,11 @@ final class PeerLane: Sendable {
         guard !isClosed else { return channel.close() }
         self.context.metrics.connections.add()
         let now = self.context.loop.now
-        self.change { $0.connected(now: now, into: &$1) }
+        let line = self.lines.line(of: self.dialing.withLock { $0.process })
+        self.change { $0.connected(roundTrip: line.roundTrip, now: now, into: &$1) }
         if self.lane == .control { self.events(.up(self.node)) }
-        let link = PeerLink(channel: channel, end: self, limits: self.context.limits)
+        let link = PeerLink(
+            channel: channel, end: self, limits: self.context.limits, lane: self.lane, line: line)
         let error = await link.run(decoder)
         let isLost = !self.end.withLock { $0.wasUnused }
         self.dialing.withLock { ($0.channel, $0.hasFailed) = (nil, isLost) }
@@ -336,6 +352,8 @@ extension PeerLane: PeerLinkEndpoint {
     }
 
     var batchesTaken: UInt64 { self.end.withLock { $0.sendQueue.batchesTaken } }
+
+    var roundTrip: Duration? { self.end.withLock { $0.sendQueue.window.roundTrip } }
 
     func disconnected() { self.change { $0.disconnected(into: &$1) } }
 }

@@ -26,6 +26,11 @@ public struct PeerLimits: Sendable {
     public static let eagerBodyBytes = 256 << 10
     /// The largest eager sealed response: one block, for which its reader has reserved memory.
     static let eagerSealedBytes = Self.largePartBytes
+    /// The lowest rate of the line to a peer at which its calls don't time out.
+    static let minBytesPerSecond = 8 << 10
+    /// The longest that a call may take because its line is slow. It is far below the hours after
+    /// which stores delete chunks that were never committed.
+    public static let maxTransferTime = Duration.seconds(3_600)
 
     /// The maximum total size of eager bodies without a response, per connection.
     public var eagerWindowBytes = 4 << 20
@@ -46,8 +51,11 @@ public struct PeerLimits: Sendable {
     public var handshakeTimeout: Duration = .seconds(3)
     /// A ping is sent after this long without a write.
     public var pingInterval: Duration = .seconds(1)
-    /// A connection is closed if nothing is received, or a write is blocked, for this long.
+    /// A connection is closed if nothing is received for this long.
     public var idleTimeout: Duration = .seconds(3)
+    /// The same for a bulk connection while the peer is heard on another, and for a blocked write.
+    /// A few lost packets stall TCP for seconds, which must not cost a minute's transfer.
+    public var stallTimeout: Duration = .seconds(10)
     /// A connection is closed after this many pings without a call or message, about 30 seconds.
     public var maxUnusedPings = 15
     /// A cluster of up to this many nodes keeps unused connections, which saves handshakes.

@@ -48,6 +48,8 @@ protocol PeerLinkEndpoint: AnyObject, Sendable {
     func ping()
     /// The number of batches taken by the writer, which shows whether it has been idle.
     var batchesTaken: UInt64 { get }
+    /// See `SendWindow.roundTrip`.
+    var roundTrip: Duration? { get }
     /// Reports that the link has closed, and must wake the writer. It is called at least once.
     func disconnected()
 }
@@ -57,6 +59,8 @@ struct PeerLink {
     let channel: any SecureChannel
     let end: any PeerLinkEndpoint
     let limits: PeerLimits
+    let lane: Lane
+    let line: PeerLine
 
     /// The reader and the writer each yield after this many bytes.
     private static let turnBytes = 1 << 20
@@ -108,8 +112,28 @@ struct PeerLink {
                 turn = 0
                 await self.yield()
             }
-            turn += try await Self.readMore(
-                from: self.channel, into: &decoder, by: self.limits.idleTimeout)
+            turn += try await Self.readMore(from: self.channel, into: &decoder) {
+                () async throws(StreamError) in try await self.readable()
+            }
+        }
+    }
+
+    /// Waits for input. A peer that has stopped is silent on all its connections, so waiting longer
+    /// while it is heard on another doesn't delay noticing that.
+    private func readable() async throws(StreamError) {
+        let (loop, began) = (self.channel.loop, self.channel.loop.now)
+        var deadline = began + self.limits.idleTimeout
+        while true {
+            do throws(StreamError) {
+                try await self.channel.readable(by: deadline)
+                return self.line.hear(at: loop.now)
+            } catch {
+                deadline = min(
+                    self.line.lastHeard + self.limits.idleTimeout, began + self.limits.stallTimeout)
+                guard error == .deadlineExceeded, self.lane == .bulk, loop.now < deadline else {
+                    throw error
+                }
+            }
         }
     }
 
@@ -123,6 +147,9 @@ struct PeerLink {
                 count += part.sizeBytes
             }
             try self.end.receive(&frame, placedBytes: placedBytes)
+            if frame.kind == .ping, frame.tag == SendWindow.Ping.echo.rawValue {
+                self.line.note(roundTrip: self.end.roundTrip)
+            }
         }
         return count
     }
@@ -158,8 +185,7 @@ struct PeerLink {
                 if let count = try result.get() {
                     filled += count
                 } else {
-                    let deadline = self.channel.loop.now + self.limits.idleTimeout
-                    try await self.channel.readable(by: deadline)
+                    try await self.readable()
                 }
             }
         } catch { throw .stream(error) }
@@ -170,15 +196,16 @@ struct PeerLink {
         do throws(FormatError) { return try decoder.next() } catch { throw .format(error) }
     }
 
-    /// Reads once, waiting at most `limit`, and returns the number of bytes.
+    /// Reads once, after calling `wait` if there is no input, and returns the number of bytes.
     private static func readMore(
-        from channel: any SecureChannel, into decoder: inout FrameDecoder, by limit: Duration
+        from channel: any SecureChannel, into decoder: inout FrameDecoder,
+        wait: () async throws(StreamError) -> Void
     ) async throws(PeerLinkError) -> Int {
         do throws(StreamError) {
             while true {
                 let count = try Self.readNow(from: channel, into: &decoder)
                 guard let count else {
-                    try await channel.readable(by: channel.loop.now + limit)
+                    try await wait()
                     continue
                 }
                 guard count > 0 else { throw StreamError.endedEarly }
@@ -206,8 +233,9 @@ struct PeerLink {
     ) async throws(PeerLinkError) -> Frame {
         while true {
             if let frame = try Self.next(of: &decoder) { return frame }
-            _ = try await Self.readMore(
-                from: channel, into: &decoder, by: deadline - channel.loop.now)
+            _ = try await Self.readMore(from: channel, into: &decoder) {
+                () async throws(StreamError) in try await channel.readable(by: deadline)
+            }
         }
     }
 
@@ -253,7 +281,7 @@ struct PeerLink {
     }
 
     private func writable() async throws(StreamError) {
-        try await self.channel.writable(by: self.channel.loop.now + self.limits.idleTimeout)
+        try await self.channel.writable(by: self.channel.loop.now + self.limits.stallTimeout)
     }
 
     private func write(

@@ -23,6 +23,8 @@ import Primitives
     public var verifiesResponse: Bool = false
     /// The received body, in place of `body`, if `PeerResponder.headroom` has asked for that.
     public var alignedBody: AlignedBody? = nil
+    /// Is told whenever the call's deadline is postponed. The receiver does not see it.
+    public var progress: TransferProgress? = nil
 }
 
 /// The response to a `PeerRequest`.
@@ -100,8 +102,11 @@ public enum Lane: UInt8, Sendable, CaseIterable, CustomStringConvertible {
 public protocol Peers: Sendable {
     /// Calls `node` and waits for its response.
     ///
-    /// - Parameter lane: Pass `.bulk` if the *response* will be large. A request body of
-    ///   `PeerLimits.bulkSizeBytes` or more always uses the bulk lane.
+    /// - Parameters:
+    ///   - lane: Pass `.bulk` if the *response* will be large. A request body of
+    ///     `PeerLimits.bulkSizeBytes` or more always uses the bulk lane.
+    ///   - deadline: It is postponed while the call's body or response waits for a line that is
+    ///     making progress, by at most `PeerLimits.maxTransferTime`.
     /// - Throws: `CallError` if the call is refused or gets no response. Check `mayHaveRun` before
     ///   retrying.
     func call(

@@ -5,13 +5,14 @@ import Wire
 struct OutgoingStream {
     let kind: FrameKind
     let tag: UInt16
-    let call: UInt64
+    var call: UInt64
     /// Whether the bytes are already encrypted and can bypass TLS encryption.
     let isSealed: Bool
     let format: PartFormat
     private let pieces: [[UInt8]]
     private var piece = 0
     private var offset = 0
+    let sizeBytes: Int
     private(set) var remainingBytes: Int
 
     /// Smaller pieces are coalesced into frames of about this size.
@@ -27,6 +28,7 @@ struct OutgoingStream {
         self.tag = tag
         self.call = call
         self.pieces = pieces
+        self.sizeBytes = sizeBytes
         self.remainingBytes = sizeBytes
     }
 
@@ -76,7 +78,7 @@ struct OutgoingBatch {
 }
 
 /// The output queue of a connection. Small frames are sent first, in batches. Bodies and long
-/// messages follow round-robin, one part at a time.
+/// messages follow round-robin, one part at a time, as far as the `SendWindow` allows.
 struct SendQueue {
     /// The number of batches taken. Frames staged at count n have been taken once it exceeds n.
     private(set) var batchesTaken: UInt64 = 0
@@ -85,8 +87,10 @@ struct SendQueue {
     /// The queued bytes of messages.
     private(set) var messageBytes = 0
 
+    var window = SendWindow()
+
     private var staged: [UInt8] = []
-    private var stagedCallBytes = 0
+    private(set) var stagedCallBytes = 0
     private var stagedMessageBytes = 0
     private var bodies = Fifo<OutgoingStream>()
     /// A message that needs several frames, and the messages after it, which stay in order.
@@ -94,6 +98,12 @@ struct SendQueue {
     private var isMessagesTurn = false
 
     var isEmpty: Bool { self.staged.isEmpty && self.bodies.isEmpty && self.messages.isEmpty }
+    var hasBodies: Bool { !self.bodies.isEmpty }
+
+    /// Whether anything may be written now.
+    var hasOutput: Bool {
+        !self.staged.isEmpty || self.window.hasPings || !self.isEmpty && self.window.isOpen()
+    }
 
     /// The values of a message frame's `call` field. Only one message is sent in parts at a time,
     /// and whole messages may be interleaved with it.
@@ -124,7 +134,8 @@ struct SendQueue {
     mutating func append(message: [UInt8], kind: UInt16, isUrgent: Bool) {
         self.messageBytes += message.count
         let isShort = message.count <= PeerLimits.partSizeBytes
-        if isShort, isUrgent || self.messages.isEmpty {
+        let fits = self.window.isOpen(after: self.stagedMessageBytes + message.count)
+        if isShort, isUrgent || self.messages.isEmpty && fits {
             self.stagedMessageBytes += message.count
             FrameHeader.appendFrame(.message, tag: kind, to: &self.staged) {
                 $0.append(contentsOf: message)
@@ -132,8 +143,7 @@ struct SendQueue {
         } else {
             self.messages.append(
                 OutgoingStream(
-                    kind: .message, tag: kind,
-                    call: isShort ? Self.wholeMessage : Self.messageInParts, pieces: [message],
+                    kind: .message, tag: kind, call: Self.messageInParts, pieces: [message],
                     sizeBytes: message.count))
         }
     }
@@ -148,8 +158,11 @@ struct SendQueue {
     /// Removes the data for the next write. The memory of `spare` is reused for later frames.
     ///
     /// - Parameter needsChecksums: True if the channel does not protect the integrity of parts.
-    mutating func takeBatch(spare: inout [UInt8], needsChecksums: Bool) -> OutgoingBatch? {
-        guard !self.isEmpty else { return nil }
+    mutating func takeBatch(
+        spare: inout [UInt8], needsChecksums: Bool, now: Instant
+    ) -> OutgoingBatch? {
+        guard self.hasOutput else { return nil }
+        self.window.restartIfIdle(at: now)
         self.batchesTaken += 1
         var batch = OutgoingBatch()
         swap(&self.staged, &batch.frames)
@@ -158,9 +171,28 @@ struct SendQueue {
         self.callBytes -= self.stagedCallBytes
         self.messageBytes -= self.stagedMessageBytes
         self.stagedCallBytes = 0
-        self.stagedMessageBytes = 0
-        self.appendPart(to: &batch, withChecksum: needsChecksums)
+        let wholeBytes = exchange(&self.stagedMessageBytes, with: 0)
+        if self.window.isOpen(after: wholeBytes) {
+            self.appendPart(to: &batch, withChecksum: needsChecksums)
+        }
+        for (ping, offset) in self.window.takePings(after: wholeBytes + batch.part.count, at: now) {
+            // Nothing can follow a part in its batch.
+            if !batch.part.isEmpty {
+                self.stage(.ping, tag: ping.rawValue, call: offset)
+            } else {
+                FrameHeader.appendFrame(.ping, tag: ping.rawValue, call: offset, to: &batch.frames)
+                {
+                    _ in
+                }
+            }
+        }
         return batch
+    }
+
+    /// Handles a ping, and returns how many more bytes are known to have reached the peer.
+    mutating func receive(ping frame: Frame, now: Instant) -> Int {
+        guard let ping = SendWindow.Ping(rawValue: frame.tag) else { return 0 }
+        return self.window.receive(ping, offset: frame.call, at: now)
     }
 
     /// Adds one part to a batch, alternating between bodies and messages.
@@ -172,8 +204,9 @@ struct SendQueue {
         else { return }
         let maySeal = !withChecksum && stream.isSealed
         let isLarge = maySeal && stream.format != .small
-        batch.part = stream.nextPart(
-            upTo: isLarge ? PeerLimits.largePartBytes : PeerLimits.partSizeBytes)
+        let limit = isLarge ? PeerLimits.largePartBytes : PeerLimits.partSizeBytes
+        batch.part = stream.nextPart(upTo: min(limit, self.window.partBytes))
+        if isMessage, batch.part.count == stream.sizeBytes { stream.call = Self.wholeMessage }
         batch.isPartSealed = maySeal && batch.part.count >= Self.minSealedBytes
         let isLast = stream.remainingBytes == 0
         if isLarge, batch.isPartSealed {

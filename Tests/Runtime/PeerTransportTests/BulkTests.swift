@@ -50,6 +50,8 @@ import Wire
         let peers = self.start(responder, isNew: isNew)
         self.world.run { loop in
             let request = PeerRequest(kind: 1, head: [], body: [Self.block], isSealed: true)
+            // The first calls open the windows.
+            for _ in 0..<2 { _ = await peers.result(2, request, within: .seconds(9), on: loop) }
             let response = try await peers.result(2, request, within: .seconds(9), on: loop).get()
             let parts = isNew ? 1 : 8
             #expect(response.head == [UInt8(parts)])
@@ -88,14 +90,20 @@ import Wire
         }
     }
 
-    @Test func `a slow link survives a call that times out in the middle of a part`() {
+    @Test func `a slow link survives a call that is cancelled in the middle of a block`() {
         // A block takes ten seconds, which is more than the idle timeout.
         self.world.simulator.network.conditions.bytesPerSecond = 100_000
         self.world.simulator.network.streamBufferBytes = 32 << 10
         let peers = self.start(Self.store)
         self.world.run { loop in
-            let first = await peers.result(2, Self.read, lane: .bulk, within: .seconds(1), on: loop)
-            #expect(first == .failure(.deadlineExceeded(mayHaveRun: true)))
+            let call = loop.spawn {
+                let first = await peers.result(
+                    2, Self.read, lane: .bulk, within: .seconds(60), on: loop)
+                #expect(first == .failure(.cancelled(mayHaveRun: true)))
+            }
+            try await loop.sleep(for: .seconds(1))
+            call.cancel()
+            await call.finished()
             let next = await peers.result(2, Self.read, lane: .bulk, within: .seconds(60), on: loop)
             #expect(next == .success(PeerResponse(body: [Self.block])))
         }
