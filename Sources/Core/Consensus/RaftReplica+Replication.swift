@@ -1,5 +1,8 @@
 import Primitives
 
+/// The most bytes of entries that are sent before it is known where a follower's log ends.
+private let maxProbeBytes = 16 << 10
+
 /// Log replication (thesis §3.5, §10.2).
 extension RaftReplica {
     // MARK: Leader
@@ -49,6 +52,16 @@ extension RaftReplica {
     }
 
     private mutating func send(_ append: Append, to peer: NodeID) {
+        var append = append
+        // A probe is repeated after every heartbeat. If it took 4 s to cross a slow network, twenty
+        // copies would follow it. So a large one goes without its entries.
+        if self.leadership.progress[peer]?.state == .probe,
+            append.entries.reduce(0, { $0 + $1.sizeBytes }) > maxProbeBytes
+        {
+            append = Append(
+                previous: append.previous, entries: [], commit: append.commit,
+                isFlush: append.isFlush)
+        }
         self.send(.append(append), to: peer)
         self.leadership.progress[peer]?.sent(append)
     }

@@ -54,6 +54,21 @@ struct LeaderTests {
         #expect(bench.replica.drain().apply.map(\.index) == [LogIndex(2)])
     }
 
+    @Test func `a large backlog follows the probes, instead of being repeated in each`() {
+        var bench = Bench()
+        bench.lead()
+        let payloads = [[UInt8]](repeating: [UInt8](repeating: 0, count: 1000), count: 40)
+        bench.replica.step(.propose(payloads: payloads, ticket: 1))
+        bench.settle()
+        for _ in 0..<3 {
+            bench.tick(2)
+            bench.answer(from: 2)
+            #expect(bench.settle().appends(to: 2).map(\.entries.count) == [0])
+        }
+        bench.accept(0, from: 2)
+        #expect(bench.settle().appends(to: 2).map(\.entries.count) == [41])
+    }
+
     @Test func `a proposal is refused with the reason`() {
         var bench = Bench { $0.maxUnappliedBytes = 2000 }
         bench.replica.step(.propose(payloads: [[1]], ticket: 1))
