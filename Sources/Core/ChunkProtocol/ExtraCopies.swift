@@ -11,10 +11,15 @@ public struct ExtraCopies: Sendable {
         let began: Instant
         /// How long the latest durable copy took, or `nil` if there is none.
         var latency: Duration?
+        /// The same for the copies that have crossed the network.
+        var remoteLatency: Duration?
 
         public init(at now: Instant) { self.began = now }
 
-        public mutating func stored(at now: Instant) { self.latency = now - self.began }
+        public mutating func stored(at now: Instant, isLocal: Bool = false) {
+            self.latency = now - self.began
+            if !isLocal { self.remoteLatency = self.latency }
+        }
     }
 
     /// A store that has stored nothing for this long is stuck, whatever the others do.
@@ -29,6 +34,8 @@ public struct ExtraCopies: Sendable {
     private var budget = HedgeBudget()
     /// When each store was first sent a chunk since it last stored one.
     private var silentSince: [NodeID: Instant] = [:]
+    /// When a late copy was last seen on its way to each store.
+    private var lastMoved: [NodeID: Instant] = [:]
 
     public init() {}
 
@@ -49,12 +56,30 @@ public struct ExtraCopies: Sendable {
             && max(waited, now - (self.silentSince[node] ?? now)) >= Self.maxSilence
     }
 
+    /// Records that a late copy was still on its way at `moved`, and returns whether to replace it.
+    ///
+    /// That needs another store to have been much quicker. Otherwise the slow network is probably
+    /// this node's own, and a stand-in would only take a share of it.
+    public mutating func allowsReplacingSlow(
+        _ node: NodeID, moved: Instant, _ attempt: Attempt, at now: Instant
+    ) -> Bool {
+        self.lastMoved[node] = moved
+        guard let latency = attempt.remoteLatency else { return false }
+        return now - attempt.began >= max(Self.minDelay, latency * Self.slowdown)
+    }
+
+    /// Returns whether a copy was late within the last seconds only because its line is slow.
+    public func hasSlowNetwork(at now: Instant) -> Bool {
+        self.lastMoved.values.contains { now - $0 < Self.maxSilence }
+    }
+
     /// Returns whether a node's copy may be sent elsewhere now, and spends the budget if necessary.
     public mutating func allowsReplacing(
         _ node: NodeID, hasRefused: Bool, in write: ChunkWrite, _ attempt: Attempt, at now: Instant
     ) -> Bool {
         guard write.canReplace(node) else { return true }
-        let silence = now - (self.silentSince[node] ?? now)
+        let since = self.silentSince[node] ?? now
+        let silence = now - max(since, self.lastMoved[node] ?? since)
         // Stores that refuse everything aren't stuck, unless another one accepts.
         if silence >= Self.maxSilence, !hasRefused { return true }
         guard let latency = attempt.latency else { return self.budget.takeHedge() }

@@ -109,12 +109,14 @@ extension DriveAccess {
         _ batch: FileBatch, in drive: BucketName, by sender: LiveSubject, isRetry: Bool = false,
         on loop: any EventLoop, deadline: Instant
     ) async throws -> [Result<FileBatch.Outcome, any Error>] {
+        var deadline = self.objects.bodies.allowingForSlowNetwork(deadline)
         let bucket = try await self.open(drive, deadline: deadline)
         let subject = try await sender.current(deadline: deadline)
         var known = await self.preflight(batch.files, in: drive, by: subject, deadline: deadline)
         let wanted = known.indices.filter { known[$0] == nil }
         let written = try await self.write(
             wanted.map { batch.files[$0] }, in: bucket, on: loop, deadline: deadline)
+        deadline = self.objects.bodies.allowingForSlowNetwork(deadline)
         var (sent, files) = ([FileBatch.File](), [PutFiles.File]())
         for (index, result) in zip(wanted, written) {
             switch result {

@@ -45,18 +45,18 @@ package final class SharedTurn: Sendable {
         self.state.withLock { if $0.tenants.insert(tenant).inserted { $0.claim?(tenant) } }
     }
 
-    /// Like `FairBudget.take` for one unit. Calls must not overlap.
+    /// Like `FairBudget.take`. Calls must not overlap.
     package func take(
-        from budget: FairBudget, for own: TenantContext, on loop: any EventLoop,
+        _ size: Int = 1, from budget: FairBudget, for own: TenantContext, on loop: any EventLoop,
         by deadline: Instant
     ) async -> FairBudget.Ticket? {
-        if let ticket = budget.takeNow(1, for: own) { return ticket }
+        if let ticket = budget.takeNow(size, for: own) { return ticket }
         let claims = Claims()
         let claim = { @Sendable (tenant: Tenant) in
             claims.state.withLock { $0.pendingCount += 1 }
             let context = TenantContext(tenant, meter: own.meter, isAbandoned: own.isAbandoned)
             let task = loop.spawn {
-                let ticket = await budget.take(1, for: context, on: loop, by: deadline)
+                let ticket = await budget.take(size, for: context, on: loop, by: deadline)
                 if !claims.finish(with: ticket), let ticket { budget.release(ticket) }
             }
             claims.state.withLock { $0.tasks.append(task) }

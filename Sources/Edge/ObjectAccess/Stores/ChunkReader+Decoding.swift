@@ -1,6 +1,7 @@
 import Catalog
 import ChunkProtocol
 import IORuntime
+import PeerTransport
 import Placement
 import Primitives
 import Telemetry
@@ -36,7 +37,8 @@ extension ChunkReader {
     /// Decodes frames of a data fragment from k others, and asks one more for each that fails or
     /// is overdue. The answer is that of a store, and is authenticated in the same way.
     func decode(
-        _ frames: Range<Int>, of target: ReadTarget, on loop: any EventLoop, by deadline: Instant
+        _ frames: Range<Int>, of target: ReadTarget, on loop: any EventLoop,
+        _ whole: TransferProgress
     ) async -> Answer {
         let needed = target.key.name.fragment?.code.dataCount ?? 0
         var rest = target.others[...]
@@ -50,13 +52,18 @@ extension ChunkReader {
                 while expected.count < max(1, needed - received), let source = rest.popFirst() {
                     expected.insert(source)
                     running += 1
+                    let progress = TransferProgress(at: loop.now, within: whole)
                     group.addTask {
-                        let copy = await self.read(frames, of: target, from: source, loop, deadline)
+                        let copy = await self.read(frames, of: target, from: source, loop, progress)
                         return (source, copy, false)
                     }
                     group.addTask {
                         let timeout = self.scores.single.readTimeout(with: source.node).overdue
-                        do { try await loop.sleep(for: timeout) } catch {}
+                        do {
+                            repeat {
+                                try await loop.sleep(for: timeout)
+                            } while progress.isMoving(at: loop.now)
+                        } catch {}
                         return (source, nil, true)
                     }
                 }
@@ -82,15 +89,17 @@ extension ChunkReader {
     /// Reads a fragment's header, and its frames in the stripes of some of the chunk's frames.
     private func read(
         _ frames: Range<Int>, of target: ReadTarget, from source: RecordLocation,
-        _ loop: any EventLoop, _ deadline: Instant
+        _ loop: any EventLoop, _ progress: TransferProgress
     ) async -> StoredCopy? {
         let stripes = target.request(frames, to: source.fragment)
         let requests = [ReadChunkRequest(name: stripes.name, frames: 0..<1), stripes].filter {
             !$0.frames.isEmpty
         }
         let answer: (heads: [ReadChunkResponse], body: [[UInt8]])
-        do { answer = try await self.send(requests, to: source.node, on: loop, by: deadline) } catch
-        { return nil }
+        do {
+            answer = try await self.send(
+                requests, to: source.node, on: loop, by: progress.deadline, progress: progress)
+        } catch { return nil }
         var lengths: [UInt32] = []
         for case .found(_, let found) in answer.heads { lengths += found }
         if answer.heads.contains(.missing) || lengths.contains(0) {

@@ -59,7 +59,7 @@ extension ChunkReader {
     /// Reads a whole block of a large chunk, with one call for each record that has a part of it.
     func stream(
         _ wanted: FrameRequest, _ row: ChunkRow?, in slot: Slot, on loop: any EventLoop,
-        by deadline: Instant
+        _ whole: TransferProgress
     ) async -> VerifiedFrames? {
         guard wanted.frames == wanted.blockFrames,
             wanted.layout.frameCount >= BlockCache.framesPerBlock
@@ -76,7 +76,7 @@ extension ChunkReader {
             do {
                 answer = try await self.send(
                     [target.request(frames, to: target.key.name.fragment)], to: node, on: loop,
-                    by: min(deadline, began + timeout), isStream: true)
+                    by: min(whole.deadline, began + timeout), progress: whole, isStream: true)
             } catch {
                 if (error as? CallError)?.isLocal == true { return nil }
                 let now = self.environment.now

@@ -88,6 +88,7 @@ final class ChunkReader: Sendable {
     private struct Call: Sendable {
         let node: NodeID
         let began: Instant
+        let progress: TransferProgress
         /// What is asked, and the position of each part's read.
         var parts: [(place: Int, target: ReadTarget, frames: Range<Int>)] = []
         var isAnswered = false
@@ -109,10 +110,11 @@ final class ChunkReader: Sendable {
         _ wanted: FrameRequest, in slot: Slot, on loop: any EventLoop, deadline: Instant
     ) async throws -> VerifiedFrames {
         let rows = await self.locator.rows(of: [wanted], in: slot, deadline: deadline)
-        if let frames = await self.stream(wanted, rows[0], in: slot, on: loop, by: deadline) {
+        let whole = TransferProgress(at: self.environment.now, deadline: deadline)
+        if let frames = await self.stream(wanted, rows[0], in: slot, on: loop, whole) {
             return frames
         }
-        return try await self.readHedged([wanted], rows, in: slot, loop, deadline)[0].get()
+        return try await self.readHedged([wanted], rows, in: slot, loop, whole)[0].get()
     }
 
     /// Does the same for requests that fit into a `ReadChunksRequest`, each with its own result.
@@ -120,29 +122,30 @@ final class ChunkReader: Sendable {
         all wanted: [FrameRequest], in slot: Slot, on loop: any EventLoop, deadline: Instant
     ) async -> [Result<VerifiedFrames, any Error>] {
         let rows = await self.locator.rows(of: wanted, in: slot, deadline: deadline)
-        return await self.readHedged(wanted, rows, in: slot, loop, deadline)
+        let whole = TransferProgress(at: self.environment.now, deadline: deadline)
+        return await self.readHedged(wanted, rows, in: slot, loop, whole)
     }
 
     private func readHedged(
         _ wanted: [FrameRequest], _ rows: [ChunkRow?], in slot: Slot, _ loop: any EventLoop,
-        _ deadline: Instant
+        _ whole: TransferProgress
     ) async -> [Result<VerifiedFrames, any Error>] {
         let scores = wanted.count > 1 ? self.scores.batches : self.scores.single
         var rows = rows
         let plans = zip(wanted, rows).map { self.plans(for: $0.chunk, $1)[0] }
-        var results = await self.run(wanted, plans, isFirst: true, in: slot, scores, loop, deadline)
+        var results = await self.run(wanted, plans, isFirst: true, in: slot, scores, loop, whole)
         for (index, request) in wanted.enumerated() {
             var tried = results[index].isAbandoned ? [] : [plans[index]]
             while results[index].isUnreadable, tried.count < Self.maxAttempts {
                 let key = ChunkKey(slot: slot, name: request.chunk.name)
-                rows[index] = await self.locator.currentRow(of: key, deadline: deadline)
+                rows[index] = await self.locator.currentRow(of: key, deadline: whole.deadline)
                 let untried = self.plans(for: request.chunk, rows[index]).filter {
                     !tried.contains($0)
                 }
                 guard let plan = untried.first else { break }
                 tried.append(plan)
                 self.counters.chunksFoundByRow.add()
-                let again = await self.run([request], [plan], in: slot, scores, loop, deadline)[0]
+                let again = await self.run([request], [plan], in: slot, scores, loop, whole)[0]
                 results[index] = ReadResult(
                     frames: again.frames, bad: results[index].bad + again.bad)
             }
@@ -225,8 +228,7 @@ final class ChunkReader: Sendable {
     /// Makes calls until every read is decided.
     private func run(
         _ wanted: [FrameRequest], _ plans: [ReadPlan], isFirst: Bool = false, in slot: Slot,
-        _ scores: StoreScores,
-        _ loop: any EventLoop, _ deadline: Instant
+        _ scores: StoreScores, _ loop: any EventLoop, _ whole: TransferProgress
     ) async -> [ReadResult] {
         var reads = wanted.indices.flatMap {
             self.start(wanted[$0], plans[$0], as: $0, in: slot, scores)
@@ -242,12 +244,12 @@ final class ChunkReader: Sendable {
                 }
             }
             while reads.contains(where: { $0.read.outcome == .undecided }) {
-                for call in self.takeCalls(from: &reads) {
+                for call in self.takeCalls(from: &reads, within: whole) {
                     let number = calls.count
                     calls.append(call)
                     group.addTask {
                         do {
-                            let answers = try await self.send(call, on: loop, by: deadline)
+                            let answers = try await self.send(call, on: loop)
                             return .answered(call: number, .success(answers))
                         } catch { return .answered(call: number, .failure(error)) }
                     }
@@ -264,6 +266,10 @@ final class ChunkReader: Sendable {
                     self.hedge(node, for: waiting, &reads)
                     let timeout = scores.readTimeout(with: node)
                     schedule(.overdue(call: number), after: timeout.overdue - timeout.hedge)
+                // On a slow network, asking another store would only halve the speed of both
+                // answers.
+                case .overdue(let number) where calls[number].progress.isMoving(at: loop.now):
+                    schedule(.overdue(call: number), after: StoreLatency.minTimeout)
                 case .overdue(let number): self.markOverdue(calls[number], &reads, scores)
                 }
                 for place in reads.indices where isFirst && reads[place].read.abandonIfMoved() {
@@ -289,7 +295,9 @@ final class ChunkReader: Sendable {
     }
 
     /// Groups the unsent requests by store.
-    private func takeCalls(from reads: inout [RunningRead]) -> [Call] {
+    private func takeCalls(from reads: inout [RunningRead], within whole: TransferProgress)
+        -> [Call]
+    {
         var calls: [Call] = []
         for place in reads.indices {
             guard let ask = reads[place].unsent.take() else { continue }
@@ -299,7 +307,9 @@ final class ChunkReader: Sendable {
             }
             let call = shared ?? calls.count
             if call == calls.count {
-                calls.append(Call(node: ask.node, began: self.environment.now))
+                let now = self.environment.now
+                calls.append(
+                    Call(node: ask.node, began: now, progress: .init(at: now, within: whole)))
             }
             calls[call].parts.append((place, reads[place].target, ask.frames))
         }
@@ -396,19 +406,18 @@ final class ChunkReader: Sendable {
     }
 
     /// Makes a call, and returns an answer for each of its parts.
-    private func send(_ call: Call, on loop: any EventLoop, by deadline: Instant) async throws
-        -> [Answer]
-    {
+    private func send(_ call: Call, on loop: any EventLoop) async throws -> [Answer] {
         guard call.node != Self.decoder else {
             return [
                 await self.decode(
-                    call.parts[0].frames, of: call.parts[0].target, on: loop, by: deadline)
+                    call.parts[0].frames, of: call.parts[0].target, on: loop, call.progress)
             ]
         }
         let requests = call.parts.map {
             $0.target.request($0.frames, to: $0.target.key.name.fragment)
         }
-        let (heads, body) = try await self.send(requests, to: call.node, on: loop, by: deadline)
+        let (heads, body) = try await self.send(
+            requests, to: call.node, on: loop, by: call.progress.deadline, progress: call.progress)
         return Array(zip(heads, body.divided(into: heads.map { $0.sealedBytes })))
     }
 
@@ -417,13 +426,14 @@ final class ChunkReader: Sendable {
     /// - Parameter isStream: Whether the frames may be damaged in transit without an error.
     func send(
         _ requests: [ReadChunkRequest], to node: NodeID, on loop: any EventLoop,
-        by deadline: Instant, isStream: Bool = false
+        by deadline: Instant, progress: TransferProgress? = nil, isStream: Bool = false
     ) async throws -> (heads: [ReadChunkResponse], body: [[UInt8]]) {
         self.counters.calls.add()
         guard let read = self.localRead(of: node) else {
             let head = ReadChunksRequest(chunks: requests).encoded
             let request = PeerRequest(
-                kind: StoreCallKind.readChunks, head: head, verifiesResponse: isStream)
+                kind: StoreCallKind.readChunks, head: head, verifiesResponse: isStream,
+                progress: progress)
             let response = try await self.cluster.peers.call(
                 node, request, lane: .bulk, deadline: deadline)
             let answers = try ReadChunksResponse(decoding: response.head).chunks
@@ -461,17 +471,6 @@ final class ChunkReader: Sendable {
             if node == Self.decoder { standings[place].isSuspect = false }
         }
         return ChunkRead.ranked(standings)
-    }
-}
-
-extension CallError {
-    /// Whether the call failed on this node, which says nothing about the store.
-    var isLocal: Bool {
-        switch self {
-        case .cancelled, .shuttingDown, .tooLarge, .responseTooLarge: true
-        case .unreachable, .deadlineExceeded, .refused, .connectionLost, .overloaded, .malformed:
-            false
-        }
     }
 }
 

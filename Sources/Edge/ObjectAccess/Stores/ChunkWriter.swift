@@ -60,7 +60,7 @@ package final class ChunkWriter: Sendable {
         case failed(NodeID, String)
         case full(NodeID)
         case overloaded(NodeID)
-        case late(NodeID, StoreScores)
+        case late(NodeID)
     }
 
     private enum Event: Sendable {
@@ -84,7 +84,15 @@ package final class ChunkWriter: Sendable {
         /// The stores that are late or overloaded, and not replaced yet. `write` waits for them.
         var lagging: [NodeID] = []
         var overloaded: [NodeID] = []
+        /// The progress of the call to each store, and the estimates for calls of its size.
+        var calls: [NodeID: (progress: TransferProgress, scores: StoreScores)] = [:]
         var isOpen = true
+    }
+
+    /// Whether writes are waiting for a line that is slow but works.
+    var hasSlowNetwork: Bool {
+        let now = self.environment.now
+        return self.extraCopies.withLock { $0.hasSlowNetwork(at: now) }
     }
 
     /// Writes a chunk to as many stores as the layout requires, and returns once it is durable on
@@ -116,7 +124,8 @@ package final class ChunkWriter: Sendable {
                     await cluster.storeStatus(of: node, by: end)?.freeBytes ?? UInt64.max
                 }
                 let node = nodes.remove(at: free.firstIndex(of: free.min() ?? 0) ?? 0)
-                let outcomes = await self.send([chunk], to: node, StoreScores(), by: end)
+                let probe = TransferProgress(at: self.environment.now, deadline: end)
+                let outcomes = await self.send([chunk], to: node, StoreScores(), probe)
                 guard case .full = outcomes[0] else { return nil }
                 reasons.append("node \(node): disk full")
             }
@@ -126,16 +135,17 @@ package final class ChunkWriter: Sendable {
                 AccessError.diskFull("too few stores have free space for a chunk: \(reason)"))
         }
         var results = [Result<Placed, any Error>?](repeating: nil, count: chunks.count)
+        let whole = TransferProgress(at: self.environment.now, deadline: deadline)
         if self.counters.refusedFull.value > 0, HealthMonitor(self.cluster).isNearlyFull {
             results = await chunks.indices.concurrentMap(tryFullest)
         }
         var reason = "no store in a second zone accepted a chunk"
         while true {
             let rest = results.indices.filter { results[$0] == nil }
-            let tried = await self.attempt(rest.map { chunks[$0] }, on: loop, deadline: deadline)
+            let tried = await self.attempt(rest.map { chunks[$0] }, on: loop, whole)
             for (index, result) in zip(rest, tried) { results[index] = result }
             guard results.contains(where: { $0 == nil }),
-                self.environment.now + Self.zoneInterval < deadline
+                self.environment.now + Self.zoneInterval < whole.deadline
             else { break }
             self.refreshZones()
             do { try await loop.sleep(for: Self.zoneInterval) } catch {
@@ -168,7 +178,7 @@ package final class ChunkWriter: Sendable {
 
     /// Returns `nil` for a chunk that only one zone could store.
     private func attempt(
-        _ chunks: [Payload], on loop: any EventLoop, deadline: Instant
+        _ chunks: [Payload], on loop: any EventLoop, _ whole: TransferProgress
     ) async -> [Result<Placed, any Error>?] {
         guard let layout = self.cluster.layout else {
             let error = AccessError.unavailable("this node has not loaded the layout yet")
@@ -195,7 +205,7 @@ package final class ChunkWriter: Sendable {
                 writes.append(state)
             } catch { results[index] = .failure(error) }
         }
-        for state in await self.run(writes, of: chunks, in: layout, on: loop, deadline: deadline) {
+        for state in await self.run(writes, of: chunks, in: layout, on: loop, whole) {
             do {
                 guard let placed = try self.result(of: state, in: layout) else { continue }
                 results[state.index] = .success(placed)
@@ -207,7 +217,7 @@ package final class ChunkWriter: Sendable {
     /// Makes calls until no write is open, and returns their last states.
     private func run(
         _ started: [RunningWrite], of chunks: [Payload], in layout: Layout, on loop: any EventLoop,
-        deadline: Instant
+        _ whole: TransferProgress
     ) async -> [RunningWrite] {
         let began = self.environment.now
         return await withTaskGroup(of: Event.self) { group -> [RunningWrite] in
@@ -217,15 +227,17 @@ package final class ChunkWriter: Sendable {
                     let sent = places.map { chunks[writes[$0].index] }
                     let size = sent.reduce(0) { $0 + $1.request.sealedBytes }
                     let scores = self.scores[SizeClass(sealedBytes: size).rawValue]
+                    let progress = TransferProgress(at: self.environment.now, within: whole)
+                    for place in places { writes[place].calls[node] = (progress, scores) }
                     group.addTask {
-                        .outcomes(await self.send(sent, to: node, scores, by: deadline), of: places)
+                        .outcomes(await self.send(sent, to: node, scores, progress), of: places)
                     }
                     let timeout =
                         self.cluster.isSuspect(node) || RarePath.lateChunkWrite.isForced
                         ? .zero : scores.timeout(with: node, at: self.environment.now)
                     group.addTask {
                         do { try await loop.sleep(for: timeout) } catch {}
-                        return .outcomes(places.map { _ in .late(node, scores) }, of: places)
+                        return .outcomes(places.map { _ in .late(node) }, of: places)
                     }
                 }
                 guard let event = await group.next() else { break }
@@ -313,7 +325,7 @@ package final class ChunkWriter: Sendable {
         switch outcome {
         case .stored(let node):
             state.holders.append(node)
-            state.attempt.stored(at: self.environment.now)
+            state.attempt.stored(at: self.environment.now, isLocal: node == self.cluster.node)
             return state.write.stored(by: node)
         case .failed(let node, let reason):
             state.reasons.append("node \(node): \(reason)")
@@ -325,9 +337,11 @@ package final class ChunkWriter: Sendable {
             state.reasons.append("node \(node): overloaded")
             state.overloaded.append(node)
             state.lagging.append(node)
-        case .late(let node, let scores):
+        case .late(let node):
             guard state.write.waiting.contains(node), !state.lagging.contains(node) else { break }
-            scores.markSuspect(by: node, at: self.environment.now)
+            if let call = state.calls[node], !call.progress.isMoving(at: self.environment.now) {
+                call.scores.markSuspect(by: node, at: self.environment.now)
+            }
             // A node that answers no calls at all isn't just busy.
             if self.cluster.isSuspect(node) { return state.write.markLate(node) }
             state.lagging.append(node)
@@ -340,11 +354,16 @@ package final class ChunkWriter: Sendable {
         var sends: ChunkWrite.Sends = []
         for node in exchange(&state.lagging, with: []) {
             let hasRefused = state.overloaded.contains(node)
-            let isAllowed = self.extraCopies.withLock {
-                $0.allowsReplacing(
-                    node, hasRefused: hasRefused, in: state.write, state.attempt,
-                    at: self.environment.now)
+            let (now, call) = (self.environment.now, hasRefused ? nil : state.calls[node])
+            let moved = call?.progress.isMoving(at: now) == true ? call?.progress.lastMoved : nil
+            let isAllowed = self.extraCopies.withLock { copies -> Bool in
+                if let moved {
+                    return copies.allowsReplacingSlow(node, moved: moved, state.attempt, at: now)
+                }
+                return copies.allowsReplacing(
+                    node, hasRefused: hasRefused, in: state.write, state.attempt, at: now)
             }
+            if isAllowed, moved != nil { call?.scores.markSuspect(by: node, at: now) }
             guard isAllowed else {
                 state.lagging.append(node)
                 continue
@@ -395,20 +414,21 @@ package final class ChunkWriter: Sendable {
 
     /// Makes one call, and returns the outcome for each chunk.
     private func send(
-        _ chunks: [Payload], to node: NodeID, _ scores: StoreScores, by deadline: Instant
+        _ chunks: [Payload], to node: NodeID, _ scores: StoreScores, _ progress: TransferProgress
     ) async -> [SendOutcome] {
         let pieces: [[UInt8]] = chunks.flatMap { $0.sealed }
         let request = PeerRequest(
             kind: StoreCallKind.putChunks,
             head: PutChunksRequest(chunks: chunks.map { $0.request }).encoded,
-            body: chunks.count == 1 ? pieces : [pieces.concatenated], isSealed: true)
+            body: chunks.count == 1 ? pieces : [pieces.concatenated], isSealed: true,
+            progress: progress)
         let begun = self.environment.now
         self.extraCopies.withLock { $0.sent(to: node, at: begun) }
         self.counters.calls.add()
         let answers: [PutChunkResponse]
         do {
             let response = try await self.cluster.peers.call(
-                node, request, lane: .bulk, deadline: deadline)
+                node, request, lane: .bulk, deadline: progress.deadline)
             answers = try PutChunksResponse(decoding: response.head).chunks
             guard answers.count == chunks.count else {
                 throw CallError.malformed(.invalid(field: "chunks", offset: 0))

@@ -3,6 +3,7 @@ import ChunkProtocol
 import ClusterClient
 import Cryptography
 import IORuntime
+import PeerTransport
 import Placement
 import Primitives
 import Telemetry
@@ -50,6 +51,11 @@ package struct BodyWriter: Sendable {
     /// The deadline for a call that starts now.
     var callDeadline: Instant { self.environment.now + self.cluster.settings.callTimeout }
 
+    /// Returns a request's deadline, or a later one if a slow network may have used up its time.
+    package func allowingForSlowNetwork(_ deadline: Instant) -> Instant {
+        self.chunkWriter.hasSlowNetwork ? max(deadline, self.callDeadline) : deadline
+    }
+
     /// The maximum size of a body that is stored inline.
     package var inlineBytes: Int { self.settings.inlineBytes }
 
@@ -62,7 +68,14 @@ package struct BodyWriter: Sendable {
     func takeMemory(_ size: Int, on loop: any EventLoop, by deadline: Instant) async throws
         -> FairBudget.Ticket
     {
-        if let ticket = await self.budget.take(size, on: loop, by: deadline) { return ticket }
+        let limit = loop.now + PeerLimits.maxTransferTime
+        var end = deadline
+        while true {
+            if let ticket = await self.budget.take(size, on: loop, by: end) { return ticket }
+            // On a slow network, the uploads that hold the memory need minutes to release it.
+            guard loop.now >= end, loop.now < limit, self.chunkWriter.hasSlowNetwork else { break }
+            end = loop.now + self.settings.intakeTimeout
+        }
         self.counters.uploadsRefusedForMemory.add()
         throw OverloadError(.uploadMemory)
     }
@@ -246,8 +259,10 @@ package struct BodyWriter: Sendable {
         let sealed = await self.environment.blocking(.compute) {
             SealedChunk(plain, name: name, bucketKey: key, isCompressing: isCompressing)
         }
+        // The transfer before this one may have taken longer than the request had.
         return try await self.store(
-            sealed, in: bucket.bucket.name.slot, on: loop, deadline: deadline)
+            sealed, in: bucket.bucket.name.slot, on: loop,
+            deadline: max(deadline, self.callDeadline))
     }
 
     // MARK: Chunks
