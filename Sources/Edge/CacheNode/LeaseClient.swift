@@ -67,7 +67,7 @@ import Synchronization
         let isFirst = ticket != nil && label.map(self.beginArrival) == true
         defer { if isFirst, let label { self.endArrival(of: label) } }
         let have = label.flatMap { label in
-            ticket != nil && !isFirst
+            ticket != nil && (!isFirst || self.origin.isNetworkSlow)
                 ? "*" : self.blocks.cachedChunk(labelled: label).map { "\($0)" }
         }
         let request = try self.outgoing(received, requestClass, have: have, isShared: key != nil)
@@ -105,16 +105,18 @@ import Synchronization
     ///
     /// - Returns: A ticket of `missQueue`, which the caller must release.
     /// - Throws: 503 if the node is cut off, or 429 if the turn doesn't come.
-    func awaitTurn(on loop: any EventLoop, by deadline: Instant) async throws -> FairBudget.Ticket {
+    func awaitTurn(isBlock: Bool = false, on loop: any EventLoop, by deadline: Instant) async throws
+        -> FairBudget.Ticket
+    {
         let (own, follower) = (TenantContext.current, self.follower)
         let context = TenantContext(
             own.tenant, meter: own.meter, isAbandoned: { follower.isCutOff })
         guard loop.now < deadline, !follower.isCutOff else { throw Refusal.cutOff("no answer") }
-        let queue = self.origin.missQueue
+        let (queue, size) = (self.origin.missQueue, self.origin.missSize(isBlock: isBlock))
         let ticket =
             if let shared = SharedTurn.current {
-                await shared.take(from: queue, for: context, on: loop, by: deadline)
-            } else { await queue.take(1, for: context, on: loop, by: deadline) }
+                await shared.take(size, from: queue, for: context, on: loop, by: deadline)
+            } else { await queue.take(size, for: context, on: loop, by: deadline) }
         if let ticket { return ticket }
         throw follower.isCutOff ? Refusal.cutOff("no edge is reachable") : Refusal(.overloaded)
     }

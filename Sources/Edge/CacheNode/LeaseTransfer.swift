@@ -22,6 +22,8 @@ final class LeaseTransfer: ChunkSource {
     }
 
     private static let retryPause: Duration = .milliseconds(100)
+    /// The longest that a call waits for its turn on a slow network.
+    private static let maxQueueTime: Duration = .seconds(3_600)
 
     private let request: HTTPRequest
     private let requestClass: RequestClass
@@ -132,33 +134,73 @@ final class LeaseTransfer: ChunkSource {
         if case .chunks(let run, _) = self.lease.content, run.range.contains(position) {
             return run
         }
-        return try await self.call(CachePath.chunks, deadline: deadline) {
-            ChunksRequest(at: position, of: $0)
+        return try await self.call(CachePath.chunks, deadline: deadline) { token, deadline in
+            try await self.send(
+                ChunksRequest(at: position, of: token), to: CachePath.chunks, by: deadline)
         }
     }
 
+    /// On a slow network, this takes several requests in one turn. One that began before the line
+    /// proved slow is given up if it hardly moves, or its many rivals would clog the line for
+    /// minutes.
     func fetch(
         _ request: FrameRequest, on loop: any EventLoop, deadline: Instant
     ) async throws -> VerifiedFrames {
-        let sealed: SealedFrames = try await self.call(CachePath.frames, deadline: deadline) {
-            FramesRequest(request.frames, at: request.position, of: $0)
+        let origin = self.client.origin
+        var (lengths, body) = ([Int](), [[UInt8]]())
+        try await self.call(CachePath.frames, deadline: deadline) { token, deadline -> Void in
+            let (wasSlow, timeout) = (origin.isNetworkSlow, deadline - self.loop.now)
+            while lengths.count < request.frames.count {
+                let frames = request.frames.dropFirst(lengths.count).prefix(origin.maxFrames)
+                let piece: SealedFrames = try await self.send(
+                    FramesRequest(frames, at: request.position, of: token), to: CachePath.frames,
+                    by: self.loop.now + timeout
+                ) { !wasSlow && origin.isNetworkCongested }
+                lengths += piece.lengths
+                body += piece.body
+                // The verification fails then.
+                if piece.lengths.count != frames.count { return }
+            }
         }
-        return try request.verify(sealed)
+        return try request.verify(SealedFrames(lengths: lengths, body: body))
+    }
+
+    private func send<Answer: WireMessage>(
+        _ message: some WireMessage, to path: String, by deadline: Instant,
+        isAbandoned: @escaping () -> Bool = { false }
+    ) async throws -> Answer {
+        let follower = self.client.follower
+        return try await self.client.origin.call(
+            path, message, in: .misses, on: self.loop, deadline: deadline
+        ) { follower.isCutOff || Task.isCancelled || isAbandoned() }
+    }
+
+    /// Waits for a ticket of `missQueue`. While a slow network is busy with the requests ahead, the
+    /// wait doesn't count against the deadline.
+    private func awaitTurn(
+        for path: String, by deadline: inout Instant, limit: Instant
+    ) async throws -> FairBudget.Ticket {
+        defer {
+            if self.client.origin.isNetworkSlow {
+                deadline = max(deadline, min(self.loop.now + CacheNode.maxPause, limit))
+            }
+        }
+        return try await self.client.awaitTurn(
+            isBlock: path == CachePath.frames, on: self.loop, by: deadline)
     }
 
     /// Makes a call about the lease, and repeats it across an outage or a change of edge.
-    private func call<Message: WireMessage, Answer: WireMessage>(
-        _ path: String, deadline: Instant, _ message: (LeaseToken) -> Message
+    private func call<Answer>(
+        _ path: String, deadline: Instant, _ attempt: (LeaseToken, Instant) async throws -> Answer
     ) async throws -> Answer {
-        let follower = self.client.follower
+        let (follower, limit) = (self.client.follower, self.loop.now + Self.maxQueueTime)
+        var deadline = deadline
         while self.mayPause || !follower.isCutOff {
             let token = try await self.validLease(maxStaleness: nil, deadline: deadline).token
             do {
-                let ticket = try await self.client.awaitTurn(on: self.loop, by: deadline)
+                let ticket = try await self.awaitTurn(for: path, by: &deadline, limit: limit)
                 defer { self.client.origin.missQueue.release(ticket) }
-                return try await self.client.origin.call(
-                    path, message(token), in: .misses, on: self.loop, deadline: deadline
-                ) { follower.isCutOff || Task.isCancelled }
+                return try await attempt(token, deadline)
             } catch {
                 if case OriginCallError.status(.gone) = error {
                     self.leaseWasLost(token.id)

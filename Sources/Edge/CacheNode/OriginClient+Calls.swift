@@ -29,18 +29,37 @@ extension OriginClient {
 
     /// A block of sealed frames is the largest message.
     fileprivate static let maxMessageBytes = 2 << 20
+    private static let maxReadBytes = 64 << 10
+    /// How long a message may pause after its deadline. A line that loses packets stalls often.
+    private static let maxStall = Duration.seconds(10)
 
     /// Reads a body that is one message. An error's body is read too, to keep the connection. One
-    /// that stalls is given up at the deadline, or when the node changes its edge.
+    /// that stalls is given up after the deadline, or when the node changes its edge.
     func message<Message: WireMessage>(
         in response: HTTPClientResponse, on loop: any EventLoop, by deadline: Instant,
         _ isAbandoned: @escaping () -> Bool
     ) async throws(OriginCallError) -> Message {
         let edge = self.endpoint
-        let body: [UInt8]
+        let began = loop.now
+        var end = deadline
+        var body: [UInt8] = []
         do throws(HTTPClientError) {
-            body = try await response.collect(limit: Self.maxMessageBytes) {
-                isAbandoned() || self.endpoint != edge || loop.now >= deadline
+            while true {
+                let bytes = try await response.read(upTo: Self.maxReadBytes) { [end] in
+                    isAbandoned() || self.endpoint != edge || loop.now >= end
+                }
+                if bytes.isEmpty { break }
+                guard body.count + bytes.count <= Self.maxMessageBytes else {
+                    response.close()
+                    throw .responseTooLarge(limit: Self.maxMessageBytes)
+                }
+                body += bytes
+                end = max(end, loop.now + min(deadline - began, Self.maxStall))
+                self.noteArrival(ofBytes: body.count, in: loop.now - began)
+                if self.isNetworkCongested, isAbandoned() {
+                    response.close()
+                    throw .abandoned
+                }
             }
         } catch { throw .transport(error) }
         guard response.head.status == .ok else { throw .status(response.head.status) }

@@ -40,6 +40,8 @@ package final class OriginClient: Sendable {
         var lastCheck: Instant?
         var isConnected = false
         var isRemoved = false
+        /// When the line last proved slow, and the rate of the latest message since.
+        var slow: (seen: Instant, bytesPerSecond: Double)?
     }
 
     /// An edge's answer to a report.
@@ -61,6 +63,13 @@ package final class OriginClient: Sendable {
     /// The limit of each pool, for all loops together.
     private static let maxIdleConnections = 32
     private static let maxAssignmentBytes = 1 << 20
+    /// A message that takes this long to arrive shows a slow network, which is remembered for a
+    /// while.
+    private static let slowMessage: Duration = .seconds(2)
+    private static let slowPeriod: Duration = .seconds(10)
+    /// A line that has proved slow stays so while its messages arrive below this rate.
+    private static let slowBytesPerSecond = Double(1 << 20)
+    private static let frameBytes = 64 << 10
 
     let node: NodeID
     /// The misses that are at the edge. At 80 ms, this allows 300 small files or blocks a second.
@@ -110,6 +119,40 @@ package final class OriginClient: Sendable {
     package var clusterURL: String? { self.state.withLock { $0.assignment?.clusterURL } }
     /// Whether an edge has said that this node was removed, and none has accepted it since.
     var isRemoved: Bool { self.state.withLock { $0.isRemoved } }
+
+    // MARK: Slow networks
+
+    /// The rate of the latest message, or `nil` unless the line is slow.
+    private var slowRate: Double? {
+        let now = self.loop.now
+        guard let slow = self.state.withLock({ $0.slow }) else { return nil }
+        return now - slow.seen < Self.slowPeriod ? slow.bytesPerSecond : nil
+    }
+
+    var isNetworkSlow: Bool { self.slowRate != nil }
+
+    /// Whether messages arrive at less than a frame per second.
+    var isNetworkCongested: Bool { self.slowRate.map { $0 < Double(Self.frameBytes) } ?? false }
+
+    /// The most frames to ask for at once. The edge sends them in one burst, behind which the feed
+    /// and its own heartbeats wait, so they should take well under a second.
+    var maxFrames: Int { self.slowRate.map { max(2, Int($0 * 0.6) / Self.frameBytes) } ?? .max }
+
+    /// Records how much of a message has arrived in the time since its head.
+    func noteArrival(ofBytes count: Int, in span: Duration) {
+        let rate = Double(count) / (max(span, .milliseconds(1)) / .seconds(1))
+        let isLong = span >= Self.slowMessage
+        guard isLong || count >= 2 * Self.frameBytes && self.isNetworkSlow else { return }
+        let now = self.loop.now
+        self.state.withLock { state in
+            let seen = isLong || rate < Self.slowBytesPerSecond ? now : state.slow?.seen ?? now
+            state.slow = (seen, rate)
+        }
+    }
+
+    /// Returns how much of `missQueue` a request takes. At 2 Mbit/s, 24 blocks at once would each
+    /// need 100 s. So a slow network carries one, and another tenant's from the reserve.
+    func missSize(isBlock: Bool) -> Int { isBlock && self.isNetworkSlow ? 16 : 1 }
 
     // MARK: Requests
 
