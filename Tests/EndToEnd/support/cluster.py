@@ -229,6 +229,8 @@ class Cluster:
 class Client:
     """Calls the files API at one edge or at a proxy, as a user or anonymously."""
 
+    timeout_seconds = 30
+
     def __init__(self, cluster, token=None, name=None, password=None, url=None):
         self.cluster, self.token, self.name, self.password = cluster, token, name, password
         self.url = url or cluster.url()
@@ -254,7 +256,7 @@ class Client:
         if isinstance(body, (dict, list)):
             body = json.dumps(body)
         target = urllib.parse.quote(path if path.startswith("/") else "/v1/" + path, safe="/?=&:%")
-        with contextlib.closing(http.client.HTTPConnection(self.edge, timeout=30)) as connection:
+        with contextlib.closing(http.client.HTTPConnection(self.edge, timeout=self.timeout_seconds)) as connection:
             connection.request(method, target, body, headers)
             response = connection.getresponse()
             content = response.read()
