@@ -11,7 +11,7 @@ public struct ExtraCopies: Sendable {
         let began: Instant
         /// How long the latest durable copy took, or `nil` if there is none.
         var latency: Duration?
-        /// The same for the copies that have crossed the network.
+        /// How long the latest copy on another node took.
         var remoteLatency: Duration?
 
         public init(at now: Instant) { self.began = now }

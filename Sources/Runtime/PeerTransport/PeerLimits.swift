@@ -53,7 +53,7 @@ public struct PeerLimits: Sendable {
     public var pingInterval: Duration = .seconds(1)
     /// A connection is closed if nothing is received for this long.
     public var idleTimeout: Duration = .seconds(3)
-    /// The same for a bulk connection while the peer is heard on another, and for a blocked write.
+    /// How long a write may block, or a bulk connection be silent while another hears the peer.
     /// A few lost packets stall TCP for seconds, which must not cost a minute's transfer.
     public var stallTimeout: Duration = .seconds(10)
     /// A connection is closed after this many pings without a call or message, about 30 seconds.
