@@ -14,7 +14,7 @@ struct ClientEffects {
     var claims: [(ticket: FairBudget.Ticket, sizeBytes: Int, call: UInt64)] = []
     var releases: [FairBudget.Ticket] = []
     /// The calls for which bytes have moved.
-    var moving: [TransferProgress] = []
+    var moving: [CallProgress] = []
     /// What to pass to `moved` of every lane to the peer.
     var report: MovedBytes?
     /// The callers whose results are ready for `takeResult`.
@@ -44,7 +44,7 @@ struct CallClient: Sendable {
         /// How long the call may go without progress.
         let timeout: Duration
         var deadline: Instant
-        let progress: TransferProgress?
+        let progress: CallProgress?
         let responseFormat: PartFormat
         let verifiesResponse: Bool
         var stage: Stage

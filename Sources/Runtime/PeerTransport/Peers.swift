@@ -24,7 +24,7 @@ import Primitives
     /// The received body, in place of `body`, if `PeerResponder.headroom` has asked for that.
     public var alignedBody: AlignedBody? = nil
     /// Is told whenever the call's deadline is postponed. The receiver does not see it.
-    public var progress: TransferProgress? = nil
+    public var progress: CallProgress? = nil
 }
 
 /// The response to a `PeerRequest`.

@@ -38,7 +38,7 @@ extension ChunkReader {
     /// is overdue. The answer is that of a store, and is authenticated in the same way.
     func decode(
         _ frames: Range<Int>, of target: ReadTarget, on loop: any EventLoop,
-        _ whole: TransferProgress
+        _ whole: CallProgress
     ) async -> Answer {
         let needed = target.key.name.fragment?.code.dataCount ?? 0
         var rest = target.others[...]
@@ -52,7 +52,7 @@ extension ChunkReader {
                 while expected.count < max(1, needed - received), let source = rest.popFirst() {
                     expected.insert(source)
                     running += 1
-                    let progress = TransferProgress(at: loop.now, within: whole)
+                    let progress = CallProgress(at: loop.now, within: whole)
                     group.addTask {
                         let copy = await self.read(frames, of: target, from: source, loop, progress)
                         return (source, copy, false)
@@ -89,7 +89,7 @@ extension ChunkReader {
     /// Reads a fragment's header, and its frames in the stripes of some of the chunk's frames.
     private func read(
         _ frames: Range<Int>, of target: ReadTarget, from source: RecordLocation,
-        _ loop: any EventLoop, _ progress: TransferProgress
+        _ loop: any EventLoop, _ progress: CallProgress
     ) async -> StoredCopy? {
         let stripes = target.request(frames, to: source.fragment)
         let requests = [ReadChunkRequest(name: stripes.name, frames: 0..<1), stripes].filter {

@@ -59,7 +59,7 @@ extension ChunkReader {
     /// Reads a whole block of a large chunk, with one call for each record that has a part of it.
     func stream(
         _ wanted: FrameRequest, _ row: ChunkRow?, in slot: Slot, on loop: any EventLoop,
-        _ whole: TransferProgress
+        _ whole: CallProgress
     ) async -> VerifiedFrames? {
         guard wanted.frames == wanted.blockFrames,
             wanted.layout.frameCount >= BlockCache.framesPerBlock

@@ -88,7 +88,7 @@ final class ChunkReader: Sendable {
     private struct Call: Sendable {
         let node: NodeID
         let began: Instant
-        let progress: TransferProgress
+        let progress: CallProgress
         /// What is asked, and the position of each part's read.
         var parts: [(place: Int, target: ReadTarget, frames: Range<Int>)] = []
         var isAnswered = false
@@ -110,7 +110,7 @@ final class ChunkReader: Sendable {
         _ wanted: FrameRequest, in slot: Slot, on loop: any EventLoop, deadline: Instant
     ) async throws -> VerifiedFrames {
         let rows = await self.locator.rows(of: [wanted], in: slot, deadline: deadline)
-        let whole = TransferProgress(at: self.environment.now, deadline: deadline)
+        let whole = CallProgress(at: self.environment.now, deadline: deadline)
         if let frames = await self.stream(wanted, rows[0], in: slot, on: loop, whole) {
             return frames
         }
@@ -122,13 +122,13 @@ final class ChunkReader: Sendable {
         all wanted: [FrameRequest], in slot: Slot, on loop: any EventLoop, deadline: Instant
     ) async -> [Result<VerifiedFrames, any Error>] {
         let rows = await self.locator.rows(of: wanted, in: slot, deadline: deadline)
-        let whole = TransferProgress(at: self.environment.now, deadline: deadline)
+        let whole = CallProgress(at: self.environment.now, deadline: deadline)
         return await self.readHedged(wanted, rows, in: slot, loop, whole)
     }
 
     private func readHedged(
         _ wanted: [FrameRequest], _ rows: [ChunkRow?], in slot: Slot, _ loop: any EventLoop,
-        _ whole: TransferProgress
+        _ whole: CallProgress
     ) async -> [Result<VerifiedFrames, any Error>] {
         let scores = wanted.count > 1 ? self.scores.batches : self.scores.single
         var rows = rows
@@ -228,7 +228,7 @@ final class ChunkReader: Sendable {
     /// Makes calls until every read is decided.
     private func run(
         _ wanted: [FrameRequest], _ plans: [ReadPlan], isFirst: Bool = false, in slot: Slot,
-        _ scores: StoreScores, _ loop: any EventLoop, _ whole: TransferProgress
+        _ scores: StoreScores, _ loop: any EventLoop, _ whole: CallProgress
     ) async -> [ReadResult] {
         var reads = wanted.indices.flatMap {
             self.start(wanted[$0], plans[$0], as: $0, in: slot, scores)
@@ -295,7 +295,7 @@ final class ChunkReader: Sendable {
     }
 
     /// Groups the unsent requests by store.
-    private func takeCalls(from reads: inout [RunningRead], within whole: TransferProgress)
+    private func takeCalls(from reads: inout [RunningRead], within whole: CallProgress)
         -> [Call]
     {
         var calls: [Call] = []
@@ -426,7 +426,7 @@ final class ChunkReader: Sendable {
     /// - Parameter isStream: Whether the frames may be damaged in transit without an error.
     func send(
         _ requests: [ReadChunkRequest], to node: NodeID, on loop: any EventLoop,
-        by deadline: Instant, progress: TransferProgress? = nil, isStream: Bool = false
+        by deadline: Instant, progress: CallProgress? = nil, isStream: Bool = false
     ) async throws -> (heads: [ReadChunkResponse], body: [[UInt8]]) {
         self.counters.calls.add()
         guard let read = self.localRead(of: node) else {

@@ -85,7 +85,7 @@ package final class ChunkWriter: Sendable {
         var lagging: [NodeID] = []
         var overloaded: [NodeID] = []
         /// The progress of the call to each store, and the estimates for calls of its size.
-        var calls: [NodeID: (progress: TransferProgress, scores: StoreScores)] = [:]
+        var calls: [NodeID: (progress: CallProgress, scores: StoreScores)] = [:]
         var isOpen = true
     }
 
@@ -124,7 +124,7 @@ package final class ChunkWriter: Sendable {
                     await cluster.storeStatus(of: node, by: end)?.freeBytes ?? UInt64.max
                 }
                 let node = nodes.remove(at: free.firstIndex(of: free.min() ?? 0) ?? 0)
-                let probe = TransferProgress(at: self.environment.now, deadline: end)
+                let probe = CallProgress(at: self.environment.now, deadline: end)
                 let outcomes = await self.send([chunk], to: node, StoreScores(), probe)
                 guard case .full = outcomes[0] else { return nil }
                 reasons.append("node \(node): disk full")
@@ -135,7 +135,7 @@ package final class ChunkWriter: Sendable {
                 AccessError.diskFull("too few stores have free space for a chunk: \(reason)"))
         }
         var results = [Result<Placed, any Error>?](repeating: nil, count: chunks.count)
-        let whole = TransferProgress(at: self.environment.now, deadline: deadline)
+        let whole = CallProgress(at: self.environment.now, deadline: deadline)
         if self.counters.refusedFull.value > 0, HealthMonitor(self.cluster).isNearlyFull {
             results = await chunks.indices.concurrentMap(tryFullest)
         }
@@ -178,7 +178,7 @@ package final class ChunkWriter: Sendable {
 
     /// Returns `nil` for a chunk that only one zone could store.
     private func attempt(
-        _ chunks: [Payload], on loop: any EventLoop, _ whole: TransferProgress
+        _ chunks: [Payload], on loop: any EventLoop, _ whole: CallProgress
     ) async -> [Result<Placed, any Error>?] {
         guard let layout = self.cluster.layout else {
             let error = AccessError.unavailable("this node has not loaded the layout yet")
@@ -217,7 +217,7 @@ package final class ChunkWriter: Sendable {
     /// Makes calls until no write is open, and returns their last states.
     private func run(
         _ started: [RunningWrite], of chunks: [Payload], in layout: Layout, on loop: any EventLoop,
-        _ whole: TransferProgress
+        _ whole: CallProgress
     ) async -> [RunningWrite] {
         let began = self.environment.now
         return await withTaskGroup(of: Event.self) { group -> [RunningWrite] in
@@ -227,7 +227,7 @@ package final class ChunkWriter: Sendable {
                     let sent = places.map { chunks[writes[$0].index] }
                     let size = sent.reduce(0) { $0 + $1.request.sealedBytes }
                     let scores = self.scores[SizeClass(sealedBytes: size).rawValue]
-                    let progress = TransferProgress(at: self.environment.now, within: whole)
+                    let progress = CallProgress(at: self.environment.now, within: whole)
                     for place in places { writes[place].calls[node] = (progress, scores) }
                     group.addTask {
                         .outcomes(await self.send(sent, to: node, scores, progress), of: places)
@@ -414,7 +414,7 @@ package final class ChunkWriter: Sendable {
 
     /// Makes one call, and returns the outcome for each chunk.
     private func send(
-        _ chunks: [Payload], to node: NodeID, _ scores: StoreScores, _ progress: TransferProgress
+        _ chunks: [Payload], to node: NodeID, _ scores: StoreScores, _ progress: CallProgress
     ) async -> [SendOutcome] {
         let pieces: [[UInt8]] = chunks.flatMap { $0.sealed }
         let request = PeerRequest(

@@ -3,10 +3,10 @@ import Synchronization
 
 /// Tells a caller that its calls are slow but moving, so that it neither asks another node as
 /// well nor runs out of time for its next step. See `PeerRequest.progress`.
-public final class TransferProgress: Sendable, Equatable {
+public final class CallProgress: Sendable, Equatable {
     private let began: Instant
     private let firstDeadline: Instant
-    private let whole: TransferProgress?
+    private let whole: CallProgress?
     private let moved = Mutex<Instant?>(nil)
 
     /// Starts to follow an operation of one or more calls.
@@ -15,7 +15,7 @@ public final class TransferProgress: Sendable, Equatable {
     }
 
     /// Starts to follow one of the calls of `whole`, which moves whenever this one does.
-    public init(at now: Instant, within whole: TransferProgress) {
+    public init(at now: Instant, within whole: CallProgress) {
         (self.began, self.firstDeadline, self.whole) = (now, whole.deadline, whole)
     }
 
@@ -41,5 +41,5 @@ public final class TransferProgress: Sendable, Equatable {
         self.whole?.note(at: now)
     }
 
-    public static func == (a: TransferProgress, b: TransferProgress) -> Bool { a === b }
+    public static func == (a: CallProgress, b: CallProgress) -> Bool { a === b }
 }
