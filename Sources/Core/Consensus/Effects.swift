@@ -153,7 +153,7 @@ public struct RoleChange: Hashable, Sendable {
 
 /// Evidence that a log is corrupt.
 public enum ReplicaError: Hashable, Sendable {
-    /// Both logs have an entry at this position, but their chain hashes differ.
+    /// The peer has another chain hash at this position, or contradicts a committed entry there.
     case diverged(at: LogPosition, peer: NodeID, ours: UInt64, theirs: UInt64)
     /// A leader sent entries that would replace committed ones.
     case commitContradicted(at: LogPosition, by: NodeID, commit: LogIndex)

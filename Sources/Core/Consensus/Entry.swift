@@ -31,6 +31,12 @@ import Wire
     public var index: LogIndex { self.position.index }
     public var term: Term { self.position.term }
     public var description: String { self.position.description }
+
+    /// Returns whether no log can contain both: they differ at one index, or the term would fall.
+    public func contradicts(_ other: LogAnchor) -> Bool {
+        if self.index == other.index { return self != other }
+        return self.index < other.index ? self.term > other.term : self.term < other.term
+    }
 }
 
 /// The kind of an entry. Raw values are persisted and must never change.

@@ -266,7 +266,7 @@ extension RaftReplica {
     }
 
     mutating func follow(_ append: Append, from leader: NodeID) {
-        guard self.follow(leader) else { return }
+        guard self.follow(leader), self.agreesWithCommitted(append, from: leader) else { return }
         defer { if append.isFlush { self.flushedCommit = self.commit } }
         let previous = append.previous
         guard previous.index >= self.commit else {
@@ -294,6 +294,20 @@ extension RaftReplica {
         guard self.merge(append.entries, after: previous, from: leader) else { return }
         self.commit = max(self.commit, min(append.commit, append.last))
         self.sendAfterPersist(.appendAccepted(AppendAccepted(match: append.last)), to: leader)
+    }
+
+    /// Reports an append that contradicts the committed entries. Raft rules that out, unless voters
+    /// have forgotten a commit. The append would pass for a stale one, and the leader would count
+    /// this replica for entries that it doesn't have.
+    private mutating func agreesWithCommitted(_ append: Append, from leader: NodeID) -> Bool {
+        guard append.previous.index <= self.commit else { return true }
+        let theirs = append.entries.last { $0.index <= self.commit }?.anchor ?? append.previous
+        guard let own = self.log.anchor(at: theirs.index) ?? self.log.anchor(at: self.commit),
+            own.contradicts(theirs)
+        else { return true }
+        self.report(
+            .diverged(at: own.position, peer: leader, ours: own.chain, theirs: theirs.chain))
+        return false
     }
 
     private mutating func reject(_ append: Append, from leader: NodeID) {

@@ -10,11 +10,13 @@ public struct StartupSurvey: Sendable {
     var firstContact: Int?
     /// The latest term in which this replica may have voted and forgotten it.
     var term = Term.zero
-    /// The latest position that a voter has committed.
-    var committed = LogPosition.zero
+    /// What the voters had committed.
+    var commits: [NodeID: LogPosition] = [:]
     /// Where the voters' logs ended.
     var ends: [NodeID: LogPosition] = [:]
 
+    /// The latest position that a voter has committed.
+    var committed: LogPosition { self.commits.values.max() ?? .zero }
     var ticksSinceContact: Int { self.firstContact.map { self.elapsedTicks - $0 } ?? 0 }
 }
 
@@ -64,10 +66,13 @@ extension RaftReplica {
 
     mutating func handle(_ summary: LogSummary, of message: RaftMessage) {
         if summary.wantsReply { self.describeLog(to: message.from, wantsReply: false) }
+        // A voter that a majority has contradicted starts over with an empty log. What it had
+        // committed may be in no log now, so demanding it would prevent every election.
+        if summary.last == .zero { self.survey.commits[message.from] = nil }
         guard let place = self.survey.silent.firstIndex(of: message.from) else { return }
         self.survey.silent.remove(at: place)
         self.survey.term = max(self.survey.term, message.term)
-        self.survey.committed = max(self.survey.committed, summary.committed)
+        self.survey.commits[message.from] = summary.committed
         self.survey.ends[message.from] = summary.last
     }
 

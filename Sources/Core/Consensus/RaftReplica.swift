@@ -365,6 +365,9 @@ public struct RaftReplica: Sendable {
 
     // MARK: Status
 
+    /// Returns the anchor at `index`, or `nil` if that entry is not in memory.
+    public func anchor(at index: LogIndex) -> LogAnchor? { self.log.anchor(at: index) }
+
     /// Returns the chain hash at `index`, or `nil` if that entry is not in memory.
     public func chain(at index: LogIndex) -> UInt64? { self.log.anchor(at: index)?.chain }
 

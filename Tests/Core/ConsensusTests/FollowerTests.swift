@@ -231,7 +231,11 @@ struct FollowerTests {
         var bench = Bench(term: 2, commit: 1, entryTerms: [1, 1])
         let other = Bench.entries([2], text: "other")[0]
         bench.append([other], term: 2)
-        #expect(bench.replica.drain().errors.isEmpty, "a stale message below the commit index")
+        let (effects, ours) = (bench.replica.drain(), Bench.entries([1])[0])
+        let error = ReplicaError.diverged(
+            at: ours.position, peer: NodeID(2), ours: ours.chain, theirs: other.chain)
+        #expect(effects.errors == [error])
+        #expect(effects.allMessages.isEmpty, "the leader would count an entry that isn't here")
         #expect(bench.replica.status.last.index == LogIndex(2))
     }
 
@@ -247,6 +251,23 @@ struct FollowerTests {
         let request = VoteRequest(last: .zero, isTransfer: false)
         bench.receive(.voteRequest(request), from: 3, term: term)
         #expect(bench.settle().allMessages == [.voteResponse(VoteResponse(granted: isGranted))])
+    }
+
+    @Test(arguments: [false, true])
+    func `what a voter has committed is demanded until it starts over`(startsOver: Bool) {
+        var bench = Bench(term: 2)
+        bench.replica.step(.started)
+        let end = LogPosition(term: Term(2), index: LogIndex(9))
+        let empty = LogSummary(committed: .zero, last: .zero, wantsReply: false)
+        let full = LogSummary(committed: end, last: end, wantsReply: false)
+        bench.receive(.logSummary(full), from: 2, term: 2)
+        bench.receive(.logSummary(empty), from: 3, term: 2)
+        if startsOver { bench.receive(.logSummary(empty), from: 2, term: 2) }
+        // The ends of the logs count only for a while.
+        for _ in 0..<1_000 { bench.replica.step(.tick) }
+        bench.settle()
+        bench.receive(.voteRequest(VoteRequest(last: .zero, isTransfer: false)), from: 3, term: 3)
+        #expect(bench.settle().allMessages == [.voteResponse(VoteResponse(granted: startsOver))])
     }
 
     @Test func `a snapshot is installed only if it is ahead of the log`() {
