@@ -621,9 +621,9 @@ let package = Package(
             name: "ExportTests",
             dependencies: [
                 "Catalog", "ChunkStore", "ClusterClient", "Consensus", "Cryptography", "Export",
-                "Formats", "IORuntime", "MetaNode", "Node", "OrderedStorage", "Placement",
-                "Primitives", "SimulatedAPI", "SimulatedRuntime", "Simulation", "TestSupport",
-                "Wire",
+                "Formats", "Health", "IORuntime", "MetaNode", "Node", "OrderedStorage", "Placement",
+                "Primitives", "SimulatedAPI", "SimulatedRuntime", "Simulation", "StoreNode",
+                "Telemetry", "TestSupport", "Wire",
             ], path: "Tests/Programs/ExportTests"),
         .testTarget(
             name: "NodeTests",

@@ -26,6 +26,7 @@ tests:
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="coding_unsafe"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="split_blocked"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="replica_damaged"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="replica_set_aside"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="clock_skew"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="certificate_expiring"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="acme_failing"}', values: 0 1x40}
@@ -177,6 +178,14 @@ tests:
             exp_annotations:
               summary: A metadata replica is damaged
               runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#replica_damaged
+      - {alertname: HoldfastReplicaSetAside, eval_time: 1m30s}
+      - alertname: HoldfastReplicaSetAside
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: Acknowledged writes may be missing
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#replica_set_aside
       - {alertname: HoldfastClockSkew, eval_time: 5m30s}
       - alertname: HoldfastClockSkew
         eval_time: 6m

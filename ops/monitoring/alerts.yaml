@@ -140,6 +140,14 @@ groups:
           summary: A metadata replica is damaged
           runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#replica_damaged
 
+      - alert: HoldfastReplicaSetAside
+        expr: max by (job) (holdfast_health_check{check="replica_set_aside"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Acknowledged writes may be missing
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#replica_set_aside
+
       - alert: HoldfastClockSkew
         expr: max by (job) (holdfast_health_check{check="clock_skew"}) == 1
         for: 5m

@@ -64,7 +64,7 @@ package enum CallTable {
                 callers: .store,
                 kinds: [
                     StoreCallKind.copyChunk, StoreCallKind.copyChunks, StoreCallKind.hasRecords,
-                    MetaCallKind.storeWork,
+                    MetaCallKind.storeWork, MetaCallKind.keptChunks,
                 ],
                 commands: [
                     ConfirmCopies.self, ConfirmDeletions.self, MarkChunksForDeletion.self,
@@ -84,7 +84,7 @@ package enum CallTable {
                     MetaCallKind.snapshotWanted, MetaCallKind.forwarded,
                     MetaCallKind.heldMasterKeys, EdgeMessageKind.resumeJobs.rawValue,
                     EdgeMessageKind.assignWork.rawValue, StoreCallKind.holdings,
-                    MetaCallKind.configSecrets, MetaCallKind.groupSizes,
+                    MetaCallKind.configSecrets, MetaCallKind.groupSizes, MetaCallKind.history,
                 ],
                 commands: CommandTable.commands(proposedBy: .metaNode)),
 
@@ -95,6 +95,7 @@ package enum CallTable {
                 commands: [SetBackupHold.self, RecordBackup.self]),
 
             Row(callers: .operator, kinds: [StoreCallKind.scrub, StoreCallKind.throttle]),
+            Row(callers: .operator, kinds: [MetaCallKind.dismissReplica]),
             Row(callers: .operator, commands: CommandTable.commands(proposedBy: .operator)),
             // Restoring a backup.
             Row(

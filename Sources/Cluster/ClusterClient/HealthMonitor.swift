@@ -52,6 +52,12 @@ package struct HealthMonitor: Sendable {
         self.latest?.problems.contains { $0.check == .nearlyFull } ?? false
     }
 
+    /// Whether `latest` reports a replica that was set aside, in the way of either cluster version.
+    package var mayHaveSetAside: Bool {
+        self.latest?.problems.contains { [.replicaSetAside, .replicaDamaged].contains($0.check) }
+            ?? false
+    }
+
     /// The summary of `latest`, or the one that it is based on.
     package var summary: HealthSummary? { self.cluster.health.withLock { $0.summary } }
 

@@ -16,6 +16,14 @@ package enum MetaCallKind {
     package static let mayLeave: UInt16 = 0x0113
     /// `SharedProposals`, in both directions.
     package static let proposeShared: UInt16 = 0x0114
+    /// A `HistoryRequest`. Since release 0.3.0, like the next two.
+    package static let history: UInt16 = 0x0115
+    /// A `HoldingsBatch` of chunks that a store is about to delete. The answer has one byte for
+    /// whether the node has set aside any replica, then one for each chunk: 1 if it must be kept.
+    package static let keptChunks: UInt16 = 0x0116
+    /// The name of a replica that was set aside. The answer is 1 if it was deleted, and 0 if
+    /// absent.
+    package static let dismissReplica: UInt16 = 0x0117
     /// An empty request, answered with `GroupSizes`.
     package static let groupSizes: UInt16 = 0x011f
     package static let signingKey: UInt16 = 0x0120

@@ -152,16 +152,18 @@ package actor MetaNode {
         groupTable: @escaping @Sendable () -> GroupTable? = { nil },
         registry: MetricsRegistry, logger: Logger
     ) async throws(MetaError) -> MetaNode {
-        let opened = try await environment.blocking(.metadata) {
-            () throws(MetaError) -> OpenedMeta in
-            do { return try OpenedMeta(settings, stores: stores, environment.files) } catch {
-                throw MetaError(error)
-            }
+        let (opened, setAside) = try await environment.blocking(.metadata) {
+            () throws(MetaError) -> (OpenedMeta, SetAsideReplicas) in
+            do {
+                let opened = try OpenedMeta(settings, stores: stores, environment.files)
+                return (opened, try SetAsideReplicas(settings, stores, environment, logger))
+            } catch { throw MetaError(error) }
         }
         let services = MetaServices(
             environment: environment, loop: loop, stores: stores, peers: peers, secrets: secrets,
             end: end, cluster: cluster, groupTable: groupTable, logger: logger,
-            queries: QueryLanes(searchIndexBytes: settings.searchIndexBytes), config: config)
+            queries: QueryLanes(searchIndexBytes: settings.searchIndexBytes), config: config,
+            setAside: setAside)
         let node = MetaNode(opened, settings, services, registry)
         opened.reportDamage(to: node.counters, logger)
         await node.countRecovering()
@@ -397,7 +399,11 @@ package actor MetaNode {
                 "group": "\(group)", "role": "\(change.role)", "term": "\(change.term)",
                 "leader": change.leader.map { "\($0)" } ?? "none",
             ])
-        if change.leader != nil { driver.membership.leaderlessSince = nil }
+        if change.leader != nil {
+            driver.membership.leaderlessSince = nil
+            driver.membership.isHistoryConfirmed = false
+            HistoryCheck.startIfDue(driver, on: self)
+        }
         driver.membership.leadingSince = change.role == .leader ? self.environment.now : nil
         driver.syncNotes = change.role == .leader ? SyncNoteTables(term: change.term) : nil
         guard change.role == .leader else { return }
@@ -461,5 +467,6 @@ package actor MetaNode {
         }
     }
 
+    package nonisolated var setAside: SetAsideReplicas { self.services.setAside }
     package nonisolated var masterKeys: LocalMasterKeys { LocalMasterKeys(self) }
 }

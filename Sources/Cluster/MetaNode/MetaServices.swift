@@ -20,4 +20,5 @@ struct MetaServices: Sendable {
     let logger: Logger
     let queries: QueryLanes
     let config: MetaConfig
+    let setAside: SetAsideReplicas
 }

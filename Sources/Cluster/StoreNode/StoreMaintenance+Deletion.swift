@@ -19,7 +19,9 @@ extension StoreMaintenance {
 
     /// Durably deletes those of a group's records that may go now, and returns the ones to confirm.
     func delete(_ keys: [ChunkKey], in group: GroupID) async throws -> [ChunkKey] {
-        let plans = zip(keys, try await self.query(ChunkStatesQuery(keys), in: group)).map {
+        let states = Array(zip(keys, try await self.query(ChunkStatesQuery(keys), in: group)))
+        let kept = await self.keptAsEvidence(states, in: group)
+        let plans = states.filter { !kept.contains($0.0) }.map {
             ($0, GarbagePlan.deletion($1, fragment: $0.name.fragment, on: self.node))
         }
         var asked: [NodeID: [ChunkKey]] = [:]
@@ -45,21 +47,78 @@ extension StoreMaintenance {
     private func unconfirmed(_ records: [ChunkKey], in group: GroupID, on node: NodeID) async
         -> [ChunkKey]
     {
+        let answers =
+            await self.ask(node, StoreCallKind.hasRecords, about: records, in: group) ?? []
+        return records.indices.filter { answers.dropFirst($0).first != RecordPresence.present }
+            .map { records[$0] }
+    }
+
+    /// Returns a node's answer, or `nil` if it is silent or has been lately.
+    private func ask(
+        _ node: NodeID, _ kind: UInt16, about records: [ChunkKey], in group: GroupID
+    ) async -> [UInt8]? {
         let now = self.environment.now
-        guard self.unresponsive.withLock({ $0[node] ?? now <= now }) else { return records }
+        guard self.unresponsive.withLock({ $0[node] ?? now <= now }) else { return nil }
         let batch = HoldingsBatch(group: group, after: nil, next: nil, chunks: records)
         do throws(CallError) {
-            let answers = try await self.cluster.peers.call(
-                node, PeerRequest(kind: StoreCallKind.hasRecords, head: batch.encoded),
+            return try await self.cluster.peers.call(
+                node, PeerRequest(kind: kind, head: batch.encoded),
                 deadline: now + Self.lookupTimeout
             ).head
-            return records.indices.filter { answers.dropFirst($0).first != RecordPresence.present }
-                .map { records[$0] }
         } catch {
             let end = now + min((self.environment.now - now) * 10, Self.maxBackoff)
             self.unresponsive.withLock { $0[node] = end }
-            return records
+            return nil
         }
+    }
+
+    /// Returns the chunks that their group has given up, but that a replica which contradicts it
+    /// may need; see `SetAsideReplicas`. Their deletions stay pending.
+    private func keptAsEvidence(_ states: [(ChunkKey, ChunkState)], in group: GroupID) async
+        -> Set<ChunkKey>
+    {
+        var (dead, orphans): ([ChunkKey], [ChunkKey]) = ([], [])
+        for case (let key, .present(let row)) in states where !row.isLive {
+            dead.append(key)
+            // Only a store's report creates a row without a length.
+            if row.sealedLength == 0 { orphans.append(key) }
+        }
+        guard !dead.isEmpty else { return [] }
+        var kept: Set<ChunkKey> = []
+        for (answer, hasSetAside) in await self.askMetaNodes(about: dead, in: group) {
+            if let answer {
+                kept.formUnion(zip(dead, answer.dropFirst()).filter { $0.1 != 0 }.map { $0.0 })
+            } else {
+                // A write that only a silent node remembers looks like an upload that failed. Those
+                // are rare, so they can wait for it. Other deletions must go on while it is down.
+                kept.formUnion(hasSetAside ? dead : orphans)
+            }
+        }
+        return kept
+    }
+
+    /// Sends `MetaCallKind.keptChunks`, and durably notes which nodes have set a replica aside,
+    /// since their copies still count while they are down.
+    @discardableResult
+    func askMetaNodes(about chunks: [ChunkKey], in group: GroupID) async
+        -> [(answer: [UInt8]?, hasSetAside: Bool)]
+    {
+        let versions = self.cluster.versions
+        let nodes = self.cluster.nodes.filter { $0.roles.contains(.meta) && !$0.isRemoved }
+            .map(\.id).filter { versions?.newest(of: $0) ?? .thirdRelease >= .thirdRelease }
+            .sorted()
+        let answers = await nodes.concurrentMap {
+            await self.ask($0, MetaCallKind.keptChunks, about: chunks, in: group)
+        }
+        let known: EvidenceHolders =
+            await self.progress(of: "evidence") ?? EvidenceHolders(nodes: [])
+        let holders = zip(nodes, answers).filter { node, answer in
+            answer.map { $0.first == 1 } ?? known.nodes.contains(node)
+        }.map { $0.0 }
+        if holders != known.nodes {
+            await self.save(EvidenceHolders(nodes: holders), of: "evidence")
+        }
+        return zip(nodes, answers).map { ($1, holders.contains($0)) }
     }
 
     /// Answers `StoreCallKind.hasRecords`, and reports the records that turn out to be lost.

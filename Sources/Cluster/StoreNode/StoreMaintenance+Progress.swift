@@ -44,3 +44,8 @@ extension StoreMaintenance {
     /// The last chunk that was examined, or `nil` between scans.
     var after: ChunkName?
 }
+
+/// The meta nodes that had set a replica aside when they last answered.
+@Wire struct EvidenceHolders: WireMessage, Equatable {
+    @Limit(4_096) var nodes: [NodeID]
+}

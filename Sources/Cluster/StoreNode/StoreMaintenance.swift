@@ -35,7 +35,7 @@ package final class StoreMaintenance: Sendable {
     let scrubs = Mutex(ScrubStatus())
     let holdings: Mutex<HoldingsSchedule>
     let rates: Mutex<MaintenanceRates>
-    /// Until when the stores that failed to answer `hasRecords` aren't asked.
+    /// Until when the nodes that failed to answer before a deletion aren't asked.
     let unresponsive = Mutex<[NodeID: Instant]>([:])
     let activity = Mutex(Activity())
     private let loops = Mutex<[SpawnedTask]>([])
@@ -132,6 +132,10 @@ package final class StoreMaintenance: Sendable {
             guard self.cluster.isStarted else {
                 eagerUntil = self.environment.now + self.settings.pullPeriod * 2
                 continue
+            }
+            // The node may be down by the time that a deletion is due.
+            if HealthMonitor(self.cluster).mayHaveSetAside {
+                await self.askMetaNodes(about: [], in: .system)
             }
             // Uploads may be waiting for a full store's next deletions.
             var isQuiet = await !self.store.hasLessSpace(than: self.settings.lowSpaceBytes)

@@ -47,6 +47,7 @@ extension ClusterStatus {
                 .map { "node \($0) was removed, and its votes are still being reassigned" }
         case .codingUnsafe: self.coding?.obstacle.map { [$0] } ?? []
         case .replicaDamaged: self.onEachNode { $0.groups.compactMap(Self.damage) }
+        case .replicaSetAside: self.setAsideReplicas
         case .clockSkew: self.onEachNode(Self.clockSkew) + self.wrongDate
         case .certificateExpiring: self.onEachNode { $0.certificates.compactMap(Self.expiry) }
         case .acmeFailing: Set(self.reports.flatMap { $0.acmeProblems ?? [] }).sorted()
@@ -80,6 +81,15 @@ extension ClusterStatus {
         case .backupForeign: self.foreignBackup
         case .backupTooOld:
             self.oldBackup + self.onEachNode { $0.isBackupFailing ? ["could not create one"] : [] }
+        }
+    }
+
+    /// A node that is down counts by its last report, since it is stopped for the export.
+    private var setAsideReplicas: [String] {
+        self.nodes.flatMap { node in
+            (node.report?.activity?.setAside ?? []).map {
+                "node \(node.id) contradicted the majority, and has set aside its replica \($0)"
+            }
         }
     }
 

@@ -10,6 +10,7 @@ import Synchronization
 /// an export looks them up in no particular order, and would fetch a page for each file.
 final class BackupSource: ExportSource {
     let groups: [GroupID: any OrderedReader]
+    var expectsAllGroups: Bool { true }
     private let reader: BackupReader
     private let report: FileExport.Report
     private let consecutiveFailures = Atomic(0)

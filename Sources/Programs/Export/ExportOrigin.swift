@@ -5,7 +5,8 @@ import OrderedStorage
 
 /// What an operator exports from.
 package enum ExportOrigin: Sendable {
-    case nodes([String], MasterKeyRing, open: StoppedNodes.Opener)
+    /// With `setAside`, only the files of the replica of that name; see `SetAsideReplicas`.
+    case nodes([String], MasterKeyRing, setAside: String? = nil, open: StoppedNodes.Opener)
     case backup(BackupReader)
 
     /// Writes the current files to a new or empty directory.
@@ -36,7 +37,7 @@ package enum ExportOrigin: Sendable {
 
     private var masterKeys: MasterKeyRing {
         switch self {
-        case .nodes(_, let keys, _): keys
+        case .nodes(_, let keys, _, _): keys
         case .backup(let reader): reader.backup.masterKeys
         }
     }
@@ -46,10 +47,11 @@ package enum ExportOrigin: Sendable {
         _ report: @escaping FileExport.Report
     ) async throws(ExportError) -> any ExportSource {
         switch self {
-        case .nodes(let directories, _, let open):
+        case .nodes(let directories, _, let setAside, let open):
             try await environment.blocking(.disk) { () throws(ExportError) in
                 try StoppedNodes(
-                    directories, open: open, scratch: target, in: environment, report: report)
+                    directories, setAside: setAside, open: open, scratch: target, in: environment,
+                    report: report)
             }
         case .backup(let reader):
             try await BackupSource(reader, scratch: target, in: environment, report: report)

@@ -16,6 +16,8 @@ import Primitives
 protocol ExportSource: Sendable {
     /// The state of each group that was found.
     var groups: [GroupID: any OrderedReader] { get }
+    /// Whether a missing group is an error.
+    var expectsAllGroups: Bool { get }
 
     /// Returns one copy or fragment of a chunk. It may be corrupt or incomplete.
     ///
@@ -46,6 +48,7 @@ package enum ExportError: Error, Equatable, Sendable, CustomStringConvertible {
     case differentClusters(String, String)
     case unknownFormat(directory: String)
     case noMetadata
+    case notSetAside(name: String, found: [String])
     case noSpace(neededBytes: UInt64, freeBytes: UInt64)
     case file(FileError)
     /// The temporary store in the target has failed.
@@ -63,6 +66,11 @@ package enum ExportError: Error, Equatable, Sendable, CustomStringConvertible {
         case .unknownFormat(let directory): DirectoryFormat.refusal(of: directory)
         case .noMetadata:
             "none of these directories has metadata; add that of a meta node, or use a backup"
+        case .notSetAside(let name, let found):
+            "these directories have no replica \(name) that was set aside; "
+                + (found.isEmpty
+                    ? "add that of the node that `holdfast status` names"
+                    : "they have " + found.joined(separator: ", "))
         case .noSpace(let needed, let free):
             "the files need \(needed / 1_000_000 + 1) MB, but only \(free / 1_000_000) MB are "
                 + "free; use a larger disk, or export some drives and buckets with --only"
@@ -93,7 +101,8 @@ package struct FileExport: Sendable {
     /// - Parameter names: The drives and buckets to export, or none to export all.
     func run(only names: [String]) async throws(ExportError) {
         let found = await self.environment.blocking(.disk) {
-            SurvivingGroups(self.source.groups, report: self.report).buckets()
+            SurvivingGroups(self.source.groups, report: self.report)
+                .buckets(expectingAllGroups: self.source.expectsAllGroups)
         }
         for name in names where !found.contains(where: { $0.bucket.name.text == name }) {
             self.report(.unreadable(name, reason: "no such drive or bucket"))

@@ -18,6 +18,7 @@ package struct StoppedNodes: ExportSource {
         any OrderedStore
 
     private(set) var groups: [GroupID: any OrderedReader] = [:]
+    let expectsAllGroups: Bool
     private let environment: any Environment
     private let report: FileExport.Report
     /// Has a key for each record: the whole chunk's name, the low half of its own, its position in
@@ -34,14 +35,19 @@ package struct StoppedNodes: ExportSource {
     /// - Throws: `ExportError` if the directories aren't those of one cluster's stopped nodes.
     ///   Damage is reported instead.
     init(
-        _ directories: [String], open: Opener, scratch target: ExportTarget,
+        _ directories: [String], setAside: String?, open: Opener, scratch target: ExportTarget,
         in environment: any Environment, report: @escaping FileExport.Report
     ) throws(ExportError) {
         self.environment = environment
         self.report = report
+        self.expectsAllGroups = setAside == nil
         self.locations = try target.scratchStore("chunks", families: [Self.family])
         try self.check(directories)
-        self.replay(directories.map { $0 + "/meta" }, open)
+        if let setAside {
+            try self.read(setAside: setAside, in: directories, open)
+        } else {
+            self.replay(directories.map { $0 + "/meta" }, open)
+        }
         guard !self.groups.isEmpty else { throw .noMetadata }
         for disk in self.disks(of: directories) { try self.locateChunks(in: disk) }
     }
@@ -106,6 +112,19 @@ package struct StoppedNodes: ExportSource {
                 self.report(.unreadable("the last changes of group \(group)", reason: reason))
             }
         }
+    }
+
+    /// The logs belong to the majority's history by now, so none of their entries is applied.
+    private mutating func read(
+        setAside name: String, in directories: [String], _ open: Opener
+    ) throws(ExportError) {
+        let parents = directories.map { "\($0)/meta/\(SetAsideReplicas.directoryName)" }
+        guard let group = SetAsideReplicas.group(of: name),
+            let parent = parents.first(where: { self.list($0).contains(name) })
+        else { throw .notSetAside(name: name, found: parents.flatMap(self.list)) }
+        do throws(StoreError) {
+            self.groups[group] = try open("\(parent)/\(name)", GroupState.options, true)
+        } catch { self.report(.unreadable("\(parent)/\(name)", reason: "\(error)")) }
     }
 
     /// Tries without skipping first. Damage at the end of a log takes the record of that end with

@@ -13,8 +13,8 @@ struct SurvivingGroups {
     }
 
     /// Reports the time that each group has reached, and returns the buckets in order of name.
-    func buckets() -> [(bucket: Bucket, state: any OrderedReader)] {
-        self.checkCoverage()
+    func buckets(expectingAllGroups: Bool) -> [(bucket: Bucket, state: any OrderedReader)] {
+        self.checkCoverage(expectingAllGroups)
         var buckets: [(bucket: Bucket, state: any OrderedReader)] = []
         for (id, state) in self.groups {
             var scan = RowScan<Bucket>(state, CatalogFamilies.rows, BackupRows.buckets)
@@ -29,7 +29,7 @@ struct SurvivingGroups {
     }
 
     /// Reports if a group is missing, or if two groups ended on different sides of a slot move.
-    private func checkCoverage() {
+    private func checkCoverage(_ expectsAllGroups: Bool) {
         var (expected, owned) = (SlotTally(.all), SlotTally())
         for (id, state) in self.groups {
             let view = CatalogView(state)
@@ -41,7 +41,7 @@ struct SurvivingGroups {
                 owned = try owned + view.ownedSlots()
             } catch { self.report(.unreadable("group \(id)", reason: "\(error)")) }
         }
-        guard owned != expected else { return }
+        guard expectsAllGroups, owned != expected else { return }
         self.report(
             .unreadable(
                 "some drives or buckets",

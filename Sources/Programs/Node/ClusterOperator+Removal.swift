@@ -2,6 +2,7 @@ import Catalog
 import ClusterClient
 import Health
 import IORuntime
+import PeerTransport
 import Placement
 import Primitives
 
@@ -61,6 +62,21 @@ extension ClusterOperator {
         try await self.set(.removed, of: member.record)
     }
 
+    /// Permanently deletes a replica that a node has set aside, which releases its chunks.
+    ///
+    /// - Returns: `false` if the node has none of that name.
+    package func dismiss(replica name: String, on node: NodeID) async throws(OperatorError) -> Bool
+    {
+        guard try Self.find(node, in: try await self.nodes()).roles.contains(.meta) else {
+            return false
+        }
+        let request = PeerRequest(kind: MetaCallKind.dismissReplica, head: Array(name.utf8))
+        do throws(CallError) {
+            return try await self.cluster.peers.call(node, request, deadline: self.deadline).head
+                == [1]
+        } catch { throw .cluster("node \(node) didn't dismiss the replica: \(error)") }
+    }
+
     /// Returns why a node can't go although its drain has nothing left to move, or `nil` if it can.
     ///
     /// - Throws: `OperatorError.refused` if waiting won't help, as unreadable chunks can't move.
@@ -96,7 +112,11 @@ extension ClusterOperator {
         }
         let loss = status.loss(without: [record.id.rawValue], census: census)
         // A lost node's votes are gone anyway, and only its removal lets another take them.
-        let risk = isLost || !record.roles.contains(.meta) ? nil : loss.metadata.reason
+        var risk = isLost || !record.roles.contains(.meta) ? nil : loss.metadata.reason
+        let report = status.reports.first { $0.node == record.id.rawValue }
+        if let name = report?.activity?.setAside.first {
+            risk = "it has set aside the replica \(name); see runbooks.md#replica_set_aside"
+        }
         return (loss.chunks, risk.map { "may still be needed: \($0)" }, census)
     }
 

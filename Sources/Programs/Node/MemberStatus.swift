@@ -195,6 +195,7 @@ final class MemberStatus: AdminSource {
                 report.groups[index].repairs?.copiesMoving = nil
             }
         }
+        self.addSetAsideReplicas(to: &report)
         report.hasLostChunks =
             self.store?.hasUnreportedLosses == true
             || self.lossesShownUntil.withLock { $0 }.map { self.startup.loop.now < $0 } == true
@@ -217,6 +218,20 @@ final class MemberStatus: AdminSource {
                 self.cluster.backupStatus?.masterKeys.map(\.description) ?? []
         }
         return report
+    }
+
+    /// Release 0.2.0 can't read their names. Until the upgrade is confirmed, a replica therefore
+    /// says that it differs from itself, which fails `replica_damaged`.
+    private func addSetAsideReplicas(to report: inout NodeReport) {
+        let names = self.meta?.setAside.names ?? []
+        if self.cluster.isKnownToHaveReached(.thirdRelease) {
+            report.activity?.setAside = names
+            return
+        }
+        let groups = names.compactMap { SetAsideReplicas.group(of: $0)?.rawValue }
+        for index in report.groups.indices where groups.contains(report.groups[index].group) {
+            report.groups[index].differsFrom.append(self.cluster.node.rawValue)
+        }
     }
 
     private var activity: NodeActivity? {

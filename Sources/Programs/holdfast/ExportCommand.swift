@@ -27,6 +27,8 @@ enum ExportCommand {
               --dir DIR           instead, a server's or cluster's directory that has it
               --json              print JSON; see holdfast help json
               --only NAME         export only this drive or bucket; can be repeated
+              --set-aside NAME    export the files of this replica, which holdfast status
+                                  names, instead of the cluster's current ones
 
             It prints the time that each metadata group reached: later changes are missing.
             A file whose name can't be used goes to DIR/renamed, and one with unreadable
@@ -37,7 +39,8 @@ enum ExportCommand {
 
             """,
         parser: OptionParser(
-            flags: ["json"], values: BackupOptions.values + ["to", "backup"], lists: ["only"],
+            flags: ["json"], values: BackupOptions.values + ["to", "backup", "set-aside"],
+            lists: ["only"],
             operands: 0...Int.max, operandName: "DATA"),
         isForOperators: true, run: Self.run)
 
@@ -52,6 +55,9 @@ enum ExportCommand {
         }
         if options.isGiven("backup"), !options.isGiven("from") {
             throw CommandError.option("backup", requires: "--from")
+        }
+        if options.isGiven("set-aside"), options.isGiven("from") {
+            throw CommandError.usage("'--set-aside' needs data directories, not '--from'")
         }
         let origin = try await Self.origin(options, environment)
         ProgramEnvironment.keepNewFilesPrivate()
@@ -71,7 +77,8 @@ enum ExportCommand {
         }
         let keys = try await BackupOptions.masterKeys(options, environment)
         let stores = RocksStoreFactory()
-        return .nodes(options.operands, keys) { path, options, skipsDamage throws(StoreError) in
+        return .nodes(options.operands, keys, setAside: options.value("set-aside")) {
+            path, options, skipsDamage throws(StoreError) in
             skipsDamage
                 ? try stores.openDamaged(path, options) : try stores.openReadOnly(path, options)
         }

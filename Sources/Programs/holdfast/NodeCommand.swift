@@ -94,6 +94,19 @@ enum NodeCommand {
             "remove", "ID [OPTIONS]", also: "[--dir DIR] [--lost] [--accept-loss N]",
             help: "remove a node permanently and revoke its certificate", run: Self.remove),
         Verb(
+            "dismiss", "ID REPLICA [--dir DIR]",
+            help: "permanently delete a replica that the node has set aside, and the chunks that "
+                + "only it needs. Export it first"
+        ) { call in
+            let (node, name) = (try call.node(), call.operands[1])
+            let isDismissed = try await call.cluster().dismiss(replica: name, on: node)
+            Results.write(
+                isDismissed
+                    ? "dismissed replica \(name) of node \(node)"
+                    : "node \(node) keeps no replica \(name); see `holdfast status`",
+                json: ["node": node.rawValue, "dismissed": isDismissed])
+        },
+        Verb(
             "ok-to-stop", "ID [OPTIONS]", also: "[--dir DIR] [--admin LIST]",
             help: "exit with 1 if stopping the node now would make data unavailable",
             run: StatusCommand.checkStop),

@@ -43,7 +43,7 @@ import Wire
                 MetaCallKind.propose, MetaCallKind.query, MetaCallKind.clock, MetaCallKind.probe,
                 MetaCallKind.forward, StoreCallKind.status, StoreCallKind.copyChunk,
                 StoreCallKind.copyChunks, StoreCallKind.hasRecords, NodeCallKind.report,
-                NodeCallKind.names, MetaCallKind.storeWork,
+                NodeCallKind.names, MetaCallKind.storeWork, MetaCallKind.keptChunks,
             ])
         #expect(
             Self.commands(of: Self.store) == [
@@ -67,6 +67,7 @@ import Wire
                 MetaCallKind.snapshotWanted, MetaCallKind.forwarded, MetaCallKind.heldMasterKeys,
                 EdgeMessageKind.resumeJobs.rawValue, EdgeMessageKind.assignWork.rawValue,
                 StoreCallKind.holdings, MetaCallKind.configSecrets, MetaCallKind.groupSizes,
+                MetaCallKind.history,
             ])
     }
 

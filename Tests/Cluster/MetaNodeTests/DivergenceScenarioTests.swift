@@ -128,6 +128,7 @@ struct DivergenceScenarioTests {
                 return !own.isFenced && own.differsFrom == []
             }
             expectEqual(world.process(wrong)?.meta.counters.snapshots.installed.value, 1)
+            expectEqual(meta.setAside.names.map(SetAsideReplicas.group), [Self.group])
         }
     }
 

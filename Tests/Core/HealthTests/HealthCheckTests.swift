@@ -53,6 +53,9 @@ struct HealthCheckTests {
         case .replicaDamaged:
             cluster.reports[5]?.groups[1].isRecovering = true
             return "node 5 is recovering lost entries of the log of group 1"
+        case .replicaSetAside:
+            cluster.reports[5]?.activity = .init(setAside: ["1-0-57"])
+            return "node 5 contradicted the majority, and has set aside its replica 1-0-57"
         case .clockSkew:
             cluster.reports[3]?.clockOffsetMilliseconds = -501
             cluster.reports[4]?.clockOffsetMilliseconds = 500

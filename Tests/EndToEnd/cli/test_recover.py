@@ -11,6 +11,7 @@ import subprocess
 import pytest
 
 from support.cluster import PROGRAM, ROOT, Client, Cluster, free_base_port, wait_for
+from support.restored_voter import lose_write
 
 LARGE = os.urandom(9_000_000)
 FILES = {"drives/ada/notes/Grüße & <more>.txt": b"hello", "drives/ada/large": LARGE, "drives/crew/plan": b"plan"}
@@ -151,6 +152,35 @@ def test_files_survive_the_loss_of_two_of_three_nodes(operator, tmp_path):
     wait_for("ada is in the team", lambda: "id" in restored.send("GET", "files?path=crew", status=None))
     assert_has_files(restored)
     assert operator.run("holdfast cat photos/2026/cat") == "cat"
+
+
+@pytest.mark.long
+def test_a_write_that_a_restored_voter_forgot_is_exported(operator):
+    operator, ada = operator(nodes=3)
+    cluster, content = operator.cluster, os.urandom(1 << 20)
+    lose_write(cluster, ada, "ada/lost", content)
+    runbook = (ROOT / "ops/guide/runbooks.md").read_text().split("\n## replica_set_aside\n")[1].split("\n## ")[0]
+    export, dismiss = re.findall(r"^ {4,}(\S.*)$", runbook, re.MULTILINE)
+
+    def reported():
+        status = operator.run('holdfast status --dir "$CLUSTER" || true')
+        return "replica_damaged" not in status and re.findall(r"set aside its replica ([\d-]+)", status)
+
+    wait_for("the check fails", reported, seconds=60)
+    cluster.kill(1)
+    names = [path.name for path in (operator.data / "meta/set-aside").iterdir()]
+    for name in names:
+        operator.env |= {"REPLICA": name, "EXPORT": operator.export / name}
+        operator.export.mkdir(exist_ok=True)
+        operator.run(export)
+    assert [path.read_bytes() for path in operator.export.glob("*/drives/ada/lost")] == [content]
+
+    cluster.start(1)
+    for name in names:
+        operator.env |= {"REPLICA": name, "ID": "1", "HOLDFAST_DIR": cluster.directory}
+        assert "dismissed" in operator.run(dismiss)
+    assert list((operator.data / "meta/set-aside").iterdir()) == []
+    wait_for("the check passes", lambda: "replica_set_aside" not in operator.run("holdfast status || true"))
 
 
 def flip_bit(directory, suffix, text):

@@ -115,6 +115,7 @@ node add | token
 node set-zone 4=west | ok
 node pause 4 --for 1m | ok
 node resume 4 | ok
+node dismiss 1 1-0-57 | dismissed
 ~node ok-to-stop 4 | okToStop
 node undrain 4 | ok
 node drain 4 | chunksWithoutCopy

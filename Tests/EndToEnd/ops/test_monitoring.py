@@ -16,6 +16,7 @@ from support.clock import shifted_clock
 from s3.client import connect
 from support.cluster import PROGRAM, ROOT, Cluster, find_chunk, flip_chunk, free_base_port, wait_for
 from support.glewlwyd import Glewlwyd
+from support.restored_voter import lose_write
 from support.slow_step import plant_slow_step, stall
 from support.smtp import MailServer
 
@@ -237,6 +238,10 @@ class Outages:
             table.write_bytes(table.read_bytes().replace(b"damaged-", b"DAMAGED-"))
         # Without the other nodes, the recovery lasts long enough to be seen.
         self.cluster.start(1, wait=False)
+
+    def replica_set_aside(self):
+        user = self.cluster.add_user()
+        lose_write(self.cluster, user, f"{user.name}/lost", b"lost")
 
     def clock_skew(self):
         with shifted_clock(self.cluster.directory, 2):

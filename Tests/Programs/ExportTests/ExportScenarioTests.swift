@@ -17,14 +17,14 @@ import TestSupport
 import Testing
 
 /// The result of an export from the disk of one machine, after all nodes were killed.
-private struct Exported {
+struct Exported {
     /// The content of each file, by path. A folder's path ends with a slash.
     var files: [String: [UInt8]] = [:]
     var problems: [String] = []
 
     init(
         _ testbed: Testbed, from machine: SimulatedNode, keys: MasterKeyRing? = nil,
-        disks: [Int] = [], damage: () throws -> Void = {}
+        disks: [Int] = [], setAside: String? = nil, damage: () throws -> Void = {}
     ) async throws {
         let keys = try keys ?? #require(testbed.cluster.node(on: machine)?.identity.masterKeys)
         try await testbed.simulator.loop.sleep(for: .milliseconds(200))
@@ -42,7 +42,7 @@ private struct Exported {
             }
         }
         let directories = [SimulatedCluster.dataDirectory] + disks.map { "/\($0)" }
-        let origin = ExportOrigin.nodes(directories, keys) {
+        let origin = ExportOrigin.nodes(directories, keys, setAside: setAside) {
             path, options, _ throws(StoreError) in try stores.open(path, options)
         }
         let problems = await testbed.cluster.run(on: machine) { () -> [String] in

@@ -46,7 +46,8 @@ final class GroupDriver {
     var isFenced = false
     /// Whether the state has a corrupt block. Matching digests then don't lift the fence.
     var isCorrupt = false
-    /// Whether the log differs from the majority's. The replica then sends nothing and is rebuilt.
+    /// Whether the log differs from the majority's. The replica then sends nothing, and is set
+    /// aside and rebuilt.
     var hasLogDiverged = false
     var logClock = LogClock()
     /// The last entry that every voter's log holds, as reported by the leader.
@@ -114,6 +115,12 @@ final class GroupDriver {
         !self.isApplying && self.toApply.isEmpty && !self.copying.isBlockingApply
             && !self.flushing.isInProgress && self.loadsInFlight == 0 && self.replica.isIdle
             && self.evaluator.runningSince == nil
+    }
+
+    /// Whether it has applied entries that `metadata` doesn't call committed. The metadata of a
+    /// halted group may already be that of its next log.
+    var hasUnrecordedCommit: Bool {
+        !self.isHalted && self.applied > self.metadata.hardState.commit
     }
 
     /// Fails all waiting callers.
@@ -205,6 +212,11 @@ struct MembershipWatch {
     var preferredLeaderFitSince: Instant?
     /// When this node was elected, or `nil` unless it leads.
     var leadingSince: Instant?
+    /// Whether a `HistoryCheck` has passed since the replica started or got a new leader.
+    var isHistoryConfirmed = false
+    var isCheckingHistory = false
+    /// The first entry of the latest term that this process has applied.
+    var termStart: LogIndex?
 }
 
 /// The result of applying consecutive entries in the blocking pool.

@@ -48,6 +48,7 @@ struct LocalReplica: ~Copyable {
 
     var role: RaftRole { self.raft.role }
     var term: Term { self.raft.term }
+    var commit: LogIndex { self.raft.commit }
     var leader: NodeID? { self.raft.leader }
     var members: Configuration { self.raft.members }
     var status: RaftStatus { self.raft.status }
@@ -60,6 +61,7 @@ struct LocalReplica: ~Copyable {
     var unappliedSize: (count: Int, bytes: Int) { self.raft.unappliedSize }
     var heldByAll: LogIndex { self.raft.heldByAll }
 
+    func anchor(at index: LogIndex) -> LogAnchor? { self.raft.anchor(at: index) }
     func chain(at index: LogIndex) -> UInt64? { self.raft.chain(at: index) }
 
     func restart(installing anchor: LogAnchor) -> SnapshotRestart? {

@@ -41,6 +41,8 @@ extension MetaNode {
                 let answer = try await MayLeaveRequest(decoding: request.head).answer(
                     to: peer, on: self)
                 return .response(PeerResponse(head: answer.encoded))
+            case MetaCallKind.history...MetaCallKind.dismissReplica:
+                return .response(PeerResponse(head: try await self.answerEvidenceCall(request)))
             case MetaCallKind.groupSizes:
                 return .response(PeerResponse(fitting: await GroupSizing.report(of: self).encoded))
             case MetaCallKind.query:
@@ -73,6 +75,16 @@ extension MetaNode {
                 return try await SecretCalls(self).answer(request, from: caller)
             }
         } catch { return CallFailure(error, serving: request.kind).reply }
+    }
+
+    private nonisolated func answerEvidenceCall(_ request: PeerRequest) async throws -> [UInt8] {
+        switch request.kind {
+        case MetaCallKind.history:
+            return try await HistoryRequest(decoding: request.head).answer(on: self).encoded
+        case MetaCallKind.keptChunks:
+            return await self.setAside.answer(try HoldingsBatch(decoding: request.head), on: self)
+        default: return try await self.setAside.dismiss(request.head) ? [1] : [0]
+        }
     }
 
     private nonisolated func answerSnapshotCall(_ request: PeerRequest, from peer: NodeID)

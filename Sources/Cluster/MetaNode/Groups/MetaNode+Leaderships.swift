@@ -21,6 +21,7 @@ extension MetaNode {
         self.nextGroupCheck = now + Self.groupCheckPeriod
         for group in self.groupOrder {
             guard let driver = self.groups[group] else { continue }
+            HistoryCheck.startIfDue(driver, on: self)
             if self.rebuildIfLogDiverged(driver) || self.handOverIfFenced(driver)
                 || self.changeMembersIfDue(driver) || self.handOverIfImpaired(driver, at: now)
             {

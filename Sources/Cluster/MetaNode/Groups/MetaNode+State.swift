@@ -44,6 +44,7 @@ extension MetaNode {
         for outcome in run.outcomes {
             driver.waiters.decide(outcome, leader: driver.replica.leader)
             self.comparison.applied(outcome, driver, on: self)
+            self.logQueue.boundaries += driver.boundaries(at: outcome.index)
         }
         driver.waiters.answerReads(applied: driver.applied)
         self.step(group, .applied(through: run.through))

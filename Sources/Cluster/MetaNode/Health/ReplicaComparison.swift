@@ -84,15 +84,19 @@ final class ReplicaComparison: Sendable {
         switch driver.agreement.verdict(among: driver.replica.members.voters) {
         case .consistent: self.unfence(driver, on: meta)
         case .wrongState(let index): self.fence(driver, at: index, on: meta)
-        case .wrongLog(let index):
-            guard !driver.hasLogDiverged else { return }
-            driver.hasLogDiverged = true
-            self.fence(driver, at: index, on: meta)
-            self.logger.error(
-                "local log differs from the majority; rebuilding the replica",
-                ["group": "\(driver.group)", "index": "\(index)"])
-            meta.nextGroupCheck = meta.environment.now
+        case .wrongLog(let index): self.reject(driver, at: index, on: meta)
         }
+    }
+
+    /// Silences a replica whose log a majority contradicts, until it is set aside and rebuilt.
+    func reject(_ driver: GroupDriver, at index: LogIndex, on meta: isolated MetaNode) {
+        guard !driver.hasLogDiverged else { return }
+        driver.hasLogDiverged = true
+        self.fence(driver, at: index, on: meta)
+        self.logger.error(
+            "local log differs from the majority; the replica will be set aside and rebuilt",
+            ["group": "\(driver.group)", "index": "\(index)"])
+        meta.nextGroupCheck = meta.environment.now
     }
 
     // MARK: Fencing
@@ -143,8 +147,10 @@ final class ReplicaComparison: Sendable {
     private static let handOverChecks = 20
     private static let handOverPause: Duration = .milliseconds(100)
 
-    /// Replaces a diverged state with a snapshot. A fenced leader transfers leadership first, to
-    /// spare its group an election timeout.
+    private static let setAsidePause: Duration = .seconds(1)
+
+    /// Sets a diverged state aside, and replaces it with a snapshot. A fenced leader transfers
+    /// leadership first, to spare its group an election timeout.
     private func refetch(
         _ group: GroupID, at index: LogIndex, on meta: isolated MetaNode
     ) async {
@@ -155,11 +161,17 @@ final class ReplicaComparison: Sendable {
             guard driver.replica.role == .leader else { break }
             do { try await meta.loop.sleep(for: Self.handOverPause) } catch { return }
         }
+        // A corrupt block contradicts nobody, so there is nothing to keep.
+        while let driver = meta.groups[group], !driver.isCorrupt {
+            guard meta.isRunning, driver.isFenced, !driver.hasLogDiverged else { return }
+            if await meta.setAside.keep(driver, on: meta) { break }
+            do { try await meta.loop.sleep(for: Self.setAsidePause) } catch { return }
+        }
         await meta.refetchState(of: group, because: "diverged at index \(index)")
     }
 
     private func unfence(_ driver: GroupDriver, on meta: isolated MetaNode) {
-        guard driver.isFenced, !driver.isCorrupt else { return }
+        guard driver.isFenced, !driver.isCorrupt, !driver.hasLogDiverged else { return }
         driver.isFenced = false
         self.fenced.withLock { _ = $0.remove(driver.group) }
         self.logger.info("replica no longer fenced", ["group": "\(driver.group)"])

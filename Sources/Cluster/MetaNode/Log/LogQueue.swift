@@ -12,6 +12,7 @@ struct LogQueue {
     private static let hungWrite = Duration.seconds(10)
     /// An idle log is written this often, or a hung or failed disk would go unnoticed.
     private static let probePeriod = Duration.seconds(15)
+    private static let commitDelay = Duration.milliseconds(250)
 
     var writes: [(group: GroupID, write: LogWrite)] = []
     /// When the write in flight began, if any. Everything queued meanwhile shares the next one.
@@ -20,6 +21,8 @@ struct LogQueue {
     /// When the last write that reached the disk began.
     var lastSync: Instant?
     var truncations: [(group: GroupID, through: LogAnchor)] = []
+    /// They need no write of their own, but must not be later than the truncation of their entries.
+    var boundaries: [TermBoundary] = []
     /// Metadata changes of halted groups.
     var rowChanges: [LogRowChange] = []
     /// The bytes flushed since disk space was last reclaimed, an estimate of the truncated log.
@@ -43,6 +46,9 @@ struct LogQueue {
         }
         return max(running, last.took)
     }
+
+    /// Returns whether the log has been idle so long that a commit index is worth its own write.
+    func isCommitDue(at now: Instant) -> Bool { now - (self.lastSync ?? now) >= Self.commitDelay }
 
     /// - Parameter reads: When the running reads began. If they hang, no write follows them.
     func isProbeDue(at now: Instant, reads: () -> [Instant?]) -> Bool {

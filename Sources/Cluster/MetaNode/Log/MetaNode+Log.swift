@@ -18,7 +18,10 @@ extension MetaNode {
         let isDue = self.logQueue.isProbeDue(at: now) {
             self.groups.values.map(\.evaluator.runningSince) + [self.services.queries.waitingSince]
         }
-        let probes = isDue && self.disk.space == .ample
+        let recordsCommit =
+            self.logQueue.isCommitDue(at: now)
+            && self.groups.values.contains(where: \.hasUnrecordedCommit)
+        let probes = (isDue || recordsCommit) && self.disk.space == .ample
         guard self.logQueue.writingSince == nil, probes || !self.logQueue.isEmpty else { return }
         var batch = WriteBatch()
         var done: [(group: GroupID, token: WriteToken, messages: [Outgoing])] = []
@@ -35,28 +38,22 @@ extension MetaNode {
             done.append((group, write.token, write.messages))
         }
         self.logQueue.writes.removeFirst(taken)
-        for (group, anchor) in self.logQueue.truncations {
-            guard let driver = self.groups[group] else { continue }
-            RaftLogTables.addTruncation(
-                through: anchor, of: group, &driver.metadata, to: &batch)
-            driver.logSizes.truncate(through: anchor.index)
-        }
-        self.logQueue.truncations = []
+        self.addTruncations(to: &batch)
         let changes = self.logQueue.rowChanges
         self.logQueue.rowChanges = []
+        let isNeeded = !batch.isEmpty || !changes.isEmpty
+        if isNeeded || probes { self.addHistory(to: &batch) }
         for change in changes {
             guard let driver = self.groups[change.group] else { continue }
             change.add(to: &batch, &driver.metadata)
         }
         let changed = changes.map(\.done)
-        if !batch.isEmpty { self.counters.logSyncs.add() }
+        if isNeeded { self.counters.logSyncs.add() }
         if probes { batch.delete(RaftLogTables.hard, Self.probeKey) }
         if !batch.isEmpty { self.logQueue.lastSync = now }
         self.logQueue.writingSince = now
         self.disk.wrote(batch.sizeBytes)
-        let finished = done
-        let synced = batch
-        let store = self.tables.store
+        let (finished, synced, store) = (done, batch, self.tables.store)
         self.loop.spawn {
             defer { for change in changed { change.resume(returning: true) } }
             guard !synced.isEmpty else { return self.post(.written(finished)) }
@@ -66,6 +63,31 @@ extension MetaNode {
                 }
             } catch { await self.end(.writeFailed("the Raft log", error)) }
             self.post(.written(finished))
+        }
+    }
+
+    private func addTruncations(to batch: inout WriteBatch) {
+        for (group, anchor) in self.logQueue.truncations {
+            guard let driver = self.groups[group] else { continue }
+            RaftLogTables.addTruncation(through: anchor, of: group, &driver.metadata, to: &batch)
+            driver.logSizes.truncate(through: anchor.index)
+        }
+        self.logQueue.truncations = []
+    }
+
+    /// Records what was committed. Raft doesn't need that, but a replica that loses power would
+    /// take its last write for an unacknowledged one. If the others have forgotten it meanwhile,
+    /// their next leader would overwrite it, and nobody would notice.
+    private func addHistory(to batch: inout WriteBatch) {
+        for boundary in self.logQueue.boundaries { boundary.add(to: &batch) }
+        self.logQueue.boundaries = []
+        for group in self.groupOrder {
+            guard let driver = self.groups[group], driver.hasUnrecordedCommit else { continue }
+            let former = driver.metadata.hardState
+            driver.metadata.hardState = HardState(
+                term: former.term, vote: former.vote, commit: driver.applied,
+                recoveryTarget: former.recoveryTarget)
+            RaftLogTables.put(driver.metadata, of: group, to: &batch)
         }
     }
 

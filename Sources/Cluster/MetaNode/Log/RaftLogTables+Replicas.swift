@@ -32,6 +32,9 @@ extension RaftLogTables {
         _ reset: Reset, of group: GroupID, _ metadata: inout Metadata, to batch: inout WriteBatch
     ) {
         batch.delete(Self.log, in: KeyRange(prefix: Self.key(group)))
+        // A snapshot continues the replica's history, but a replica that starts over may get
+        // another.
+        if reset.anchor == .zero { batch.delete(Self.log, in: TermBoundary.keys(of: group)) }
         metadata = Metadata(
             hardState: reset.hardState, truncated: reset.anchor, last: reset.anchor,
             stateGeneration: metadata.stateGeneration + 1, isRemoved: reset.isRemoval)

@@ -15,7 +15,8 @@ import Wire
 /// | `hard` | group            | version 1, `Metadata`, CRC-32C |
 ///
 /// Every write to a log also writes its metadata, which records the last entry. If the two
-/// disagree, the disk has lost acknowledged data. See `ReplicaFinding`.
+/// disagree, the disk has lost acknowledged data. See `ReplicaFinding`. The family `log` also has
+/// each `TermBoundary`.
 package struct RaftLogTables: Sendable {
     package static let log = Family(index: 0, name: "log")
     package static let hard = Family(index: 1, name: "hard")

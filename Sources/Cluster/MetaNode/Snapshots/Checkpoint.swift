@@ -43,6 +43,7 @@ enum SnapshotError: Error, Equatable, Sendable {
     /// A file's checksum is still wrong after it was fetched again.
     case checksum(file: String)
     case fenced
+    case unconfirmedHistory
     case superseded
     case stopped
 }
@@ -54,6 +55,7 @@ extension SnapshotError: CustomStringConvertible {
         case .otherState: "the snapshot does not match the offer"
         case .checksum(let file): "checksum mismatch in \(file)"
         case .fenced: "the replica is fenced"
+        case .unconfirmedHistory: "the voters haven't confirmed the entries that it would replace"
         case .superseded: "a newer snapshot was offered"
         case .stopped: "the node is stopping"
         }

@@ -20,6 +20,8 @@ import Wire
 /// 6. Replace the replica and the state, and resume the group.
 /// 7. Remove the old state once nothing reads it, or at the next start.
 ///
+/// A snapshot replaces committed entries, so `HistoryCheck` first confirms that it continues them.
+///
 /// A node fetches one snapshot at a time. A newer offer for the same group supersedes an older one.
 ///
 /// A diverged state is replaced in the same way, but the log is kept, so the replica still holds
@@ -67,7 +69,7 @@ final class SnapshotInstaller {
             self.inProgress?.newer = offered
             return
         }
-        guard meta.isRunning, !driver.isHalted, meta.disk.space == .ample,
+        guard meta.isRunning, !driver.isHalted, !driver.hasLogDiverged, meta.disk.space == .ample,
             driver.snapshotResumes.map({ $0 <= self.environment.now }) ?? true
         else { return }
         let group = driver.group
@@ -85,6 +87,9 @@ final class SnapshotInstaller {
                     "from": "\(current.offered.from)",
                 ])
             do {
+                guard await HistoryCheck.passes(group, on: meta) else {
+                    throw SnapshotError.unconfirmedHistory
+                }
                 var fetch = SnapshotFetch(
                     group, current.offered, into: self.directories.incoming(group, generation),
                     meta, abortReason: { [meta] in await Self.reasonToEndFetch(on: meta) })
@@ -152,13 +157,13 @@ final class SnapshotInstaller {
             await meta.removeWhenUnused(state)
             throw SnapshotError.stopped
         }
-        guard driver.metadata.stateGeneration + 1 == generation,
+        guard driver.metadata.stateGeneration + 1 == generation, !driver.hasLogDiverged,
             let exchange = await self.exchange(of: driver, at: manifest.anchor, meta.tables)
         else {
             meta.resume(driver)
             self.counters.dropped.add()
             self.logger.info(
-                "discarding a snapshot because the log has caught up",
+                "discarding a snapshot because the log has caught up or diverged",
                 ["group": "\(group)", "through": "\(manifest.anchor)"])
             // Wait for the removal, because the next snapshot may need the same directory.
             return await meta.removeWhenUnused(state)

@@ -48,10 +48,10 @@ struct FormerReplica: Sendable {
                 named.formUnion(members.voters)
             }
         }
+        var mayLeave = MayLeaveResponse.allowRemoval(answers)
+        if mayLeave { mayLeave = await HistoryCheck.passes(self.group, on: meta) }
         guard meta.isRunning, let driver = meta.groups[self.group] else { return }
-        guard MayLeaveResponse.allowRemoval(answers),
-            driver.membership.leaderlessSince == self.leaderlessSince
-        else {
+        guard mayLeave, driver.membership.leaderlessSince == self.leaderlessSince else {
             // Ask again after another grace period.
             driver.membership.leaderlessSince = nil
             return

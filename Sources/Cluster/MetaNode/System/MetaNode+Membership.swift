@@ -155,18 +155,21 @@ extension MetaNode {
         }
     }
 
-    /// Rebuilds a replica whose log differs from the majority's. It keeps its term and vote, and
-    /// must recover the entries that it had acknowledged. Returns whether a rebuild is needed.
+    /// Sets aside and rebuilds a replica whose log differs from the majority's. It keeps its term
+    /// and vote, and must recover as far as its log had reached. Returns whether that is needed.
     ///
-    /// If the group is halted, the next check retries. If the process exits after the removal, the
-    /// next one adds the replica from the group table.
+    /// If the group is halted or the disk lacks space, the next check retries. If the process exits
+    /// after the removal, the next one adds the replica from the group table.
     func rebuildIfLogDiverged(_ driver: GroupDriver) -> Bool {
         guard driver.hasLogDiverged else { return false }
         guard !driver.isHalted else { return true }
         let group = driver.group
-        self.loop.spawn {
-            await self.removeGroup(group)
-            await self.beginReplica(of: group)
+        self.spawn { meta in
+            guard let driver = meta.groups[group], driver.hasLogDiverged,
+                await meta.setAside.keep(driver, on: meta), meta.groups[group] === driver
+            else { return }
+            await meta.removeGroup(group)
+            await meta.beginReplica(of: group)
         }
         return true
     }
