@@ -23,4 +23,6 @@ def lose_write(cluster, user, path, content):
     cluster.start(2, 3, wait=False)
     wait_for("nodes 2 and 3", lambda: cluster.is_ready(2) and cluster.is_ready(3), seconds=60)
     wait_for("the loss", lambda: user.at(1).send("GET", f"files?path={path}", status=None).get("status") == 404, seconds=60)
+    # Otherwise node 1 might win an election, and bring the write back.
+    wait_for("a later write", lambda: "id" in user.at(1).send("PUT", f"content/{path}-later", b"", status=None), seconds=60)
     cluster.start(1)
