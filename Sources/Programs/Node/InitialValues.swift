@@ -13,9 +13,10 @@ package struct InitialSettings: Sendable {
     /// Whether the values are ignored, so that the cluster is empty enough for a restore.
     package var isForRestore = false
 
-    /// Whether any of the values is set.
+    /// Whether a new cluster would get any of the values.
     var isGiven: Bool {
-        [self.accessKey, self.secretKey, self.buckets, self.password].contains { $0 != nil }
+        !self.isForRestore
+            && [self.accessKey, self.secretKey, self.buckets, self.password].contains { $0 != nil }
     }
 }
 

@@ -295,13 +295,15 @@ package struct NodeSettingGroup: Sendable {
                     + "never changes an existing cluster, whose nodes warn if it differs."),
             .secret(
                 "initial-secret-key", "8 to 128 bytes", \.initial.secretKey,
-                "The secret of that access key."),
+                "The secret of that access key."
+            ).ignored("with --for-restore") { options, _ in options.initial.isForRestore },
             .secret(
                 "initial-buckets", "up to 100 names", \.initial.buckets,
                 "Private buckets for the first access key, separated by commas or lines."),
             .secret(
                 "initial-admin-password", "8 to 1024 bytes", \.initial.password,
-                "The password of the user admin, instead of a random one that is printed."),
+                "The password of the user admin, instead of a random one that is printed."
+            ).ignored("with --for-restore") { options, _ in options.initial.isForRestore },
             .toggle(
                 "for-restore", \.initial.isForRestore,
                 "Ignore these values, since a backup is restored only into an empty cluster."),

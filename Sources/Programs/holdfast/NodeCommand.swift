@@ -35,8 +35,7 @@ enum NodeCommand {
 
     private static let verbs: [Verb] = [
         Verb(
-            "list", "[--dir DIR]",
-            help: "list the nodes, their states and roles, and where they vote"
+            "list", "[--dir DIR]"
         ) { call in
             try await call.showAvailable { cluster, silent in
                 let members = try await cluster.memberships(skipping: silent)
@@ -69,7 +68,7 @@ enum NodeCommand {
             "drain", "ID [OPTIONS]", also: "[--dir DIR] [--force]",
             help: "move the node's votes and chunks away while it serves, and wait", run: Self.drain
         ),
-        Verb("undrain", "ID [OPTIONS]", also: "[--dir DIR]", help: "cancel a drain") { call in
+        Verb("undrain", "ID [OPTIONS]", also: "[--dir DIR]") { call in
             let node = try call.node()
             try await call.cluster().undrain(node)
             OutputLine.write("node \(node) is active again")
@@ -95,8 +94,7 @@ enum NodeCommand {
             help: "remove a node permanently and revoke its certificate", run: Self.remove),
         Verb(
             "dismiss", "ID REPLICA [--dir DIR]",
-            help: "permanently delete a replica that the node has set aside, and the chunks that "
-                + "only it needs. Export it first"
+            help: "delete a replica that the node has set aside; export it first"
         ) { call in
             let (node, name) = (try call.node(), call.operands[1])
             let isDismissed = try await call.cluster().dismiss(replica: name, on: node)
