@@ -20,6 +20,8 @@ package final class KnownNodes: Sendable {
         var addresses: [NodeID: SocketAddress] = [:]
         var roles: [NodeID: NodeRoles] = [:]
         var removed: Set<NodeID> = []
+        /// The names from which this node has seen others move, oldest first.
+        var formerNames: [(node: NodeID, name: SocketAddress)] = []
         var refusals: Counter?
     }
 
@@ -28,6 +30,7 @@ package final class KnownNodes: Sendable {
     /// taken on threads that may block.
     private let writing = Mutex<Void>(())
 
+    private static let maxFormerNames = 256
     private static let removedWord = "removed"
     private static let checksumPrefix = "checksum "
 
@@ -52,6 +55,12 @@ package final class KnownNodes: Sendable {
             guard all != state.removed || called != state.addresses || roles != state.roles else {
                 return false
             }
+            for (node, old) in state.addresses.sorted(by: { $0.key < $1.key })
+            where called[node].map({ $0 != old }) == true {
+                state.formerNames =
+                    state.formerNames.suffix(Self.maxFormerNames - 1) + [(node, old)]
+            }
+            state.formerNames.removeAll { called[$0.node] == $0.name }
             state.removed = all
             state.addresses = called
             state.roles = roles
@@ -90,6 +99,17 @@ package final class KnownNodes: Sendable {
         guard node != configuration.node else { return configuration.roles }
         return self.state.withLock { $0.roles[node] }
             ?? (configuration.voters.contains(node) ? .meta : [])
+    }
+
+    /// Returns whether a node has moved away from a name. A process under it is the old machine,
+    /// which could otherwise form a second majority with others of its kind.
+    func hasMoved(_ node: NodeID, from name: SocketAddress) -> Bool {
+        self.state.withLock { $0.formerNames.contains { $0 == (node, name) } }
+    }
+
+    /// Lets a node move back.
+    func forgetFormerNames(of node: NodeID) {
+        self.state.withLock { $0.formerNames.removeAll { $0.node == node } }
     }
 
     /// Sets the counter for rejected certificates.
@@ -150,6 +170,14 @@ package final class KnownNodes: Sendable {
                     + "\"\(Self.removedWord)\". \(remedy)")
         }
         self.update(addresses: addresses, roles: roles, removed: removed)
+        let former = try files.textIfExists(identityDirectory + "/" + NodeIdentity.File.formerNames)
+        for line in (former ?? "").split(separator: "\n") {
+            let words = line.split(separator: " ")
+            guard words.count == 2, let node = UInt32(words[0]).map({ NodeID($0) }),
+                let name = SocketAddress(String(words[1])), name != addresses[node]
+            else { continue }
+            self.state.withLock { $0.formerNames.append((node, name)) }
+        }
     }
 
     /// Saves the current state durably. Blocks.
@@ -160,6 +188,12 @@ package final class KnownNodes: Sendable {
     ) throws(FileError) {
         try self.writing.withLock { _ throws(FileError) in
             let state = self.state.withLock { $0 }
+            // They have a file of their own, which release 0.2.0 doesn't read.
+            let formerPath = identityDirectory + "/" + NodeIdentity.File.formerNames
+            if try files.exists(formerPath) || !state.formerNames.isEmpty {
+                let lines = state.formerNames.map { "\($0.node.rawValue) \($0.name)\n" }
+                try files.replace(formerPath, with: Array(lines.joined().utf8))
+            }
             let text =
                 state.addresses.sorted { $0.key < $1.key }.map { node, address in
                     let roles = state.roles[node].map { " " + $0.names.joined(separator: ",") }

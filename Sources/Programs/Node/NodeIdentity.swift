@@ -23,7 +23,7 @@ import Wire
 /// - `begun`: records that the node has data; see `DataDirectory`.
 /// - `damaged`: see `DiskFailureRecord`.
 /// - `name-conflict`: see `NameConflict`.
-/// - `nodes`: see `KnownNodes`.
+/// - `nodes`, `former-names`: see `KnownNodes`.
 /// - `founders`: see `Founders`.
 /// - `pending.key`, `promise`: see `WaitingNode`. They are deleted before the node first runs.
 /// - `running.conf`: `node.conf` with the settings of the last start applied.
@@ -89,6 +89,7 @@ extension NodeIdentity {
         package static let begun = "begun"
         package static let damaged = "damaged"
         package static let nameConflict = "name-conflict"
+        package static let formerNames = "former-names"
         package static let nodes = "nodes"
         package static let addresses = "addresses"
         package static let running = "running.conf"

@@ -113,6 +113,7 @@ struct NodeStartup: Sendable {
         var identity = self.configuration.credentials(
             as: self.configuration.node, self.security.peers)
         identity.address = self.configuration.address
+        identity.isFormerName = { [known = self.security.known] in known.hasMoved($0, from: $1) }
         let peers = PeerConnections(
             environment: self.environment, loop: self.loop, identity: identity,
             responder: router, limits: self.options.peers, metrics: metrics, log: self.logger,

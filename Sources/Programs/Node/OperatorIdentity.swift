@@ -56,6 +56,14 @@ package struct OperatorIdentity: Sendable {
     package init(
         clusterDirectory: String, now: Timestamp, _ files: any FileSystem
     ) throws(OperatorError) {
+        // A copy's directory has the original cluster's addresses and authority.
+        guard try !Self.exists(clusterDirectory + "/" + NodeIdentity.File.nameConflict, files)
+        else {
+            throw .refused(
+                "the node in \(clusterDirectory) may be a copy, and hasn't started; see its log. "
+                    + "Commands here would change the original cluster, so run them on another node"
+            )
+        }
         let configurations = try Self.configurations(in: clusterDirectory, files)
         guard var configuration = configurations.first else {
             throw .notACluster(directory: clusterDirectory)

@@ -21,7 +21,7 @@ final class PeerRouter: PeerResponder {
         var edge: EdgeNode?
         var status: MemberStatus?
         var issuer: CertificateIssuer?
-        var names: (TwinGuard, any Peers)?
+        var names: (TwinGuard, PeerConnections)?
     }
 
     /// This code is part of the wire protocol and must not change.
@@ -50,7 +50,7 @@ final class PeerRouter: PeerResponder {
 
     func serve(issuer: CertificateIssuer?) { self.roles.withLock { $0.issuer = issuer } }
 
-    func serve(names: TwinGuard, over peers: any Peers) {
+    func serve(names: TwinGuard, over peers: PeerConnections) {
         self.roles.withLock { $0.names = (names, peers) }
     }
 

@@ -14,6 +14,8 @@ import Wire
     public var address: SocketAddress?
     /// What both ends must announce in place of `cluster`. It keeps copies of a cluster apart.
     public var announcedCluster: ClusterID?
+    /// Returns whether a peer has moved away from the address that it announces, and is refused.
+    public var isFormerName: @Sendable (NodeID, SocketAddress) -> Bool = { _, _ in false }
 }
 
 /// A node's connections to its peers. It makes calls over `PeerLanes`, serves the peers'
@@ -53,6 +55,7 @@ public final class PeerConnections: Peers {
 
     private let context: PeerContext
     private let responder: any PeerResponder
+    private let isFormerName: @Sendable (NodeID, SocketAddress) -> Bool
     private let local: LocalLane
     private let events: @Sendable (PeerEvent) -> Void
     private let requestBudget: FairBudget
@@ -87,6 +90,7 @@ public final class PeerConnections: Peers {
             process: environment.randomNumber(),
             started: environment.now, progress: progress)
         self.responder = responder
+        self.isFormerName = identity.isFormerName
         self.local = LocalLane(context: self.context, responder: responder)
         self.events = events
         self.unauthenticated = ConnectionTable(limit: limits.maxUnauthenticated)
@@ -387,6 +391,9 @@ public final class PeerConnections: Peers {
         else { throw .wrongPeer(claimed: hello.sender) }
         guard !self.state.withLock({ $0.revoked.contains(hello.sender) }) else {
             throw .revoked(hello.sender)
+        }
+        if let name = hello.process?.address, self.isFormerName(hello.sender, name) {
+            throw .duplicate(hello.sender)
         }
         return hello
     }

@@ -93,6 +93,24 @@ import Testing
         }
     }
 
+    @Test func `the old machines of two moved nodes form no second majority`() throws {
+        try Self.withCluster { nodes in
+            let moved = try nodes.machines[0...1].map { old in
+                old.crash()
+                let new = nodes.addMachine("t\(old.name)", copying: old)
+                try nodes.start(apart: [new], with: [:])
+                try nodes.pass(.seconds(30))
+                return new
+            }
+            try nodes.start(nodes.machines)
+            for _ in 0..<6 {
+                try nodes.pass(.seconds(5))
+                #expect(try nodes.attempt("PUT", "old", [1], at: nodes.machines[0]) == nil)
+            }
+            #expect(try nodes.attempt("PUT", "new", [1], at: moved[0]) != nil)
+        }
+    }
+
     @Test(.ci) func `a second cluster doesn't join the first through a stale name`() throws {
         try Self.withCluster { nodes in
             let others = ["t1", "t2"].map { nodes.addMachine($0) }

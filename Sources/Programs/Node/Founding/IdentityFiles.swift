@@ -70,7 +70,7 @@ extension IdentityFiles {
         // `node.conf` goes first: with it but without `begun`, the former node would vote again.
         let names: [String] = [
             Name.configuration, Name.begun, Name.damaged, Name.nodes, Name.addresses, Name.running,
-            Name.nameConflict, NewCluster.passwordFile,
+            Name.nameConflict, Name.formerNames, NewCluster.passwordFile,
         ]
         try Self.remove(names + Self.founding, from: directory, files)
     }

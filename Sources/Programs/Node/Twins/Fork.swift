@@ -12,7 +12,7 @@ import Primitives
 package struct Fork: Equatable, Sendable {
     let name: String
     /// The originals' names, which the copies' records still have, and must not dial.
-    let originals: [SocketAddress]
+    var originals: [SocketAddress]
 }
 
 extension NodeConfiguration {
@@ -43,6 +43,10 @@ extension NodeSetup {
     /// Makes a copy of a node part of the fork that the settings name, unless it is already.
     /// Blocks.
     func applyFork(to stored: inout NodeConfiguration, _ files: any FileSystem) throws {
+        // A fork that has replaced the original may take over its names.
+        if self.options.founding.isForkLive {
+            stored.fork?.originals.removeAll(where: self.options.listedPeers.contains)
+        }
         guard let name = self.options.founding.fork, name != stored.fork?.name else { return }
         guard let last = try NodeConfiguration.last(in: self.directory, files) else {
             throw NodeError.file("HOLDFAST_FORK needs a copy of a node that has run; unset it")
@@ -69,6 +73,9 @@ extension NodeSetup {
         stored.routes = [:]
         try IdentityFiles.remove([NodeIdentity.File.nameConflict], from: self.directory, files)
         try files.replace(self.path(NodeIdentity.File.configuration), with: Array(stored.text.utf8))
+        // Operator commands then reach only the fork, and the new name needs nobody's consent.
+        let running = self.options.addresses.applied(to: stored, machine: self.machine)
+        try files.replace(self.path(NodeIdentity.File.running), with: Array(running.text.utf8))
     }
 }
 

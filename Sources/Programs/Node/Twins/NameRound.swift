@@ -34,12 +34,19 @@ import Wire
     package let others: [SocketAddress]
     package let answers: [NameAnswer?]
 
+    /// An answer under another name may be from a copy, and copies must not vouch for each other.
+    private var valid: [NameAnswer] {
+        zip(self.others, self.answers).compactMap { $1?.name == $0.description ? $1 : nil }
+    }
+
+    /// Whether a majority has recorded another name for the node.
+    package var hasMoved: Bool {
+        let count = self.valid.count { $0.recorded.map { $0 != self.name.description } == true }
+        return count > self.others.count / 2 && count >= Self.minWitnesses
+    }
+
     package var verdict: Verdict {
-        // An answer under another name may be from a copy, and copies must not vouch for each
-        // other.
-        let valid = zip(self.others, self.answers).compactMap { name, answer in
-            answer?.name == name.description ? answer : nil
-        }
+        let valid = self.valid
         let twins = valid.filter { $0.running != nil && $0.running != self.name.description }
         for case let twin? in twins.map(\.running) {
             let witnesses = twins.count { $0.running == twin && $0.recorded == twin }
@@ -47,7 +54,7 @@ import Wire
                 return .taken(by: twin)
             }
         }
-        // The node itself doesn't count, except that with two meta nodes the other one must do.
+        // The node itself doesn't count, except that one other node must do if there are no more.
         let quorum = min((self.others.count + (self.isMeta ? 1 : 0)) / 2 + 1, self.others.count)
         return twins.isEmpty && valid.count >= quorum ? .free : .unknown
     }

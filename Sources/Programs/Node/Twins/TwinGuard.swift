@@ -15,7 +15,7 @@ import Wire
 /// - A node whose name has changed starts only after the meta nodes have found no twin. t1 learns
 ///   at its start that n1 runs, records that it has lost, and stays out even while n1 is down.
 /// - A running node that the majority refuses asks too. If n1 was really moved to t1, the old n1
-///   loses when somebody switches it on again.
+///   loses when somebody switches it on again. Meanwhile, whoever has seen that move refuses it.
 ///
 /// It asks over connections that announce no process, which `PeerAdmission` therefore lets pass.
 /// See `ops/design/twins.md`.
@@ -25,8 +25,10 @@ struct TwinGuard: Sendable {
     private static let pause: Duration = .seconds(4)
     /// How long a meta node waits for the twin. The asking node waits three times as long.
     private static let callTimeout: Duration = .seconds(2)
-    /// The head of a request to look for a twin. An empty one asks only for the callee's name.
+    /// The heads of requests. An empty one asks only for the callee's name.
     private static let search: [UInt8] = [1]
+    /// Says that the caller may have its name, even if that is a former one.
+    private static let claim: [UInt8] = [2]
     private static let exitStatus: Int32 = 1
 
     let startup: NodeStartup
@@ -40,10 +42,19 @@ struct TwinGuard: Sendable {
         self.known.names(besides: self.own).filter { $0.key != self.own.node }
     }
 
-    private var metaNodes: [(node: NodeID, name: SocketAddress)] {
-        let contacts = self.known.contacts(besides: self.own)
-        return self.others.filter { contacts.contains($0.key) }.sorted { $0.key < $1.key }
+    /// The other meta nodes. The only meta node of a cluster must rely on its stores and edges.
+    private var witnesses: [(node: NodeID, name: SocketAddress)] {
+        let (others, contacts) = (self.others, self.known.contacts(besides: self.own))
+        let metaNodes = others.filter { contacts.contains($0.key) }
+        return (metaNodes.isEmpty ? others : metaNodes).sorted { $0.key < $1.key }
             .map { ($0.key, $0.value) }
+    }
+
+    /// Returns whether most witnesses are silent, or refuse this node.
+    private func isIsolated(_ peers: PeerConnections) -> Bool {
+        let nodes = self.witnesses.map(\.node)
+        return peers.reachability.count { !$0.isReachable && nodes.contains($0.node) }
+            > nodes.count / 2
     }
 
     // MARK: Starting
@@ -55,43 +66,37 @@ struct TwinGuard: Sendable {
         let last = try await environment.withFiles {
             try NodeConfiguration.last(in: self.directory, $0)
         }
-        // The copies that become a fork have no cluster yet that could accept their names.
-        let former = last.flatMap {
-            $0.fork == self.own.fork && $0.address != name ? $0.address : nil
-        }
+        let isRenamed =
+            last.map { $0.address != name && $0.fork == self.own.fork } == true
+            && !self.others.isEmpty
         var previous = NameRound.Verdict.unknown
         while true {
             let conflict = try await environment.withFiles {
                 try NameConflict.read(from: self.directory, $0)
             }
-            let reason: String
-            if conflict?.state == .lost {
-                if conflict?.name != name { try await self.record(.lost) }
-                reason = "another process has this node's identity, and has won"
-            } else if let former, !self.others.isEmpty,
-                conflict != NameConflict(state: .released, name: name)
-            {
-                if conflict?.name != name { try await self.record(.waiting) }
-                let verdict = self.listsOnlyStrangers ? .unknown : await self.ask()
-                defer { previous = verdict }
+            guard isRenamed || conflict != nil else { return }
+            if conflict == NameConflict(state: .released, name: name) { break }
+            // The operator has taken back a new name that was never accepted.
+            if !isRenamed, conflict?.state == .waiting, conflict?.name != name { break }
+            let isLost = conflict?.state == .lost
+            if conflict?.name != name { try await self.record(isLost ? .lost : .waiting) }
+            var reason = "another process has this node's identity, and has won"
+            if !isLost, isRenamed, self.listsOnlyStrangers {
+                reason = "this node is now \(name), and HOLDFAST_PEERS has none of its former peers"
+            } else if !isLost {
+                let verdict = await self.ask().verdict
                 if verdict == previous, verdict == .free { break }
                 if verdict == previous, verdict != .unknown { try await self.record(.lost) }
+                previous = verdict
                 reason =
-                    "this node was \(former) and is now \(name), "
-                    + (self.listsOnlyStrangers
-                        ? "and HOLDFAST_PEERS names none of its former peers"
-                        : "and a quorum has yet to confirm that it is gone from there")
-            } else {
-                // A release is needed until `running.conf` has the new name.
-                guard conflict != nil, former == nil else { break }
-                try await environment.withFiles {
-                    try IdentityFiles.remove(
-                        [NodeIdentity.File.nameConflict], from: self.directory, $0)
-                }
-                break
+                    "this node is now \(name), and no quorum has yet found its last name silent"
             }
             try await self.report(reason, on: admin)
             try await self.startup.loop.sleep(for: Self.pause)
+        }
+        _ = await self.ask(Self.claim)
+        try await environment.withFiles {
+            try IdentityFiles.remove([NodeIdentity.File.nameConflict], from: self.directory, $0)
         }
         admin.reason = "starting"
     }
@@ -122,39 +127,38 @@ struct TwinGuard: Sendable {
 
     // MARK: Running
 
-    /// Ends the process if it has lost to a twin. Until then, it runs forever.
+    /// Ends the process if the cluster knows this node under another name. Until then, it runs on.
     func watch(_ peers: PeerConnections) async {
         while true {
             do { try await self.startup.loop.sleep(for: Self.pause * 2) } catch { return }
-            let metaNodes = self.metaNodes.map(\.node)
-            let lost = peers.reachability.count { !$0.isReachable && metaNodes.contains($0.node) }
-            guard lost > metaNodes.count / 2, case .taken(let twin) = await self.ask() else {
-                continue
-            }
+            guard self.isIsolated(peers), await self.ask().hasMoved else { continue }
             // The twin may be asking at the same moment. Of two that each fall silent before their
             // last question, only one can hear that the other still answers.
             peers.close()
-            var reason = "another process has this node's identity, at \(twin)"
-            if await self.ask() == .taken(by: twin) {
-                do { try await self.record(.lost) } catch { reason += " (\(error))" }
+            var (state, reason) = (
+                NameConflict.State.waiting, "this node has moved to another name"
+            )
+            if case .taken(let twin) = await self.ask().verdict {
+                (state, reason) = (.lost, "another process has this node's identity, at \(twin)")
             }
+            do { try await self.record(state) } catch { reason += " (\(error))" }
             await self.startup.environment.terminate(status: Self.exitStatus, reason: reason)
         }
     }
 
     // MARK: Asking and answering
 
-    private func ask() async -> NameRound.Verdict {
-        let (loop, metaNodes) = (self.startup.loop, self.metaNodes)
+    private func ask(_ head: [UInt8] = Self.search) async -> NameRound {
+        let (loop, witnesses) = (self.startup.loop, self.witnesses)
         let peers = PeerConnections(
             environment: self.startup.environment, loop: loop,
             identity: self.own.credentials(as: self.own.node, self.startup.security.peers),
             responder: NoRoleResponder(), limits: self.startup.options.peers)
         defer { peers.close() }
         peers.setAddresses(self.others, routes: self.own.routes)
-        let request = PeerRequest(kind: NodeCallKind.names, head: Self.search)
+        let request = PeerRequest(kind: NodeCallKind.names, head: head)
         let deadline = loop.now + Self.callTimeout * 3
-        let answers = await metaNodes.concurrentMap { other -> NameAnswer? in
+        let answers = await witnesses.concurrentMap { other -> NameAnswer? in
             do {
                 let response = try await peers.call(other.node, request, deadline: deadline)
                 return try NameAnswer(decoding: response.head)
@@ -162,14 +166,18 @@ struct TwinGuard: Sendable {
         }
         return NameRound(
             name: self.own.address, isMeta: self.own.roles.contains(.meta),
-            others: metaNodes.map(\.name), answers: answers
-        ).verdict
+            others: witnesses.map(\.name), answers: answers)
     }
 
     /// Answers a node's question. It calls the twin, since an open connection may be a dead one's.
-    func answer(_ request: PeerRequest, from node: NodeID, _ peers: any Peers) async -> NameAnswer {
+    func answer(_ request: PeerRequest, from node: NodeID, _ peers: PeerConnections) async
+        -> NameAnswer
+    {
         var answer = NameAnswer(name: self.own.address.description)
+        if request.head == Self.claim { self.known.forgetFormerNames(of: node) }
         guard request.head == Self.search else { return answer }
+        // A meta node that its peers refuse may itself have been replaced, and is no witness.
+        if self.own.roles.contains(.meta), self.isIsolated(peers) { return NameAnswer(name: "") }
         answer.recorded = self.others[node]?.description
         do {
             let response = try await peers.call(
