@@ -34,7 +34,7 @@ import Wire
     /// The details of `setting_ignored`. It needs the cluster version of release 0.3.0.
     @Limit(Self.maxCount, Self.maxTextBytes) public var ignoredSettings: [String]?
     /// The names of the replicas that the node has set aside. Since release 0.3.0.
-    @Limit(Self.maxCount, Self.maxTextBytes) public var setAside: [String] = []
+    @Limit(Self.maxCount, Self.maxTextBytes) public var setAside: [String]?
 
     @Wire public struct Scrub: WireMessage, Codable, Equatable {
         public var percent: UInt8 = 0
@@ -61,7 +61,7 @@ import Wire
     private var isWellFormed: Bool {
         let texts: [String?] = [self.backupProgress, self.backupStall] + self.moves.map(\.failure)
         return texts.allSatisfy { NodeReport.isPrintable($0 ?? "") }
-            && (self.stalls + self.setAside + (self.ignoredSettings ?? [])).allSatisfy(
+            && (self.stalls + (self.setAside ?? []) + (self.ignoredSettings ?? [])).allSatisfy(
                 NodeReport.isPrintable)
             && NodeReport.isPrintable(self.geoIPProblem ?? "")
     }

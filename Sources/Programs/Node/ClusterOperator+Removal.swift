@@ -114,7 +114,7 @@ extension ClusterOperator {
         // A lost node's votes are gone anyway, and only its removal lets another take them.
         var risk = isLost || !record.roles.contains(.meta) ? nil : loss.metadata.reason
         let report = status.reports.first { $0.node == record.id.rawValue }
-        if let name = report?.activity?.setAside.first {
+        if let name = report?.activity?.setAside?.first {
             risk = "it has set aside the replica \(name); see runbooks.md#replica_set_aside"
         }
         return (loss.chunks, risk.map { "may still be needed: \($0)" }, census)

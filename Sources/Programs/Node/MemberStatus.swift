@@ -225,7 +225,7 @@ final class MemberStatus: AdminSource {
     private func addSetAsideReplicas(to report: inout NodeReport) {
         let names = self.meta?.setAside.names ?? []
         if self.cluster.isKnownToHaveReached(.thirdRelease) {
-            report.activity?.setAside = names
+            report.activity?.setAside = names.isEmpty ? nil : names
             return
         }
         let groups = names.compactMap { SetAsideReplicas.group(of: $0)?.rawValue }
