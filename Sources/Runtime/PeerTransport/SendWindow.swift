@@ -77,6 +77,9 @@ struct SendWindow {
     /// it inherits the `roundTrip` of earlier connections.
     mutating func begin(roundTrip: Duration?, isClient: Bool) {
         (self.roundTrip, self.owesProbe) = (roundTrip, isClient)
+        // That peer has echoed before. Without a window, a whole chunk could leave before it does
+        // again.
+        self.isEnforced = roundTrip != nil
     }
 
     mutating func restartIfIdle(at now: Instant) {

@@ -68,7 +68,7 @@ struct EvaluationScenarioTests {
 
     /// Sends more commands than a leader that can't commit evaluates.
     private static func fillOverlay(
-        of leader: SimulatedNode, in world: MetaWorld
+        of leader: SimulatedNode, entries: UInt64 = Self.maxEntries, in world: MetaWorld
     ) async throws -> (results: Results, count: Int) {
         let (process, results) = (try #require(world.process(leader)), Results())
         let count = 600
@@ -80,7 +80,7 @@ struct EvaluationScenarioTests {
             try await world.simulator.loop.sleep(for: .milliseconds(1))
         }
         let status = try #require(try await Self.status(of: leader, in: world))
-        expectEqual(status.last.index.rawValue - status.applied.rawValue, Self.maxEntries)
+        expectEqual(status.last.index.rawValue - status.applied.rawValue, entries)
         #expect(results.all.withLock { $0.isEmpty }, "no outcome is known before the commit")
         return (results, count)
     }
@@ -141,7 +141,8 @@ struct EvaluationScenarioTests {
     @Test func `a leader dies with a full overlay, and its successor continues from those rows`()
         throws
     {
-        let world = try MetaWorld(seed: 21) { $0.minBatch = 1 }
+        // The entries must fit into the send window, which no answer reopens.
+        let world = try MetaWorld(seed: 21) { ($0.minBatch, $0.overlayEntries) = (1, 64) }
         try world.run {
             let leader = try await Self.leader(among: world.machines, in: world)
             let others = world.machines.filter { $0 !== leader }
@@ -150,10 +151,10 @@ struct EvaluationScenarioTests {
             for other in others {
                 world.simulator.network.clog(from: other, to: leader, for: .seconds(2))
             }
-            _ = try await Self.fillOverlay(of: leader, in: world)
+            _ = try await Self.fillOverlay(of: leader, entries: 64, in: world)
             leader.crash()
             let successor = try await Self.leader(among: others, in: world)
-            #expect(try await Self.allocate(at: successor, in: world) > first + Self.maxEntries)
+            #expect(try await Self.allocate(at: successor, in: world) > first + 64)
             world.restart(leader)
         }
     }

@@ -13,7 +13,7 @@ import TestSupport
 import Testing
 
 /// Nodes behind lines of a few Mbit/s with a round trip of 100 ms, whose routers queue everything.
-@Suite struct SlowNetworkScenarioTests {
+struct SlowNetworkScenarioTests {
     private static let twoMegabits = 250_000
 
     /// Returns a cluster with the real sizes of chunks, and the real grace periods.
@@ -86,7 +86,6 @@ import Testing
                 testbed.cluster.node(on: machine)?.maintenance?.counters.copiesMade.value == 2
             }
             let share = Double(received() - first) / ((simulator.now - start) / .seconds(1))
-            print("repair at \(rate) B/s: \(Int(share)) B/s, \(received()) bytes for \(size)")
             #expect(isDone)
             #expect(share >= 0.7 * Double(rate))
             #expect(received() < size + size / 16)
