@@ -165,7 +165,7 @@ struct HelpTopic: Sendable {
                      {"key", "sizeBytes", "lastModified", "etag"}   drives: the version
             versions {"key", "version", "isLatest", "isDeleted", "sizeBytes", …}
             stat     {"bucket", "key", "sizeBytes", "lastModified", "etag", "contentType",
-                      "sha256", "checksums": {"crc64nvme": …}, "headers": {…}}
+                      "sha256", "damaged", "checksums": {"crc64nvme": …}, "headers": {…}}
                      {"bucket", "created"}
             du       {"name", "objects", "sizeBytes"}: each folder, then the total
             status   {"problems": [{"check", "details", …}], "nodes", "tenants", …}

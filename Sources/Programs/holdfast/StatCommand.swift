@@ -78,6 +78,7 @@ private enum StatText {
             "bucket": path.bucket, "key": path.key, "sizeBytes": object.sizeBytes,
             "lastModified": object.lastModified, "etag": object.etag,
             "contentType": object.contentType, "sha256": object.sha256,
+            "damaged": object.isDamaged ? true : nil,
             "checksums": Dictionary(object.checksums.map { ($0.algorithm, $0.value) }) { $1 },
             "headers": Dictionary(object.headers.map { ($0.name, $0.value) }) { $1 },
         ])
@@ -105,6 +106,7 @@ private enum StatText {
         ]
         if let type = object.contentType { rows.append(("type", type)) }
         if let sha256 = object.sha256 { rows.append(("sha256", sha256)) }
+        if object.isDamaged { rows.append(("damaged", "yes; upload it again from a good copy")) }
         for checksum in object.checksums {
             // S3 checksums are Base64, unlike the hexadecimal SHA-256 above.
             rows.append(("\(checksum.algorithm) (base64)", checksum.value))

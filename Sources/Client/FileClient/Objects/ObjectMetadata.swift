@@ -19,7 +19,7 @@ package struct ObjectMetadata: Sendable {
     /// The item in a drive, or `nil` in a bucket.
     var file: FileDocument?
     /// See `FileDocument.isDamaged`.
-    var isDamaged = false
+    package var isDamaged = false
     /// Only drives record these.
     let flags: FileFlags
     package let etag: String
