@@ -324,7 +324,7 @@ package struct NodeSettingGroup: Sendable {
                     + "the cluster, so generate it at random: openssl rand -hex 32."),
             .label(
                 "fork", \.founding.fork,
-                "Makes copies of nodes a cluster of their own, for good. Give all of them the same "
+                "Makes copies of nodes a cluster of their own, forever. Give all of them the same "
                     + "value, and new names in --host and --peers."
             ).on(.all),
             .toggle(

@@ -93,6 +93,10 @@ enum NodeCommand {
             "remove", "ID [OPTIONS]", also: "[--dir DIR] [--lost] [--accept-loss N]",
             help: "remove a node permanently and revoke its certificate", run: Self.remove),
         Verb(
+            "ok-to-stop", "ID [OPTIONS]", also: "[--dir DIR] [--admin LIST]",
+            help: "exit with 1 if stopping the node now would make data unavailable",
+            run: StatusCommand.checkStop),
+        Verb(
             "dismiss", "ID REPLICA [--dir DIR]",
             help: "delete a replica that the node has set aside; export it first"
         ) { call in
@@ -104,10 +108,6 @@ enum NodeCommand {
                     : "node \(node) keeps no replica \(name); see `holdfast status`",
                 json: ["node": node.rawValue, "dismissed": isDismissed])
         },
-        Verb(
-            "ok-to-stop", "ID [OPTIONS]", also: "[--dir DIR] [--admin LIST]",
-            help: "exit with 1 if stopping the node now would make data unavailable",
-            run: StatusCommand.checkStop),
     ]
 
     private static let defaultTokenSeconds: Int64 = 900

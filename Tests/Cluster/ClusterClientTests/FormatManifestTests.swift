@@ -7,7 +7,9 @@ import Testing
 /// Every kind of call must be in `CallTable`, so none can be added or removed unnoticed.
 @Suite struct FormatManifestTests {
     /// The formats that each version after the first introduced.
-    private static let added: [UInt16: [String]] = [4: ["kind 115", "kind 116", "kind 117"]]
+    private static let added: [UInt16: [String]] = [
+        4: ["kind 115", "kind 116", "kind 117", "kind 402"]
+    ]
 
     @Test func `a call changes only with a new cluster version`() throws {
         let kinds = CallTable.kinds.map { "kind \(String($0, radix: 16))" }

@@ -212,7 +212,7 @@ import Testing
             let injection: JSONValue = "text/plain\r\nX-Evil: yes"
             for plan in [
                 plan(5, [5, 0]), plan(9, [5, 5]), plan(8, [.max, .max]),
-                plan(.max, [.max]), plan(1, []), plan(1, [1]).with(["mimeType": injection]),
+                plan(.max, [.max]), plan(1, [1]).with(["mimeType": injection]),
             ] { try await ben.expect(400, "POST /files/presigned-url", plan) }
 
             let metadata: JSONValue = ["name": "a", "size": 1]

@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// Tests copies of nodes, and second clusters, that run beside a live cluster (P14 and P17).
-@Suite(.full) struct TwinScenarioTests {
+struct TwinScenarioTests {
     private static let trial = "t1.cluster,t2.cluster,t3.cluster"
 
     /// Plays a script on a cluster of three nodes that has stored the object `0`.
@@ -23,7 +23,7 @@ import Testing
         nodes.machines.enumerated().map { nodes.addMachine("t\($0 + 1)", copying: $1) }
     }
 
-    @Test(arguments: [Self.trial, "none"])
+    @Test(.full, arguments: [Self.trial, "none"])
     func `a trial restore takes no write from the live cluster`(peers: String) throws {
         try Self.withCluster { nodes in
             let copies = Self.copies(of: nodes)
@@ -68,7 +68,8 @@ import Testing
         }
     }
 
-    @Test func `a node moves to a new name, and its old machine stays out until it is released`()
+    @Test(.full)
+    func `a node moves to a new name, and its old machine stays out until it is released`()
         throws
     {
         try Self.withCluster { nodes in
@@ -93,7 +94,7 @@ import Testing
         }
     }
 
-    @Test func `the old machines of two moved nodes form no second majority`() throws {
+    @Test(.full) func `the old machines of two moved nodes form no second majority`() throws {
         try Self.withCluster { nodes in
             let moved = try nodes.machines[0...1].map { old in
                 old.crash()

@@ -57,7 +57,7 @@ extension NodeSetup {
         let originals = names.sorted { $0.key < $1.key }.map(\.value)
         let own = self.options.addresses.applied(to: stored, machine: self.machine).address
         let listed = self.options.listedPeers
-        // Set by mistake on a live node, it would take that node out of its cluster for good.
+        // Set by mistake on a live node, it would take that node out of its cluster permanently.
         if names.count > 1, listed.isEmpty || (listed + [own]).contains(where: originals.contains) {
             throw NodeError.file(
                 "HOLDFAST_FORK needs new names: set HOLDFAST_HOST to this copy's, and "

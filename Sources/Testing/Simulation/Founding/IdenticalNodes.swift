@@ -128,7 +128,7 @@ package final class IdenticalNodes: TestCluster, @unchecked Sendable {
         }
     }
 
-    /// Adds a stopped machine that isn't among `machines`, with empty volumes or a copy of another's.
+    /// Adds a stopped machine that isn't among `machines`, with empty or copied volumes.
     package func addMachine(_ name: String, copying original: SimulatedNode? = nil) -> SimulatedNode
     {
         let machine = self.simulator.makeNode(name, host: "10.0.9.\(self.simulator.nodes.count)")
