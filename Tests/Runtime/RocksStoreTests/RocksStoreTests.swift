@@ -55,8 +55,10 @@ import Testing
         #expect(cold.getIfCached(Self.rows, [200]) != .found([200]))
     }
 
-    @Test func `a table whose index exceeds the cache is still cached in parts`() throws {
-        let store = try RocksStoreFactory(cacheBytes: 1 << 20).open(
+    @Test func `a table whose index exceeds a cache shard is still cached in parts`() throws {
+        // Blocks fall into the cache's 16 shards at random. With less memory, one pinned block
+        // could fill its shard, and the result would depend on which others share that.
+        let store = try RocksStoreFactory(cacheBytes: 2 << 20).open(
             self.directory.fresh(), StoreOptions(families: [Self.rows], isLogged: false))
         defer { store.close() }
         let prefix = [UInt8](repeating: 7, count: 1_000)
