@@ -88,16 +88,19 @@ extension APIClient {
             let content = [UInt8].large([UInt8].blockBytes + 300_000)
             let want = ["x-holdfast-want-sha256": "true"]
             let declare = ["x-amz-checksum-sha256": Base64.encode(SHA256.hash(content))]
-            let cases: [(path: String, headers: [String: String], passes: Int, hasSum: Bool)] = [
-                ("/pail/a", [:], 1, false), ("/pail/b", want, 2, true),
-                ("/pail/c", declare, 2, true), ("/ada/d", [:], 2, false),
-                ("/dav/ada/e", [:], 2, false), ("content/ada/f", [:], 2, false),
+            // A file of one chunk gets its fingerprint at once. That hash continues the digest of
+            // the first block, so only the bytes behind that block are hashed a third time.
+            let (once, inDrive) = (content.count, 2 * content.count + 300_000)
+            let cases: [(path: String, headers: [String: String], hashed: Int, hasSum: Bool)] = [
+                ("/pail/a", [:], once, false), ("/pail/b", want, 2 * once, true),
+                ("/pail/c", declare, 2 * once, true), ("/ada/d", [:], inDrive, true),
+                ("/dav/ada/e", [:], inDrive, false), ("content/ada/f", [:], inDrive, false),
             ]
-            for (path, headers, passes, hasSum) in cases {
+            for (path, headers, hashed, hasSum) in cases {
                 let before = ada.total(Self.hashed)
                 let put = try await ada.request("PUT \(path)", body: content, headers: headers)
                 expectTrue(put.status.isSuccess, path)
-                expectEqual(ada.total(Self.hashed) - before, passes * content.count, path)
+                expectEqual(ada.total(Self.hashed) - before, hashed, path)
                 let sum: String? = put.headers.text("x-holdfast-sha256")
                 expectEqual(sum, hasSum ? content.sha256 : nil, path)
             }

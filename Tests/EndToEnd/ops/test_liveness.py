@@ -69,6 +69,7 @@ def test_a_blocked_node_exits_although_nobody_reads_its_log(tmp_path):
         node = cluster.directory / "node-1"
         process = subprocess.Popen([PROGRAM, "server", "--identity", node / "identity", "--data", node / "data"],
                                    stderr=writer)
+        cluster.processes[1] = process
         wait_for("the node is ready", lambda: cluster.is_ready(1))
         with open(reader), open(writer, "w"), blocked_raft(process) as has_exited:
             wait_for("the exit", has_exited, seconds=OBSERVATION_SECONDS + 20)
