@@ -62,7 +62,8 @@ package enum HistoryCheck {
         }
         let ofLeader = leader.flatMap { standings[$0] }
         let isDisputed = ofLeader == .behind || standings.values.contains(.differs)
-        // One node's word is never enough, because it may be the one that is wrong.
+        // One node's word isn't enough while a majority confirms the entry. If the others can't
+        // tell, it is: a needless copy is safer than a lost one.
         let isOutvoted =
             isDisputed && ofLeader != nil && ofLeader != .same
             && isMajority(.differs, .behind, .unknown)
@@ -91,7 +92,12 @@ package enum HistoryCheck {
 
     /// Returns whether the replica's entries may be discarded. If a majority contradicts it, it is
     /// set aside and rebuilt instead.
-    static func passes(_ group: GroupID, on meta: isolated MetaNode) async -> Bool {
+    ///
+    /// - Parameter sender: The node whose snapshot would replace them. It must answer, since others
+    ///   that know nothing would make a majority without it.
+    static func passes(_ group: GroupID, sender: NodeID? = nil, on meta: isolated MetaNode) async
+        -> Bool
+    {
         guard meta.isRunning, let driver = meta.groups[group], !driver.isHalted,
             !driver.hasLogDiverged, let committed = driver.replica.anchor(at: driver.replica.commit)
         else { return false }
@@ -103,7 +109,8 @@ package enum HistoryCheck {
             voters = meta.groupTable()?.descriptor(of: group)?.voters ?? voters
         }
         let request = HistoryRequest(group: group, term: term, index: committed.index)
-        let (services, others) = (meta.services, voters.filter { $0 != meta.node })
+        let services = meta.services
+        let others = Set(voters + [sender ?? meta.node]).subtracting([meta.node]).sorted()
         let responses = await others.concurrentMap { await Self.ask($0, request, services) }
         var (standings, leader): ([NodeID: Standing], NodeID?) = ([meta.node: .same], nil)
         for case (let voter, let response?) in zip(others, responses) {
@@ -123,6 +130,7 @@ package enum HistoryCheck {
             meta.comparison.reject(driver, at: committed.index, on: meta)
         }
         return verdict == .confirmed && !driver.hasLogDiverged
+            && standings[sender ?? meta.node] != nil
     }
 
     private static func ask(

@@ -121,6 +121,9 @@ package final class SetAsideReplicas: Sendable {
             let run = copy.apply(entries.filter { $0.index > applied }, after: applied)
             if let error = run.error { throw error }
             try store.flush()
+        } catch StoreError.corrupt {
+            // No retry would help, and the replica must be rebuilt. The copy keeps what is
+            // readable.
         }
         // An earlier attempt may have failed after the rename.
         try files.removeTree(path)

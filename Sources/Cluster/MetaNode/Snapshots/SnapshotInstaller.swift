@@ -87,7 +87,8 @@ final class SnapshotInstaller {
                     "from": "\(current.offered.from)",
                 ])
             do {
-                guard await HistoryCheck.passes(group, on: meta) else {
+                guard await HistoryCheck.passes(group, sender: current.offered.from, on: meta)
+                else {
                     throw SnapshotError.unconfirmedHistory
                 }
                 var fetch = SnapshotFetch(
