@@ -209,7 +209,8 @@ let package = Package(
         .target(
             name: "Gateway",
             dependencies: [
-                "CachePolicy", "Catalog", "ClusterClient", "Compression", "Cryptography",
+                "APIDocuments", "CachePolicy", "Catalog", "ClusterClient", "Compression",
+                "Cryptography",
                 "DriveAccess", "Formats", "HTTPSyntax", "HTTPTransport", "IORuntime",
                 "ObjectAccess", "Primitives", "Signing", "Telemetry", "Wire",
             ], path: "Sources/Edge/Gateway"),
@@ -225,7 +226,7 @@ let package = Package(
             dependencies: [
                 "CachePolicy", "Catalog", "ChunkProtocol", "ClusterClient", "Compression",
                 "Cryptography", "IORuntime", "PeerTransport", "Placement", "Primitives",
-                "Telemetry", "Wire",
+                "Signing", "Telemetry", "Wire",
             ], path: "Sources/Edge/ObjectAccess"),
         .target(
             name: "S3API",
@@ -236,7 +237,8 @@ let package = Package(
         .target(
             name: "SignedURLs",
             dependencies: [
-                "Catalog", "ClusterClient", "Cryptography", "Formats", "Gateway", "HTTPSyntax",
+                "Catalog", "ClusterClient", "Cryptography", "DriveAccess", "Formats", "Gateway",
+                "HTTPSyntax",
                 "HTTPTransport", "IORuntime", "ObjectAccess", "Primitives", "Signing",
             ], path: "Sources/Edge/SignedURLs"),
         .target(

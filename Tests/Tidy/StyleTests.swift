@@ -7,6 +7,11 @@ struct Ban: Sendable {
     let pattern: String
     let reason: String
     var allowedIn: [String] = []
+    var onlyIn = ["Sources"]
+}
+
+let apiFolders = ["FilesAPI", "NextcloudAPI", "S3API", "SignedURLs", "WebDAV", "WebUI"].map {
+    "Sources/Edge/\($0)"
 }
 
 /// The files that may create a `String` without the limits of `OutsideText`.
@@ -52,6 +57,19 @@ let bans: [Ban] = [
             "Sources/Edge/Gateway/APIExchange+Origin.swift",
             "Sources/Edge/EdgeNode/CacheNodeGate.swift",
         ]),
+    Ban(
+        pattern: #"(Refusal|DAVProblem)\(\.(forbidden|unauthorized|wrongSignature)"#
+            + #"|^\s*\.(forbidden|unauthorized), ("|code)|status: \.(forbidden|unauthorized)"#,
+        reason: "a 401 or 403 is created from its Denial",
+        allowedIn: ["Sources/Edge/Gateway/Refusals/Refusal+Denials.swift", "Sources/Client/"]),
+    Ban(
+        pattern: #"\bAuthorization\(|\.authorization\b|\b(Drive|Object)Access\(|\.asSystem\b"#,
+        reason: "an API gets its services from Gateway.authorize", onlyIn: apiFolders),
+    Ban(
+        pattern: #"\b[lL]ease|\.cacheNode\b|CacheHeader|CacheRoute"#,
+        reason: "the router decides about leases and cache nodes",
+        // It reports on the cluster's nodes.
+        allowedIn: ["Sources/Edge/FilesAPI/Users/ClusterOperations.swift"], onlyIn: apiFolders),
     Ban(pattern: #"@testable"#, reason: "tests see what `package` shows"),
     Ban(
         pattern: #"@_spi\(Testing\) import"#, reason: "only its owner may change that state",
@@ -87,7 +105,7 @@ struct StyleTests {
         for ban in bans {
             // The prefix skips matches inside comments.
             let pattern = #"^(?:(?!(?:^|\s)//).)*?(?:\#(ban.pattern))"#
-            let found = try SourceTree.search(pattern, in: ["Sources"], named: "*.swift")
+            let found = try SourceTree.search(pattern, in: ban.onlyIn, named: "*.swift")
                 .filter { !(ban.allowedIn + [Self.plugin]).contains(where: $0.path.hasPrefix) }
             #expect(found == [], "\(ban.reason)")
         }

@@ -62,6 +62,8 @@ public enum PlantedBug: UInt32, CaseIterable, Sendable {
     case countRetiredHolders
     /// A block's digest counts whichever chunks precede the one that it is stored with.
     case trustUnboundDigests
+    /// A lease doesn't depend on the lookups that were answered from an edge's cache.
+    case forgetCachedLookup
 
     /// Whether the bug is switched on. Always `false` outside the simulator.
     public var isPlanted: Bool { holdfast_hook_is_on(self.rawValue) }

@@ -269,6 +269,7 @@ extension ClusterClient {
             of: group, QueryRequest(group: group, freshness: freshness, query: query),
             as: CallClass(query), deadline: deadline, ignoringBreaker: freshness == .local,
             cost: { $0?.cost ?? 0 })
+        Basis.current?.note(query.announcements(of: found.answer), from: query.slot)
         return (found.answer, found.applied)
     }
 }

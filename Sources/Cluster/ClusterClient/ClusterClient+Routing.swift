@@ -32,7 +32,8 @@ extension ClusterClient {
     /// Calls the leader of the group that owns a slot, following slot moves. See `callLeader`.
     func callOwner<Call: LeaderCall>(
         of slot: Slot, as kind: CallClass = .lookups, deadline: Instant,
-        each makeCall: (GroupID, _ timeouts: Int) async throws(ClusterError) -> Call
+        each makeCall: (GroupID, _ timeouts: Int) async throws(ClusterError) -> Call,
+        announcements: (Call.Answer) -> [Invalidation]? = { _ in nil }
     ) async throws(ClusterError) -> Call.Answer {
         while true {
             let group = try await self.owner(of: slot, deadline: deadline)
@@ -43,7 +44,10 @@ extension ClusterClient {
                 () async throws(ClusterError) in
                 try await self.callLeader(of: group, each: call, deadline: deadline)
             }
-            if let answer { return answer }
+            if let answer {
+                Basis.current?.note(announcements(answer), from: slot)
+                return answer
+            }
             try await self.slotMoved(deadline: deadline)
         }
     }

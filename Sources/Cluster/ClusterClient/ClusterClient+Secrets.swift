@@ -13,6 +13,8 @@ extension ClusterClient {
     ) async throws(ClusterError) -> (AccessKey, SigV4SigningKey)? {
         let answer = try await self.callOwner(of: accessKey.slot, deadline: deadline) { group, _ in
             SigningKeyRequest(group: group, accessKey: accessKey, scope: scope)
+        } announcements: {
+            if case .found(let key, _) = $0 { self.announcements(of: key) } else { nil }
         }
         return if case .found(let found, let key) = answer { (found, key) } else { nil }
     }
@@ -23,7 +25,14 @@ extension ClusterClient {
     ) async throws(ClusterError) -> SigV2CheckResult {
         try await self.callOwner(of: accessKey.slot, deadline: deadline) { group, _ in
             SigV2CheckRequest(group: group, accessKey: accessKey, text: text, signature: signature)
+        } announcements: {
+            if case .valid(let key) = $0 { self.announcements(of: key) } else { nil }
         }
+    }
+
+    private func announcements(of key: AccessKey) -> [Invalidation]? {
+        // A leader of release 0.1.0 doesn't announce that a key was revoked.
+        self.isKnownToHaveReached(.secondRelease) ? key.invalidationName.map { [.access($0)] } : nil
     }
 
     /// Returns a bucket and its plaintext key, or `nil` if the bucket does not exist. The caller
@@ -33,6 +42,8 @@ extension ClusterClient {
     ) async throws(ClusterError) -> (bucket: Bucket, key: [UInt8])? {
         let answer = try await self.callOwner(of: name.slot, deadline: deadline) { group, _ in
             BucketKeyRequest(group: group, bucket: name)
+        } announcements: { _ in
+            .settings(of: name)
         }
         return if case .found(let bucket, let key) = answer { (bucket, key) } else { nil }
     }

@@ -351,8 +351,9 @@ final class CacheResponder: HTTPResponder {
                 watched = follower.watch(transfer, exchange.authorization)
             }
             // Even a small response may have paused for longer than the staleness bound.
-            exchange.requireCredential(hasGracePeriod: true) { [bound = site.maxStaleness] _ in
-                try await transfer.isAuthorized(maxStaleness: bound)
+            exchange.authorization.setCredential(servesStale: true) {
+                [bound = site.maxStaleness] _ in
+                try await transfer.check(maxStaleness: bound)
             }
         }
         let reader = ObjectReader(
@@ -415,7 +416,7 @@ final class CacheResponder: HTTPResponder {
             let target = exchange.head.originForm, target.hasBytePrefix("/")
         else {
             throw Refusal(
-                .forbidden,
+                .onlyDownloads,
                 "This cache node serves only signed URLs and links. Send other requests to \(url)")
         }
         var headers = exchange.makeHeaders()
@@ -432,13 +433,13 @@ final class CacheResponder: HTTPResponder {
                 Array("\(refusal.message)\n".utf8)
             }
         }
-        guard exchange.requestClass.api == FilesAPI.self else {
+        guard
+            exchange.requestClass.api == FilesAPI.self || SignedURL.isDriveFile(exchange.head.path)
+        else {
             return await exchange.refuse(refusal, contentType: "application/xml") {
                 refusal.s3Document(resource: exchange.head.path, id: exchange.id)
             }
         }
-        await exchange.refuse(refusal, contentType: "application/problem+json") {
-            refusal.problem(exchange.id).line
-        }
+        await exchange.refuse(withProblem: refusal)
     }
 }

@@ -29,7 +29,7 @@ final class LeaseFollower: Sendable {
         let address: String
     }
 
-    private typealias Watched = (transfer: LeaseTransfer, access: LiveAuthorization)
+    private typealias Watched = (transfer: LeaseTransfer, access: Authorization)
 
     private struct State {
         var cache: LeaseCache<ContentLease>
@@ -146,7 +146,7 @@ final class LeaseFollower: Sendable {
     /// Includes a transfer in the polls, and revokes `access` if the edge says so.
     ///
     /// - Returns: The number to pass to `unwatch`.
-    func watch(_ transfer: LeaseTransfer, _ access: LiveAuthorization) -> UInt64 {
+    func watch(_ transfer: LeaseTransfer, _ access: Authorization) -> UInt64 {
         self.state.withLock { state in
             state.transferCount += 1
             state.transfers[state.transferCount] = (transfer, access)
@@ -174,7 +174,9 @@ final class LeaseFollower: Sendable {
     private func revokeAll() {
         self.removeAll()
         let watched = self.state.withLock { $0.transfers }
-        for (_, transfer) in watched.sorted(by: { $0.key < $1.key }) { transfer.access.revoke() }
+        for (_, transfer) in watched.sorted(by: { $0.key < $1.key }) {
+            transfer.access.revoke(.leaseEnded)
+        }
     }
 
     /// Stops polling, and reports the last hits.
@@ -223,7 +225,7 @@ final class LeaseFollower: Sendable {
         let (revoked, unknown) = (Set(response.revoked), Set(response.unknown))
         for ((watched, lease), confirmed) in zip(active, confirmations) {
             if revoked.contains(lease.id) {
-                watched.access.revoke()
+                watched.access.revoke(.leaseEnded)
             } else if unknown.contains(lease.id) {
                 watched.transfer.leaseWasLost(lease.id)
             } else if let confirmed {

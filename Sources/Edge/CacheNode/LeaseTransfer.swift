@@ -59,15 +59,12 @@ final class LeaseTransfer: ChunkSource {
         self.state.withLock { if $0.lease.id == id { $0.confirmed = nil } }
     }
 
-    /// Returns whether the response may continue. It waits for an edge if the lease is stale.
+    /// Returns if the response may continue. It waits for an edge if the lease is stale.
     ///
-    /// - Throws: `.unavailable` if no edge has answered within `CacheNode.maxPause`.
-    func isAuthorized(maxStaleness: Duration) async throws -> Bool {
-        let deadline = self.loop.now + CacheNode.maxPause
-        do {
-            _ = try await self.validLease(maxStaleness: maxStaleness, deadline: deadline)
-            return true
-        } catch AccessError.forbidden { return false }
+    /// - Throws: A `Denial`, or `.unavailable` if no edge has answered within `CacheNode.maxPause`.
+    func check(maxStaleness: Duration) async throws {
+        _ = try await self.validLease(
+            maxStaleness: maxStaleness, deadline: self.loop.now + CacheNode.maxPause)
     }
 
     /// Returns the lease, after renewing it if it is lost or stale. Concurrent calls share that.
@@ -93,7 +90,7 @@ final class LeaseTransfer: ChunkSource {
 
     /// Presents the request again. Returns `nil` if the edge has no answer yet.
     ///
-    /// - Throws: `.forbidden` if the request is refused, or now leads to other content.
+    /// - Throws: A `Denial` if the request is refused, or now leads to other content.
     private func renew(deadline: Instant) async throws -> ContentLease? {
         defer { self.state.withLock { $0.isRenewing = false } }
         let requested = self.loop.now
@@ -104,7 +101,7 @@ final class LeaseTransfer: ChunkSource {
         } catch { return nil }
         switch answer {
         case .response(let response):
-            guard response.head.status.isTransient else { throw AccessError.forbidden }
+            guard response.head.status.isTransient else { throw Denial.leaseEnded }
             await response.discard()
             return nil
         case .lease(let lease, _):
@@ -112,7 +109,7 @@ final class LeaseTransfer: ChunkSource {
             // In a drive, the ETag of a version changes when its file is renamed or saved again.
             guard old.manifest == new.manifest, old.version == new.version || old.etag == new.etag
             else {
-                throw AccessError.forbidden
+                throw Denial.leaseEnded
             }
             self.state.withLock { ($0.lease, $0.confirmed) = (lease, requested) }
             return lease
@@ -206,8 +203,8 @@ final class LeaseTransfer: ChunkSource {
                     self.leaseWasLost(token.id)
                 } else if case OriginCallError.status(let status) = error, !status.isTransient {
                     follower.remove(token.id)
-                    throw status == .forbidden
-                        ? AccessError.forbidden : AccessError.unreadable("\(path): \(status)")
+                    if status == .forbidden { throw Denial.leaseEnded }
+                    throw AccessError.unreadable("\(path): \(status)")
                 }
                 try await self.pause(after: "\(path): \(error)", deadline: deadline)
             }

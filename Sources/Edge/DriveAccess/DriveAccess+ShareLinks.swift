@@ -42,32 +42,35 @@ extension DriveAccess {
         package let creatorName: String
     }
 
-    /// Resolves a link's token. Returns `nil` if the link is unknown or no longer valid.
-    ///
-    /// - Parameter address: The client's address, for the audit log.
-    package func link(
-        _ text: String, address: String, deadline: Instant
-    ) async throws -> OpenedShareLink? {
-        guard let secret = BearerToken(text), secret.kind == .link else { return nil }
-        return try await self.link(
-            TokenHash(of: text), in: secret.slot, address: address, deadline: deadline)
-    }
-
     /// Resolves a link by the hash of its secret, which is no credential by itself. Every use of a
     /// link passes here, so this is where the `LinkRules` block it or shorten its lifetime.
+    ///
+    /// - Parameter address: The client's address, for the audit log.
+    /// - Throws: A `Denial` if the link is unknown or no longer valid.
     package func link(
         _ token: TokenHash, in slot: Slot, address: String, deadline: Instant
-    ) async throws -> OpenedShareLink? {
-        let link: ShareLink
-        do {
-            link = try await self.query(ShareLinkQuery(token, in: slot), deadline: deadline)
-        } catch is DriveRefusal {
-            return nil
-        }
+    ) async throws -> OpenedShareLink {
+        let query = ShareLinkQuery(token, in: slot)
+        guard let link = try await self.objects.metadata.query(query, deadline: deadline).found
+        else { throw Denial.unknown(.link) }
+        func ended(_ end: CredentialEnd) -> Denial { .ended(.link, of: link.creator.text, end) }
         let rules = try await self.objects.linkRules(deadline: deadline)
-        guard !self.hasExpired(link), rules.violation(by: link, at: self.clusterTime) == nil,
-            case .active(var subject, let name) = try await self.state(of: link, deadline: deadline)
-        else { return nil }
+        if self.hasExpired(link) { throw ended(.expired) }
+        if let error = rules.violation(by: link, at: self.clusterTime) {
+            throw Denial.linkRules(error)
+        }
+        var subject: Subject
+        let name: String
+        switch try await self.state(of: link, deadline: deadline) {
+        case .active(let creator, let creatorName): (subject, name) = (creator, creatorName)
+        case .expired: throw ended(.expired)
+        case .creatorRemoved: throw ended(.userDeleted)
+        case .creatorDisabled: throw ended(.userDisabled)
+        case .usedUp: throw Denial.link(.usedUp)
+        case .itemDeleted: throw Denial.link(.itemDeleted)
+        case .creatorLostRole: throw Denial.link(.creatorLostRole)
+        case .blocked(let error): throw Denial.linkRules(error)
+        }
         subject.scope = link.subject.scope
         subject.link = link.token
         subject.origin = RequestOrigin(

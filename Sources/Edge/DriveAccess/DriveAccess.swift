@@ -55,7 +55,7 @@ package final class DriveAccess: Sendable {
 
     /// Creates an instance for one request. It commits nothing once the request's authorization is
     /// revoked.
-    package init(_ drives: DriveAccess, authorization: LiveAuthorization) {
+    package init(_ drives: DriveAccess, authorization: Authorization) {
         self.objects = ObjectAccess(drives.objects, authorization: authorization)
         self.passwords = drives.passwords
         self.linkPasswords = drives.linkPasswords
@@ -64,11 +64,12 @@ package final class DriveAccess: Sendable {
         self.uploadHashes = drives.uploadHashes
         self.watchers = drives.watchers
         self.logger = drives.logger
-        self.shared = drives.withoutRequest
+        self.shared = drives.asSystem
     }
 
-    /// The instance for work that outlives a request or is shared between requests.
-    var withoutRequest: DriveAccess { self.shared ?? self }
+    /// The instance for work that outlives a request or is shared between requests. No
+    /// authorization limits it.
+    var asSystem: DriveAccess { self.shared ?? self }
 
     /// The state of content that is stored from now on.
     var newHashState: HashState {
@@ -203,9 +204,11 @@ package final class DriveAccess: Sendable {
         if upload.imported == nil, !isTrusted, !isInline {
             try await self.preflight(for: &upload, deadline: deadline)
         }
-        if !isOwn, !isInline {
-            self.requireWritePermission(at: upload.path, in: upload.drive, for: upload.subject)
-        }
+        let permission =
+            isOwn || isInline
+            ? nil
+            : self.requireWritePermission(at: upload.path, in: upload.drive, for: upload.subject)
+        defer { self.objects.metadata.authorization?.release(permission) }
         let outcome: DriveOutcome
         do {
             outcome = try await self.store(
@@ -316,49 +319,39 @@ package final class DriveAccess: Sendable {
         return outcome
     }
 
-    // MARK: Revoking transfers in progress (see `LiveAuthorization`)
+    // MARK: Revoking transfers in progress (see `Authorization`)
 
     /// Requires that the subject can see an item for as long as the request runs.
     package func requireReadPermission(to item: DriveItem, for subject: Subject) {
-        self.require(.readPermission, of: subject) { drives, subject, deadline in
+        self.require(of: subject) { drives, subject, deadline in
             _ = try await drives.find(
                 ItemPath(from: item.number), in: item.drive, for: subject, deadline: deadline)
-            return true
         }
     }
 
-    /// Requires that the subject may store files at a path for as long as the request runs.
-    package func requireWritePermission(
+    /// Requires that the subject may store files at a path.
+    private func requireWritePermission(
         at path: ItemPath, in drive: BucketName, for subject: Subject
-    ) {
-        self.require(.writePermission, of: subject) { drives, subject, deadline in
+    ) -> Authorization.Requirement? {
+        self.require(of: subject) { drives, subject, deadline in
             let refusal = try await drives.drive(drive, for: subject, deadline: deadline)
                 .refusalOfUpload(to: path)
-            return refusal != .forbidden && refusal != .noSuchItem
+            if let refusal, refusal == .forbidden || refusal == .noSuchItem { throw refusal }
         }
     }
 
-    /// Registers an authorization check that gets the subject with their current teams. If the
-    /// drive refuses one of its queries, the permission counts as revoked.
+    /// Adds a check to the request's authorization, which gets the subject with their current
+    /// teams. If the drive refuses one of its queries, the permission counts as revoked.
+    @discardableResult
     func require(
-        _ requirement: LiveAuthorization.Requirement, of subject: Subject,
-        _ check: @escaping @Sendable (DriveAccess, Subject, Instant) async throws -> Bool
-    ) {
-        let drives = self.withoutRequest
+        of subject: Subject,
+        _ check: @escaping @Sendable (DriveAccess, Subject, Instant) async throws -> Void
+    ) -> Authorization.Requirement? {
+        let drives = self.asSystem
         let live = LiveSubject(subject, drives)
-        self.objects.metadata.authorization?.require(requirement) { deadline in
-            try await check(drives, try await live.current(deadline: deadline), deadline)
-        }
-    }
-
-    /// Requires that a link keeps working, with the same password and role, for as long as the
-    /// request runs.
-    package func requireLink(_ link: ShareLink, secret: String) {
-        let drives = self.withoutRequest
-        self.objects.metadata.authorization?.require(.credential) { deadline in
-            let current = try await drives.link(secret, address: "", deadline: deadline)?.link
-            return current?.options.role == link.options.role
-                && (current?.password == nil || current?.password == link.password)
+        return self.objects.metadata.authorization?.require { lookups in
+            try await check(
+                drives, try await live.current(deadline: lookups.deadline), lookups.deadline)
         }
     }
 }

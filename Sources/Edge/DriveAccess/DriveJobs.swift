@@ -24,10 +24,10 @@ package struct DriveJobs: Sendable {
 
     package init(_ drives: DriveAccess, for subject: Subject, on loop: any EventLoop) {
         // A job outlives its request. It stops when its user is disabled or loses the permission.
-        self.drives = drives.withoutRequest
+        self.drives = drives.asSystem
         self.authorized = drives
         self.subject = subject
-        self.live = LiveSubject(subject, drives.withoutRequest)
+        self.live = LiveSubject(subject, drives.asSystem)
         self.loop = loop
     }
 

@@ -349,7 +349,7 @@ extension DriveRefusal {
         switch self {
         case .noSuchDrive: AccessError.noSuchBucket(drive)
         case .noSuchItem, .folderGone: AccessError.noSuchKey
-        case .forbidden: AccessError.forbidden
+        case .forbidden: Denial.role
         case .changed: AccessError.preconditionFailed
         case .locked: DriveObjectError.locked
         case .noSuchUpload: AccessError.noSuchUpload

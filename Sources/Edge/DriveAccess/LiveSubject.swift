@@ -14,7 +14,7 @@ package final class LiveSubject: Sendable {
     }
 
     /// The other half of that second may pass before the next check.
-    private static let lifetime = LiveAuthorization.period
+    private static let lifetime = Authorization.period
 
     private let environment: any Environment
     private let metadata: Metadata

@@ -80,7 +80,7 @@ package final class ReadAudit: Sendable {
     /// Returns a function that counts later reads of a file by the same subject, from any address.
     package func recorder(
         of item: Item, in drive: BucketName, by subject: Subject
-    ) -> @Sendable (_ address: String, _ count: UInt32, any EventLoop) -> Void {
+    ) -> Recorder {
         let (number, name) = (item.number, item.name.description)
         let tenant = TenantContext.current.tenant
         return { address, count, loop in
@@ -90,6 +90,10 @@ package final class ReadAudit: Sendable {
                 number, named: name, in: drive, by: subject, on: loop, count: count, for: tenant)
         }
     }
+
+    /// Records a number of reads by a client.
+    package typealias Recorder =
+        @Sendable (_ address: String, _ count: UInt32, any EventLoop) -> Void
 
     func note(
         _ item: ItemNumber, named name: String, in drive: BucketName, by subject: Subject,

@@ -64,29 +64,25 @@ package final class EdgeNode: Sendable {
         (self.drives, self.cluster, self.work) = (drives, cluster, BackgroundWork(drives))
         self.failures = FailedSignIns(
             environment: environment, audit: drives.reads, registry: registry, logger: logger)
-        let authenticator = RequestAuthenticator(
-            environment: environment, cluster: cluster, failures: self.failures)
-        let users = UserAuthenticator(
-            environment: environment, cluster: cluster, passwords: drives.passwords,
-            failures: self.failures, callTimeout: settings.callTimeout)
+        let gateway = Gateway(
+            drives, failures: self.failures, callTimeout: settings.callTimeout,
+            maxPublicCache: settings.maxPublicCache, registry: registry)
         self.limits = ClientLimits(
             requests: settings.clientRequests, bytes: settings.clientBytes,
             environment: environment, cluster: cluster)
-        let urls = SignedURLAuthenticator(
-            environment: environment, cluster: cluster, registry: registry)
-        let signedURLs = SignedURLAPI(access: access, authenticator: authenticator, urls: urls)
-        let dav = WebDAVAPI(drives: drives, users: users)
-        let driveURLs = DriveURLs(urls, users, drives, maxPublicCache: settings.maxPublicCache)
-        let web = WebUI(drives: drives, urls: driveURLs, directory: users.directory) {
+        let signedURLs = SignedURLAPI(
+            gateway, scopes: SignedURLScopes(environment: environment, source: access.buckets))
+        let dav = WebDAVAPI(gateway, mounts: Mounts(drives))
+        let web = WebUI(gateway) {
             EdgeOrigins(cluster, settings).all(isSecure: $0, asSeenAt: $1)
         }
         // `RequestClass.of` chooses among these and S3.
         let apis: [any EdgeAPI] = [
             signedURLs,
-            FilesAPI(drives: drives, users: users, urls: driveURLs) {
+            FilesAPI(gateway) {
                 EdgeOrigins(cluster, settings).mayUseSession(pageOf: $0, isSecure: $1, host: $2)
             },
-            NextcloudAPI(dav, urls: driveURLs, logger: logger), dav, web, CloudFrontAPI(signedURLs),
+            NextcloudAPI(dav, logger: logger), dav, web, CloudFrontAPI(signedURLs),
         ]
         let router = EdgeRouter(
             environment: environment, cluster: cluster, health: self.health,
@@ -94,11 +90,11 @@ package final class EdgeNode: Sendable {
                 domains: settings.domains, publicURL: settings.publicURL, isOwnName: isOwnName),
             apis: apis,
             s3: S3API(
-                drives: drives, authenticator: authenticator, users: users,
-                region: settings.region, acceptsSigV2Headers: settings.acceptsSigV2Headers),
+                gateway, region: settings.region,
+                acceptsSigV2Headers: settings.acceptsSigV2Headers),
             web: web, crossOrigin: CrossOriginGate(buckets: access.buckets), limits: self.limits,
             leases: LeaseTable(
-                access, urls: urls, capacityBytes: settings.leaseCacheBytes, registry: registry),
+                access, capacityBytes: settings.leaseCacheBytes, registry: registry),
             hot: HotPath(blocks: access.blocks, meter: meter, registry: registry),
             metrics: EdgeMetrics(registry), meter: meter, logger: logger, settings: settings)
         let isLowOnMemory = { @Sendable in access.blocks.isLowOnMemory }

@@ -158,10 +158,13 @@ final class EdgeRouter: HTTPResponder {
                     return await self.leases.respond(to: exchange, of: node)
                 }
                 guard isPublic || self.cluster.cacheSite(of: node)?.allowsForwarding == true else {
-                    throw Refusal(.forbidden, "This cache node serves only signed URLs and links")
+                    throw Refusal(
+                        .onlyDownloads, "This cache node serves only signed URLs and links")
                 }
             }
-            let bucketPath = type(of: api).bucketNameOffset.map { exchange.path.dropFirst($0) }
+            let bucketPath = exchange.requestClass.bucketNameOffset.map {
+                exchange.path.dropFirst($0)
+            }
             if let bucketPath {
                 let isAnswered = try await self.crossOrigin.apply(
                     to: exchange, bucketPath: bucketPath,
@@ -172,13 +175,12 @@ final class EdgeRouter: HTTPResponder {
                 try exchange.decodeBody(isAllowed: type(of: api).acceptsCompressedBody(head))
             }
             if match == nil, case .unknown(let name) = host { throw Self.unknownHost(name) }
-            self.leases.begin(exchange, bucketPath: bucketPath)
-            let isReused = try await self.leases.reuse(for: exchange)
-            if !isReused { try await api.respond(to: exchange) }
+            try await self.leases.respond(to: exchange, bucketPath: bucketPath, by: api)
         } catch {
             let isPage = isPathStyleS3 && Self.isUnsignedPageLoad(head)
             let refusal = Refusal(of: error)
             if isPage, [.forbidden, .noSuchKey].contains(refusal.kind) {
+                exchange.denial = refusal.denial
                 await self.web.sendFallback(exchange)
             } else if isPathStyleS3,
                 let missing = FilesAPI.missingToken(in: head, refusedWith: refusal.status),
@@ -214,6 +216,9 @@ final class EdgeRouter: HTTPResponder {
             self.logger.warning(
                 "request failed",
                 ["request": exchange.id, "status": status.rawValue, "cause": cause])
+        }
+        if status == .unauthorized || status == .forbidden, exchange.denial == nil {
+            self.logger.error("refusal without a reason", ["request": exchange.id])
         }
         self.accessLog.record(exchange, in: span)
     }

@@ -16,30 +16,21 @@ import ObjectAccess
 import Primitives
 import Signing
 
-/// Serves the files API (`/v1`), the presigned API, and the download URLs of both (`/f/DRIVE:ID`).
+/// Serves the files API (`/v1`) and the presigned API.
 package struct FilesAPI: EdgeAPI {
     package static let pathPrefix = Array("/v1/".utf8)
-    private static let cacheNodeHeader = "Holdfast-Cache-Node"
 
     package static func handles(_ head: RequestHead) -> Bool {
-        head.path.starts(with: Self.pathPrefix) || SignedURL.isDriveFile(head.path)
-            || FilesRoute.isPresignedCall(head)
-    }
-
-    package static func classify(_ head: RequestHead) -> RequestClass {
-        guard SignedURL.isDriveFile(head.path) else { return RequestClass(head, for: Self.self) }
-        return RequestClass(head, for: Self.self, .signedURL, key: ReuseKey(signedURL: head))
+        head.path.starts(with: Self.pathPrefix) || FilesRoute.isPresignedCall(head)
     }
 
     package static func acceptsCompressedBody(_ head: RequestHead) -> Bool {
         do {
-            return try Self.route(head, isSignedIn: true).0.acceptsCompressedBody
+            return try Self.route(head).0.acceptsCompressedBody
         } catch { return false }
     }
 
-    private let drives: DriveAccess
-    private let users: UserAuthenticator
-    private let urls: DriveURLs
+    private let gateway: Gateway
 
     /// Returns whether a web page from another origin may use the session cookie of a request to
     /// this host.
@@ -48,52 +39,24 @@ package struct FilesAPI: EdgeAPI {
 
     private let mayUseSession: SessionSharing
 
-    package init(
-        drives: DriveAccess, users: UserAuthenticator,
-        urls: DriveURLs, mayUseSession: @escaping SessionSharing
-    ) {
-        self.drives = drives
-        self.users = users
-        self.urls = urls
-        self.mayUseSession = mayUseSession
+    package init(_ gateway: Gateway, mayUseSession: @escaping SessionSharing) {
+        (self.gateway, self.mayUseSession) = (gateway, mayUseSession)
     }
 
     package func respond(to exchange: APIExchange) async throws {
-        let isDownloadURL = exchange.requestClass.credential == .signedURL
-        if isDownloadURL {
-            if await CrossOriginRule.allowAnyOrigin(exchange) { return }
-        } else if let request = CrossOriginRequest(exchange.head),
+        if let request = CrossOriginRequest(exchange.head),
             let rule = self.rule(for: request, exchange), rule.allows(request),
             await rule.apply(to: exchange, for: request)
         {
             return
         }
         let body = try await self.takeTokenFromBody(of: exchange)
-        // A signed URL is the only credential of its request, so all its restrictions apply.
-        let isSigned = isDownloadURL || SignedURL.isPresent(in: exchange.head.query)
-        let signedURL = isSigned ? try await self.urls.authenticate(exchange) : nil
-        let signedIn =
-            isSigned
-            ? nil
-            : try await self.users.user(asking: exchange, allowsSetup: true)
-        let (route, captures) = try Self.route(exchange.head, isSignedIn: signedIn != nil)
-        if signedIn?.needsTwoFactor == true, !route.isForSetup {
-            throw UserAuthenticator.twoFactorRequired
+        let caller = try await self.authorize(exchange)
+        let (route, captures) = try self.route(exchange, of: caller.holder)
+        var request = try FilesRequest(exchange, self.gateway, caller, captures)
+        if request.signedIn != nil, let origin = exchange.downloadOrigin(in: self.gateway.cluster) {
+            exchange.extendHeaders { $0.addChecked(APIExchange.downloadOriginHeader, origin) }
         }
-        if !isSigned, route.audience != .anyone {
-            guard signedIn != nil else { throw Refusal.notSignedIn }
-            if UserAuthenticator.isFromCookie(exchange.head) {
-                try self.checkCookieRequest(exchange)
-            }
-        }
-        // Clients learn of their cache node without a request of its own.
-        if signedIn != nil,
-            let origin = exchange.nearestCache(in: self.drives.objects.metadata.cluster)
-        {
-            exchange.extendHeaders { $0.addChecked(Self.cacheNodeHeader, origin) }
-        }
-        var request = try FilesRequest(
-            exchange, self.drives, self.users, self.urls, signedIn, signedURL, captures)
         request.receivedBody = body
         if route.acceptsCompressedBody { request.timedSince = exchange.loop.now }
         try await request.require(route.audience)
@@ -108,13 +71,50 @@ package struct FilesAPI: EdgeAPI {
         }
     }
 
+    private func authorize(_ exchange: APIExchange) async throws -> Authorized<FilesRequest.Caller>
+    {
+        // A signed URL is the only credential of its request, so all its restrictions apply.
+        if SignedURL.isPresent(in: exchange.head.query) {
+            return try await self.gateway.authorizeDriveURL(of: exchange).map { .signedURL($0) }
+        }
+        do {
+            return try await self.gateway.authorizeSession(of: exchange, allowsSetup: true)
+                .map { .user($0) }
+        } catch let denial as Denial {
+            return self.gateway.anonymous(exchange).map { .anonymous(denial) }
+        }
+    }
+
+    /// Returns the request's route, unless its caller may use none like it.
+    private func route(
+        _ exchange: APIExchange, of caller: FilesRequest.Caller
+    ) throws -> (FilesRoute, [String]) {
+        switch caller {
+        case .signedURL: return try Self.route(exchange.head, hidingOthers: .notSignedIn)
+        case .anonymous(let denial):
+            // Unauthenticated clients learn only how to sign in.
+            let refusal = Refusal.notSignedIn.because(denial)
+            let found = try Self.route(exchange.head, hidingOthers: refusal)
+            guard found.0.audience == .anyone else { throw refusal }
+            exchange.denial = nil
+            return found
+        case .user(let signedIn):
+            let found = try Self.route(exchange.head)
+            if signedIn.needsTwoFactor, !found.0.isForSetup { throw Refusal.twoFactorRequired }
+            if found.0.audience != .anyone, UserAuthenticator.isFromCookie(exchange.head) {
+                try self.checkCookieRequest(exchange)
+            }
+            return found
+        }
+    }
+
     /// Authenticates a call of the presigned API by the `auth_token` in its body. Returns the body
     /// if it was read.
     private func takeTokenFromBody(of exchange: APIExchange) async throws -> [UInt8]? {
         guard FilesRoute.mayHaveTokenInBody(exchange.head) else { return nil }
         let body = try await FilesRequest.jsonBody(
             of: exchange, maxBytes: PresignedOperations.maxBodyBytes)
-        let token = try await self.drives.environment.process(body) {
+        let token = try await self.gateway.environment.process(body) {
             try JSONValue.object(FilesRequest.members(of: $0))["auth_token"]
         }
         // Without a token, these calls must not fall back to a cookie.
@@ -137,7 +137,7 @@ package struct FilesAPI: EdgeAPI {
             return CrossOriginRule(
                 origins: [request.origin], methods: Self.methods, requestHeaders: ["*"],
                 exposedHeaders: [
-                    "ETag", "Retry-After", "Server-Timing", Self.cacheNodeHeader,
+                    "ETag", "Retry-After", "Server-Timing", APIExchange.downloadOriginHeader,
                     PDFPageResponse.countHeader,
                 ],
                 maxAgeSeconds: 600)
@@ -173,8 +173,6 @@ package struct FilesAPI: EdgeAPI {
         let (routes, prefix) =
             if head.path.starts(with: Self.pathPrefix) {
                 (FilesRoute.all, Self.pathPrefix.count)
-            } else if SignedURL.isDriveFile(head.path) {
-                (FilesRoute.downloadURLs, "/f/".utf8.count)
             } else {
                 (FilesRoute.presigned, FilesRoute.presignedPrefixBytes(of: head.path))
             }
@@ -194,15 +192,14 @@ package struct FilesAPI: EdgeAPI {
     }
 
     private static func route(
-        _ head: RequestHead, isSignedIn: Bool
+        _ head: RequestHead, hidingOthers refusal: Refusal? = nil
     ) throws -> (FilesRoute, [String]) {
         guard let known = Self.routes(at: head) else {
             throw Refusal.invalid("path", "The URL's path is not percent-encoded UTF-8")
         }
         let found = known.first { $0.0.method == head.method }
         if let found { return found }
-        // Unauthenticated clients learn only how to sign in.
-        guard isSignedIn else { throw Refusal.notSignedIn }
+        if let refusal { throw refusal }
         guard !known.isEmpty else {
             throw Refusal(.notFound, code: "no-such-endpoint", "The files API has no such endpoint")
         }
@@ -219,7 +216,7 @@ package struct FilesAPI: EdgeAPI {
         let isRead = head.method == .get || head.method == .head
         guard isRead || head.headers.contains("x-requested-with") else {
             throw Refusal(
-                .forbidden, code: "forbidden",
+                .crossSite, code: "forbidden",
                 "Write requests that are authenticated by a cookie require the header "
                     + "X-Requested-With", field: "X-Requested-With")
         }
@@ -237,23 +234,16 @@ package struct FilesAPI: EdgeAPI {
                 || self.mayUseSession(origin, exchange.isSecure, exchange.host)
         else {
             throw Refusal(
-                .forbidden, code: "forbidden",
+                .crossSite, code: "forbidden",
                 "WebSocket connections from \(origin) are not allowed", field: "Origin")
         }
     }
 
     package func refuse(_ error: any Error, _ exchange: APIExchange) async {
         let refusal = ClusterOperations.explain(
-            Refusal(of: error), of: exchange.head, in: self.drives.objects.metadata.cluster)
-        if refusal.status == .unauthorized {
-            exchange.extendHeaders {
-                $0.addChecked("WWW-Authenticate", "Bearer realm=\"holdfast\"")
-            }
-        }
+            Refusal(of: error), of: exchange.head, in: self.gateway.cluster)
         self.addMissingCORSHeaders(to: exchange)
-        await exchange.refuse(refusal, contentType: "application/problem+json") {
-            refusal.problem(exchange.id).line
-        }
+        await exchange.refuse(withProblem: refusal)
     }
 
     /// The router refuses some requests before `respond` has added the CORS headers. A page would

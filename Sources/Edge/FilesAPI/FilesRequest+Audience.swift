@@ -2,13 +2,14 @@ import Catalog
 import DriveAccess
 import Gateway
 import HTTPSyntax
+import ObjectAccess
 
 extension FilesRequest {
     /// Throws 403 unless the request is from an audience. If only a recent sign-in is missing, the
     /// error has the type upon which clients ask for the password.
     func require(_ audience: FilesRoute.Audience) async throws {
         let outOfScope = Refusal(
-            .forbidden, code: "forbidden",
+            .outsideScope, code: "forbidden",
             "App passwords and scoped sessions can't do this. Sign in with your password")
         switch audience {
         case .anyone, .sessions: return
@@ -21,8 +22,7 @@ extension FilesRequest {
             guard audience == .recentSignIn || signedIn.user.isAdministrator else {
                 throw Refusal.notAdministrator
             }
-            let isRecent = try await self.users.isRecentlyAuthenticated(
-                signedIn.session, of: self.exchange)
+            let isRecent = try await self.users.isRecentlyAuthenticated(signedIn.session)
             guard isRecent else { throw Refusal.reauthenticationRequired }
         }
     }

@@ -2,6 +2,7 @@ import Catalog
 import DriveAccess
 import Gateway
 import HTTPSyntax
+import ObjectAccess
 
 /// Operations whose 403 responses name the role that the user lacks.
 extension FilesRequest {
@@ -48,6 +49,6 @@ extension Refusal {
         let detail =
             role.map { "This requires the \(needed) role, but your role is \($0)" }
             ?? "This requires the \(needed) role on the parent folder"
-        return Refusal(.forbidden, code: "forbidden", detail)
+        return Refusal(.role, code: "forbidden", detail)
     }
 }

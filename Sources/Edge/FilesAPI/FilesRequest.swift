@@ -14,14 +14,22 @@ import Signing
 
 /// An authenticated request to the files API, with everything that an operation needs to serve it.
 struct FilesRequest: DriveRequest {
+    enum Caller {
+        case user(SignedInUser)
+        case signedURL(DriveURLs.Verified)
+        /// The request has no valid session, for this reason.
+        case anonymous(Denial)
+    }
+
     let exchange: APIExchange
+    let gateway: Gateway
     let drives: DriveAccess
-    let users: UserAuthenticator
-    let urls: DriveURLs
+    var users: UserAuthenticator { self.gateway.users }
+    var urls: DriveURLs { self.gateway.driveURLs }
     /// The user and session, or `nil` for anonymous requests and signed URLs.
     private(set) var signedIn: SignedInUser?
     /// The request's credential, if it is a signed URL.
-    let signedURL: DriveURLs.Verified?
+    private(set) var signedURL: DriveURLs.Verified?
     /// The decoded path segments that matched each `{}` of the route.
     var captures: [String]
     /// Whether the first capture was a fingerprint, before an ID took its place.
@@ -38,21 +46,17 @@ struct FilesRequest: DriveRequest {
     private let query: [String: String]
 
     init(
-        _ exchange: APIExchange, _ drives: DriveAccess,
-        _ users: UserAuthenticator, _ urls: DriveURLs, _ signedIn: SignedInUser?,
-        _ signedURL: DriveURLs.Verified?, _ captures: [String]
+        _ exchange: APIExchange, _ gateway: Gateway, _ caller: Authorized<Caller>,
+        _ captures: [String]
     ) throws {
-        self.exchange = exchange
-        self.drives = DriveAccess(drives, authorization: exchange.authorization)
-        self.users = users
-        self.signedIn = signedIn
-        self.urls = urls
-        self.signedURL = signedURL
+        (self.exchange, self.gateway, self.drives) = (exchange, gateway, caller.drives)
         self.captures = captures
         self.began = exchange.loop.now
-        self.query = try Self.parameters(exchange.head.query).filter {
-            exchange.requestClass.credential != .signedURL
-                || ReuseKey.signedParameters.contains(ArraySlice($0.key.utf8))
+        self.query = try Self.parameters(exchange.head.query)
+        switch caller.holder {
+        case .user(let signedIn): self.signedIn = signedIn
+        case .signedURL(let url): self.signedURL = url
+        case .anonymous: break
         }
     }
 
@@ -60,9 +64,9 @@ struct FilesRequest: DriveRequest {
     /// may change.
     func renewed() async throws -> FilesRequest {
         var request = self
-        request.signedIn = try await self.users.user(
-            asking: self.exchange, deadline: self.exchange.loop.now + .seconds(10))
-        guard request.signedIn != nil else { throw Refusal.notSignedIn }
+        do {
+            request.signedIn = try await self.gateway.authorizeSession(of: self.exchange).holder
+        } catch let denial as Denial { throw Refusal.notSignedIn.because(denial) }
         return request
     }
 
@@ -76,7 +80,7 @@ struct FilesRequest: DriveRequest {
         var mayBeRevoked = false
         if let session = self.signedIn?.session {
             do {
-                mayBeRevoked = try await self.users.hasEnded(session, deadline: self.deadline)
+                mayBeRevoked = try await self.users.current(session, deadline: self.deadline) == nil
             } catch {
                 mayBeRevoked = true
             }
@@ -181,12 +185,10 @@ struct FilesRequest: DriveRequest {
     /// The accounts, for one operation that starts now on behalf of the caller.
     var accounts: Accounts {
         var accounts = Accounts(
-            environment: self.drives.environment, cluster: self.cluster,
-            passwords: self.drives.passwords,
+            self.drives,
             by: .signedInUser(secret: UserAuthenticator.token(of: self.exchange) ?? ""),
             deadline: self.deadline)
         accounts.user = self.signedIn?.user.name
-        accounts.authorization = self.exchange.authorization
         accounts.origin = self.origin
         return accounts
     }

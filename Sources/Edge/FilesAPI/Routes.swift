@@ -203,13 +203,4 @@ extension FilesRoute {
         .init(.get, "me/notifications", for: .users, InboxOperations.list),
         .init(.post, "me/notifications/read", for: .users, InboxOperations.markRead),
     ]
-
-    /// The paths below `/f/` that `POST /v1/download-urls` signs: a file's ID, and its version.
-    /// Proxies and media players may add parameters to them.
-    static let downloadURLs: [FilesRoute] = [
-        .init(.get, "{}/{}", query: nil, DownloadURLOperations.get),
-        .init(.head, "{}/{}", query: nil, DownloadURLOperations.get),
-        .init(.get, "{}/{}/thumbnail/{}", query: nil, DownloadURLOperations.getThumbnail),
-        .init(.head, "{}/{}/thumbnail/{}", query: nil, DownloadURLOperations.getThumbnail),
-    ]
 }

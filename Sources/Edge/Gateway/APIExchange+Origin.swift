@@ -1,5 +1,6 @@
 import Catalog
 import ClusterClient
+import DriveAccess
 import HTTPSyntax
 import HTTPTransport
 import Primitives
@@ -47,9 +48,18 @@ extension APIExchange {
         (self.isSecure ? "https://" : "http://") + String(repairing: self.host ?? [])
     }
 
-    /// Returns the origin of the client's cache node, or `nil` if it has none or the request came
-    /// through one.
-    package func nearestCache(
+    /// The client's address for the audit log, with that of the cache node that declared it.
+    package var auditAddress: String { self.auditAddress(of: self.clientAddress) }
+
+    func auditAddress(of client: String) -> String {
+        self.cacheNode.map { ReadAudit.address(client, via: $0.address) } ?? client
+    }
+
+    /// The header in which a signed-in client learns its `downloadOrigin`.
+    package static let downloadOriginHeader = "Holdfast-Cache-Node"
+
+    /// Returns the origin from which the client should download, or `nil` if that is this one.
+    package func downloadOrigin(
         for kind: DownloadKind = .signedIn, in cluster: ClusterClient
     ) -> String? {
         guard self.cacheNode == nil, cluster.hasCacheNodes,
@@ -59,28 +69,11 @@ extension APIExchange {
     }
 
     /// Returns the origin of the cache node to which this download may be redirected.
-    package func cacheForRedirect(in cluster: ClusterClient) -> String? {
+    func cacheForRedirect(in cluster: ClusterClient) -> String? {
         // A cache node lacks the host names of buckets.
         guard self.bucketPrefix.isEmpty else { return nil }
         return self.request.cacheForRedirect(
             with: self.requestClass.credential, at: self.publicURL, in: cluster)
-    }
-
-    /// Redirects the read of a public object to the client's cache node, and returns whether it
-    /// did. That needs `allowReuse`, since the node could neither cache nor authorize other reads.
-    package func redirectPublicObject(in cluster: ClusterClient) async -> Bool {
-        let sent = self.request.head
-        guard self.leaseDraft?.reuse != nil, let origin = self.cacheForRedirect(in: cluster)
-        else { return false }
-        var target = Array(sent.path)
-        if let query = sent.query { target += [UInt8(ascii: "?")] + query }
-        // A header can't carry other bytes unchanged.
-        guard target.allSatisfy({ $0 < 0x80 }) else { return false }
-        var headers = self.makeHeaders()
-        headers.addChecked("Location", origin + String(repairing: target))
-        headers.addChecked("Cache-Control", "no-store")
-        await self.respond(Status(307), headers)
-        return true
     }
 
     /// Returns the absolute URL for a path, in the addressing style of this request.

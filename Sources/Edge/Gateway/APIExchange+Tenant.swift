@@ -3,7 +3,7 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Who is charged for a request. Setting `user` also identifies the tenant.
+/// Who is charged for a request.
 extension APIExchange {
     private var cacheNodeName: String? { self.cacheNode.map { "node \($0.node)" } }
 
@@ -22,11 +22,21 @@ extension APIExchange {
         if !self.isHeld { meter.record(requests: 1, bytes: 0, by: context.tenant) }
     }
 
-    /// Charges the request to an owner's anonymous visitors, once its link or URL has proved valid.
-    package func identify(visitorOf owner: String, link: String) {
-        TenantContext.current.identify(
-            as: .anonymous(
-                of: owner, link: link, cacheNode: self.cacheNodeName, address: self.clientAddress))
+    /// Charges the request to its sender, once its credential has proved valid.
+    package func charge(_ sender: Sender) {
+        switch sender {
+        case .user(let name):
+            self.user = name
+            TenantContext.current.identify(as: .user(name))
+        case .delegate(let owner, let link):
+            self.user = owner
+            self.charge(.visitor(of: owner, link: link))
+        case .visitor(let owner, let link):
+            TenantContext.current.identify(
+                as: .anonymous(
+                    of: owner, link: link, cacheNode: self.cacheNodeName,
+                    address: self.clientAddress))
+        }
     }
 
     static func readFailure(_ error: HTTPExchangeError) -> any Error {

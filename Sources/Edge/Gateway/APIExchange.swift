@@ -26,7 +26,7 @@ package final class APIExchange {
     /// The event loop that serves the request.
     package var loop: any EventLoop { self.exchange.loop }
     /// The request's authorization. Bodies stop in both directions once it is revoked.
-    package let authorization: LiveAuthorization
+    package let authorization: Authorization
 
     let compression: CompressionBudget
     /// The decoder of the request body, or `nil` if it isn't compressed.
@@ -46,10 +46,10 @@ package final class APIExchange {
     package private(set) var offeredBytes: UInt64 = 0
     /// Why the request was refused, relayed or its response aborted, for the log.
     package private(set) var cause: String?
-    /// The authenticated user or owner of an access key, who is logged and becomes the tenant.
-    package var user: String? {
-        didSet { if let user { TenantContext.current.identify(as: .user(user)) } }
-    }
+    /// The rule that has refused the request or cut its transfer, for the operator.
+    package var denial: Denial?
+    /// The authenticated user or owner of an access key, for the log.
+    package internal(set) var user: String?
     /// The error to send instead of a response that was withheld because access had ended.
     package private(set) var replacement: Refusal?
 
@@ -70,8 +70,8 @@ package final class APIExchange {
     let exchange: HTTPExchange
     /// The headers added to every response.
     private(set) var commonHeaders: HeaderBlock
-    /// What a content lease would need, or `nil` where there is no `LeaseTable`.
-    var leaseDraft: LeaseDraft?
+    /// How stored content reaches the client, or `nil` on a cache node, which sends it itself.
+    var delivery: Delivery?
 
     /// - Parameter bucket: The bucket that the host names, or `nil` for a path-style request.
     package init(
@@ -91,7 +91,7 @@ package final class APIExchange {
         self.began = exchange.loop.now
         self.callTimeout = callTimeout
         self.commonHeaders = commonHeaders
-        self.authorization = LiveAuthorization(
+        self.authorization = Authorization(
             on: exchange.loop, hasClientClosed: exchange.hasClientClosed)
     }
 
@@ -143,24 +143,11 @@ package final class APIExchange {
     /// Adds headers to whichever response is sent, including an error response.
     package func extendHeaders(_ add: (inout HeaderBlock) -> Void) { add(&self.commonHeaders) }
 
-    /// Requires that the request's credential stays valid for as long as the request runs.
-    ///
-    /// - Parameter check: Authenticates again. `false` or a final error revokes the authorization.
-    package func requireCredential(
-        hasGracePeriod: Bool = false,
-        _ check: @escaping @Sendable (_ deadline: Instant) async throws -> Bool
-    ) {
-        self.authorization.require(.credential, hasGracePeriod: hasGracePeriod) { deadline in
-            do { return try await check(deadline) } catch
-                where !Refusal(of: error).status.isTransient
-            {
-                return false
-            }
-        }
+    /// How to look up the request's credential now.
+    package var lookups: Lookups {
+        let hasWaited = self.request.heldUntil != nil || self.status == .switchingProtocols
+        return Lookups(hasWaited ? .current : .cached, by: self.deadline)
     }
-
-    /// Whether this is a long poll or WebSocket that has been waiting since it was authenticated.
-    var hasWaited: Bool { self.request.heldUntil != nil || self.status == .switchingProtocols }
 
     // MARK: Request body
 
@@ -210,22 +197,18 @@ package final class APIExchange {
         self.receivedBytes += UInt64(count)
         await self.moved(count)
         self.authorization.noteReceived()
-        do { try await self.authorization.validate() } catch AccessError.forbidden {
-            throw BodyError.revoked
+        do { try await self.authorization.validate() } catch let denial as Denial {
+            throw BodyError.revoked(denial)
         }
     }
 
     // MARK: Response
 
     /// Whether the request is parked as a long poll, and will be dispatched again.
-    package private(set) var isHeld = false
+    package var isHeld: Bool { self.exchange.isHeld }
 
     /// Parks the request as a long poll. See `HTTPExchange.hold`.
-    package func hold(until limit: Instant) -> HeldRequest? {
-        let held = self.exchange.hold(until: limit)
-        self.isHeld = held != nil
-        return held
-    }
+    package func hold(until limit: Instant) -> HeldRequest? { self.exchange.hold(until: limit) }
 
     /// Confirms the authorization before a response begins. Even an error may reveal what exists.
     /// If it returns `false`, the response must be withheld, and the router sends `replacement`.
@@ -241,8 +224,10 @@ package final class APIExchange {
             return true
         } catch {
             // A read gets what a new one would: 404 if its file is gone.
-            let isGone = isRead && self.authorization.refusal == .noSuchItem
-            self.replacement = isGone ? Refusal(of: DriveRefusal.noSuchItem) : Refusal(of: error)
+            self.replacement = Refusal(of: error)
+            if isRead, let denial = error as? Denial, denial.rule == .invisibleItem {
+                self.replacement = Refusal(of: DriveRefusal.noSuchItem).because(denial)
+            }
             return false
         }
     }
@@ -268,7 +253,7 @@ package final class APIExchange {
     ///
     /// - Parameter document: Builds the body in the API's own format.
     package func refuse(_ refusal: Refusal, contentType: String, document: () -> [UInt8]) async {
-        self.cause = refusal.cause
+        (self.cause, self.denial) = (refusal.cause, refusal.denial ?? self.denial)
         var headers = self.makeHeaders()
         let wait = refusal.retryAfterSeconds ?? (refusal.status == .unavailable ? 1 : nil)
         if let wait { headers.add("Retry-After", number: wait) }
@@ -422,7 +407,7 @@ package final class APIExchange {
         var rest = consume bytes
         while !rest.isEmpty {
             do { try await self.authorization.validate() } catch {
-                self.exchange.abort()
+                self.cut("\(error)")
                 throw .aborted("\(error)")
             }
             let count = min(rest.count, Self.maxWriteBytes)
@@ -450,7 +435,7 @@ package final class APIExchange {
     }
 
     private func cut(_ cause: String) {
-        self.cause = cause
+        (self.cause, self.denial) = (cause, self.authorization.denial)
         self.exchange.abort()
     }
 

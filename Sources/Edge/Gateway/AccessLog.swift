@@ -34,6 +34,7 @@ package struct AccessLog: Sendable {
         if let cause = exchange.cause {
             fields.append(("cause", cause.prefix(bytes: Self.maxTextBytes)))
         }
+        if let denial = exchange.denial { fields.append(("denial", "\(denial)")) }
         if let peer = exchange.cacheNode { fields.append(("via", peer.node.description)) }
         if let cache = cache() { fields.append(("cache", cache)) }
         self.logger.write(self.level, "request", fields)

@@ -178,8 +178,7 @@ package struct CrossOriginGate: Sendable {
         let rules = await self.buckets.crossOriginRules(of: bucket)
         guard let rule = rules.first(allowing: request) else {
             guard isPreflight || requiresRule else { return false }
-            throw Refusal(
-                .forbiddenOrigin,
+            throw Refusal.noCORSRule(
                 rules.isEmpty
                     ? "CORSResponse: CORS is not enabled for this bucket"
                     : "CORSResponse: no rule of the bucket allows this origin, method and headers")

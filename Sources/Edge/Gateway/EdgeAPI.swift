@@ -1,11 +1,3 @@
-// Gateway holds what all APIs of an edge share, independent of their protocols: authentication,
-// authorization, errors, conditional and range requests, and CORS.
-//
-// Start with `EdgeAPI`, which every API implements, then `APIExchange` (one request and its
-// response) and `Refusal` (an error response). `RequestAuthenticator` verifies S3 signatures,
-// `UserAuthenticator` verifies sessions and passwords, and `ObjectResponse` serves stored content.
-// `LeaseTable` lets cache nodes, and the edge itself, repeat a response without its API.
-
 import HTTPSyntax
 
 /// One of the HTTP APIs that share an edge's listeners.

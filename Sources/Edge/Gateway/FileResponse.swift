@@ -25,8 +25,7 @@ package enum FileResponse {
         publicMaxAge: Int64? = nil, modified declared: Timestamp? = nil, etag: String? = nil
     ) async throws {
         let audit = drives.reads.recorder(of: found.item, in: drive, by: subject)
-        audit(exchange.auditAddress(exchange.clientAddress), 1, exchange.loop)
-        exchange.leaseDraft?.audit = audit
+        audit(exchange.auditAddress, 1, exchange.loop)
         var etag = etag ?? found.item.etag
         // A visitor resumes at the link, which must not append the new version to an old one.
         if subject.link != nil, let version = found.object?.head.version,
@@ -67,7 +66,7 @@ package enum FileResponse {
             // Only the link may allow caching, because that delays its expiry and its revocation.
             let control = own.mayStore ? "private, no-cache" : "no-store"
             response.overrides.append(ObjectHeader(name: "cache-control", value: control))
-        } else if exchange.leaseDraft?.reuse == nil, own?.mayStore == true {
+        } else if exchange.requestClass.reuseKey == nil, own?.mayStore == true {
             // A file's own lifetime mustn't let shared caches keep what needs a credential.
             response.overrides.append(
                 ObjectHeader(name: "cache-control", value: "private, no-cache"))
@@ -76,7 +75,33 @@ package enum FileResponse {
         try await response.serve(
             FoundObject(head.with(tag, modified: modified).named(found.item.name), object.manifest),
             in: drive,
-            of: drives.objects, to: exchange)
+            of: drives.objects, to: exchange, audit: audit)
+    }
+
+    /// Responds with a thumbnail of a file's version, or of its current one.
+    ///
+    /// - Throws: 404 with the reason if the file can't have one.
+    package static func serveThumbnail(
+        of path: ItemPath, _ size: ThumbnailSize, version: VersionID?, in drive: BucketName,
+        to request: some DriveRequest
+    ) async throws {
+        let exchange = request.exchange
+        let thumbnail: FoundObject?
+        do {
+            thumbnail = try await request.drive(drive).thumbnail(
+                of: path, size: size, version: version, explains: true, on: exchange.loop)
+        } catch {
+            guard let reason = error as? DecodeError else { throw error }
+            throw Refusal(.notFound, code: "no-thumbnail", reason.message)
+        }
+        guard let thumbnail else {
+            throw Refusal(
+                .notFound, code: "no-thumbnail", "No thumbnail is available for this file")
+        }
+        var response = ObjectResponse()
+        // A version's thumbnail never changes.
+        response.defaultMaxAge = version == nil ? 0 : 365 * 86_400
+        try await response.serve(thumbnail, in: drive, of: request.drives.objects, to: exchange)
     }
 }
 

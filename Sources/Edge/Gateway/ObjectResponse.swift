@@ -1,5 +1,6 @@
 import Catalog
 import Compression
+import DriveAccess
 import HTTPSyntax
 import ObjectAccess
 import Primitives
@@ -49,6 +50,7 @@ import Wire
         _ object: HashedObject, of access: any ObjectStore, to exchange: APIExchange,
         inspect: (ObjectHead) throws -> Void = { _ in }
     ) async throws {
+        if self.version == nil, await exchange.offerOwnURL() { return }
         // Part boundaries are only available from a reader.
         if exchange.head.method == .head, self.part == nil {
             let head = try await access.head(
@@ -67,8 +69,9 @@ import Wire
             deadline: exchange.deadline)
         try inspect(reader.head)
         let response = self.keptPrivate(reader.head, for: exchange)
-        if self.part == nil, let table = exchange.leaseTable {
-            return try await table.serve(reader, response, to: exchange)
+        if self.part == nil, let delivery = exchange.leasing {
+            return try await delivery.table.serve(
+                reader, response, isInBucket: true, by: delivery, to: exchange)
         }
         let part = try await self.requestedPart(of: reader, exchange)
         try await response.send(reader.head, part, to: exchange, headers: exchange.makeHeaders()) {
@@ -91,18 +94,20 @@ import Wire
 
     /// Sends a version whose head and manifest the caller has already looked up.
     ///
+    /// - Parameter audit: Records a read, each time that a cache repeats the response.
     /// - Throws: `Refusal` if it is unreadable, a precondition fails, or the range is
     ///   unsatisfiable.
     package func serve(
         _ version: FoundObject, in bucket: BucketName, of access: ObjectAccess,
-        to exchange: APIExchange
+        to exchange: APIExchange, audit: ReadAudit.Recorder? = nil
     ) async throws {
         func open() async throws -> ObjectReader {
             try await access.read(
                 version, in: bucket, on: exchange.loop, deadline: exchange.deadline)
         }
-        if let table = exchange.leaseTable {
-            return try await table.serve(try await open(), self, to: exchange)
+        if let delivery = exchange.leasing {
+            return try await delivery.table.serve(
+                try await open(), self, isInBucket: false, audit: audit, by: delivery, to: exchange)
         }
         try await self.send(version.head, to: exchange, headers: exchange.makeHeaders(), open)
     }

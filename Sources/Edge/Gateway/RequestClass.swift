@@ -24,6 +24,8 @@ package struct RequestClass: Sendable {
     package let credential: Credential
     /// Whether every cache node may pass the request on. No such request writes.
     package var isPublic: Bool
+    /// See `EdgeAPI.bucketNameOffset`. It is `nil` if the request isn't for a bucket.
+    package var bucketNameOffset: Int?
     /// All that the answer depends on, or `nil` if the request neither finds nor leaves a lease.
     package let reuseKey: ReuseKey?
 
@@ -33,6 +35,7 @@ package struct RequestClass: Sendable {
     ) {
         let isRead = head.method == .get || head.method == .head
         self.api = api
+        self.bucketNameOffset = api.bucketNameOffset
         self.credential = credential
         self.isPublic = credential != .other && (isRead || head.method == .options)
         // An API may refuse a second credential, and caching must not change that answer.

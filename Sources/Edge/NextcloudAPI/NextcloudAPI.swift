@@ -19,7 +19,7 @@ import WebDAV
 /// `/dav` that need its extensions. It must precede `WebUI` too, for `WizardRequest`.
 package struct NextcloudAPI: EdgeAPI {
     let dav: WebDAVAPI
-    let urls: DriveURLs
+    var urls: DriveURLs { self.dav.gateway.driveURLs }
     let unknown: UnknownEndpoints
     private let logins: LoginOperations
 
@@ -27,11 +27,10 @@ package struct NextcloudAPI: EdgeAPI {
         .map { Array($0.utf8) }
 
     /// Creates the API on top of `dav`.
-    package init(_ dav: WebDAVAPI, urls: DriveURLs, logger: Logger) {
+    package init(_ dav: WebDAVAPI, logger: Logger) {
         self.dav = dav
-        self.urls = urls
         self.unknown = UnknownEndpoints(logger)
-        self.logins = LoginOperations(users: dav.users, environment: dav.drives.environment)
+        self.logins = LoginOperations(users: dav.users, environment: dav.gateway.environment)
     }
 
     package static func handles(_ head: RequestHead) -> Bool {

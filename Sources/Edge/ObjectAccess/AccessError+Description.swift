@@ -9,7 +9,6 @@ extension AccessError: CustomStringConvertible {
         case .bucketNotEmpty: "the bucket is not empty"
         case .bucketTaken: "the bucket name is taken"
         case .preconditionFailed: "precondition failed"
-        case .forbidden: "permission denied"
         case .upgradeRequired(let version): "this needs cluster version \(version)"
         case .bodyMismatch(let digest): "the body does not match its \(digest.rawValue)"
         case .bodyIncomplete: "the body does not match its declared length"

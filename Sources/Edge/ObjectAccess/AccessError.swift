@@ -15,8 +15,6 @@ package enum AccessError: Error, Equatable, Sendable {
     /// The bucket name belongs to another owner.
     case bucketTaken
     case preconditionFailed
-    /// The caller lacks permission, or its access was revoked.
-    case forbidden
     /// The body does not match a digest that the client declared.
     case bodyMismatch(DeclaredDigest)
     /// The body is shorter or longer than the client declared.
@@ -75,7 +73,7 @@ package enum BodyError: Error, Equatable, Sendable {
     case tooSlow
     case connection(String)
     /// The client's access was revoked during the upload.
-    case revoked
+    case revoked(Denial)
 }
 
 /// The content of a new object, such as a request body, a file or an array.

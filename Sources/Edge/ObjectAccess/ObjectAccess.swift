@@ -36,9 +36,9 @@ package final class ObjectAccess: ObjectStore {
     ) {
         self.counters = ObjectAccessCounters(registry)
         self.environment = environment
-        self.metadata = Metadata(cluster: cluster)
+        self.metadata = Metadata.system(cluster)
         self.rules = TTLCache(
-            lifetime: LiveAuthorization.period, maxEntries: 1)
+            lifetime: Authorization.period, maxEntries: 1)
         self.chunkReader = ChunkReader(
             environment: environment, cluster: cluster, counters: self.counters.stores)
         self.blocks = BlockReader(
@@ -53,7 +53,7 @@ package final class ObjectAccess: ObjectStore {
     }
 
     /// Derives an instance for one request. It commits nothing once the authorization is revoked.
-    package init(_ access: ObjectAccess, authorization: LiveAuthorization) {
+    package init(_ access: ObjectAccess, authorization: Authorization) {
         self.environment = access.environment
         self.metadata = Metadata(cluster: access.metadata.cluster, authorization: authorization)
         self.counters = access.counters
@@ -76,8 +76,19 @@ package final class ObjectAccess: ObjectStore {
         let cluster = self.metadata.cluster
         return try await self.rules.value(
             AccountPolicy.slot, in: self.environment, deadline: deadline
-        ) { try await cluster.driveRules(deadline: deadline).links }
-            ?? LinkRules(allowsLinks: false)
+        ) {
+            try await Basis.using(only: [.linkRules], from: AccountPolicy.slot) {
+                try await cluster.driveRules(deadline: deadline).links
+            }
+        } ?? LinkRules(allowsLinks: false)
+    }
+
+    /// Throws `Denial.linkRules` unless they allow a signed URL into a drive that lasts so long.
+    package func checkLinkRules(forURLUntil expires: Timestamp, deadline: Instant) async throws {
+        let rules = try await self.linkRules(deadline: deadline)
+        if let error = rules.violation(byURLFor: expires - self.metadata.cluster.clock.time) {
+            throw Denial.linkRules(error)
+        }
     }
 
     /// Reads frames from the store in this process.

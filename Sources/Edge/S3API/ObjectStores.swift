@@ -11,10 +11,9 @@ struct ObjectStores {
     /// It is `nil` for a sender who cannot have permissions in drives.
     private let drives: DriveObjects?
 
-    init(_ shared: DriveAccess, for principal: Principal?, _ exchange: APIExchange) {
-        let drives = DriveAccess(shared, authorization: exchange.authorization)
+    init(_ drives: DriveAccess, for principal: Principal?, _ exchange: APIExchange) {
         self.plain = drives.objects
-        self.drives = principal?.subject(at: exchange.auditAddress(exchange.clientAddress))
+        self.drives = principal?.subject(at: exchange.auditAddress)
             .map { DriveObjects(drives, for: $0) }
     }
 
@@ -22,7 +21,7 @@ struct ObjectStores {
     func store(of name: BucketName, deadline: Instant) async throws -> any ObjectStore {
         let bucket = try await self.plain.buckets.cachedBucket(name, deadline: deadline)
         guard bucket.isDrive else { return self.plain }
-        guard let drives = self.drives else { throw AccessError.forbidden }
+        guard let drives = self.drives else { throw Denial.role }
         return drives
     }
 }

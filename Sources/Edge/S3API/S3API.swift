@@ -33,7 +33,7 @@ package struct S3API: EdgeAPI {
             return RequestClass(head, for: Self.self, .anonymous, key: ReuseKey(head, query: query))
         }
         guard Self.signsOnlyURL(head) else { return RequestClass(head, for: Self.self) }
-        // The signature covers the method, so the lease of a GET must not answer a HEAD.
+        // The signature covers the method, so the response to a GET must not answer a HEAD.
         let key = head.method == .get ? ReuseKey(head, query: head.query) : nil
         return RequestClass(head, for: Self.self, .presigned, key: key)
     }
@@ -56,24 +56,15 @@ package struct S3API: EdgeAPI {
         }
     }
 
-    private let drives: DriveAccess
-    private let authorizer: BucketAuthorizer
-    private let authenticator: RequestAuthenticator
-    private let users: UserAuthenticator
+    private let gateway: Gateway
     private let region: String
     private let acceptsSigV2Headers: Bool
 
     /// Creates the API.
     ///
     /// - Parameter region: The region name to report to clients.
-    package init(
-        drives: DriveAccess, authenticator: RequestAuthenticator, users: UserAuthenticator,
-        region: String, acceptsSigV2Headers: Bool
-    ) {
-        self.drives = drives
-        self.authorizer = BucketAuthorizer(drives.objects)
-        self.authenticator = authenticator
-        self.users = users
+    package init(_ gateway: Gateway, region: String, acceptsSigV2Headers: Bool) {
+        self.gateway = gateway
         self.region = region
         self.acceptsSigV2Headers = acceptsSigV2Headers
     }
@@ -86,7 +77,7 @@ package struct S3API: EdgeAPI {
         if PostObjectOperation.isForm(exchange.head),
             !exchange.head.headers.contains("authorization")
         {
-            return try await PostObjectOperation.post(exchange, self.authenticator) {
+            return try await PostObjectOperation.post(exchange, self.gateway) {
                 try self.request(exchange, of: $0)
             }
         }
@@ -96,20 +87,17 @@ package struct S3API: EdgeAPI {
         }
         if exchange.head.isUnsigned { return try await self.respond(toAnonymous: exchange) }
         // Authenticate first, to reveal nothing to a client without a valid signature.
-        let requester = try await self.authenticate(exchange)
-        let request = try self.request(exchange, of: requester.principal, signed: requester)
+        let authorized = try await self.authorize(exchange)
+        let requester = authorized.holder
+        let request = try self.request(exchange, of: authorized, signed: requester)
         let call = try S3Call(exchange.head.method, path: exchange.path, query: request.query)
         // Otherwise whoever has seen a signed upload could append `legal-hold` to it.
         if requester.isSigV2, call.route.subresource != "",
             !SigV2Claim.signedParameters.contains(call.route.subresource)
         {
-            throw S3Refusal(.forbidden, "\(call.route.name) requires Signature Version 4")
+            throw Refusal(.outsideScope, "\(call.route.name) requires Signature Version 4")
         }
-        // Cache nodes never list.
-        if call.route.action != .getObject, exchange.isFromUntrustedNode {
-            exchange.referToEdge()
-            throw AccessError.forbidden
-        }
+        if call.route.action != .getObject { try exchange.requireMoreThanDownload() }
         try await call.perform(request)
     }
 
@@ -120,22 +108,21 @@ package struct S3API: EdgeAPI {
             let new = try self.request(exchange, of: nil)
             request = new
             let call = try S3Call(exchange.head.method, path: exchange.path, query: new.query)
-            // Cache nodes never list.
-            guard exchange.cacheNode == nil || call.route.action == .getObject else {
-                throw AccessError.forbidden
-            }
+            if call.route.action != .getObject { try exchange.requireMoreThanDownload() }
             try await call.perform(new)
         } catch  where request?.permission == nil && !Refusal(of: error).status.isTransient {
-            exchange.referToEdge()
-            throw AccessError.forbidden
+            let refusal = Refusal(of: error)
+            throw Denial.anonymous(refusal.denial ?? .failed(refusal.message))
         }
     }
 
     private func request(
-        _ exchange: APIExchange, of principal: Principal?, signed: Requester? = nil
+        _ exchange: APIExchange, of sender: Authorized<Requester>?, signed: Requester? = nil
     ) throws -> S3Request {
+        let principal = sender?.holder.principal
+        let drives = sender?.drives ?? self.gateway.anonymous(exchange).drives
         var query = exchange.head.query
-        // An operation that saw more than the key could poison caches. Listings get no lease.
+        // An operation that saw more than the key could poison caches. Listings aren't cached.
         if let key = exchange.requestClass.reuseKey, !S3Call.isBucketPath(exchange.path) {
             query = key.query
         }
@@ -143,23 +130,15 @@ package struct S3API: EdgeAPI {
             exchange: exchange,
             query: try S3Query(query, isPresigned: signed?.isPresigned ?? false),
             principal: principal, signature: signed,
-            stores: ObjectStores(self.drives, for: principal, exchange),
-            authorizer: self.authorizer,
-            directory: self.users.directory, region: self.region)
+            stores: ObjectStores(drives, for: principal, exchange),
+            authorizer: self.gateway.buckets,
+            directory: self.gateway.users.directory, region: self.region)
     }
 
-    private func authenticate(_ exchange: APIExchange) async throws -> Requester {
-        if let user = try await self.users.requester(exchange) { return user }
-        do {
-            return try await self.authenticator.authenticate(
-                exchange, allowingSigV2Header: self.acceptsSigV2Headers)
-        } catch {
-            // The URL may have been signed for the cluster's host.
-            if exchange.isFromUntrustedNode, Refusal(of: error).s3Code == "SignatureDoesNotMatch" {
-                exchange.referToEdge()
-            }
-            throw error
-        }
+    private func authorize(_ exchange: APIExchange) async throws -> Authorized<Requester> {
+        if let user = try await self.gateway.authorizeBearer(of: exchange) { return user }
+        return try await self.gateway.authorizeSignature(
+            of: exchange, allowingSigV2Header: self.acceptsSigV2Headers)
     }
 
     /// Sends an error response in S3's XML format.

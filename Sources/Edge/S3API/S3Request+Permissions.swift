@@ -9,7 +9,7 @@ extension S3Request {
     /// The permission for the target. It throws 403 if there is none yet.
     var granted: Permission {
         get throws {
-            guard let permission else { throw AccessError.forbidden }
+            guard let permission else { throw Denial.failed("the request names nothing") }
             return permission
         }
     }
@@ -117,17 +117,14 @@ extension S3Request {
         let bucket = try self.granted.bucket
         var bypasses = deletions.map { _ in false }
         guard self.bypassesGovernance, bucket.settings.objectLock != nil else { return bypasses }
-        let granted = deletions.filter(\.isGranted).map(\.request)
         let places = deletions.indices.filter {
             deletions[$0].isGranted && deletions[$0].request.version != nil
         }
         if places.isEmpty { return bypasses }
-        // With the deletions, since only the last decision is repeated while the request runs.
         let all = try await self.authorizer.decide(
-            granted + places.map { deletions[$0].request.with(.bypassGovernanceRetention) },
+            places.map { deletions[$0].request.with(.bypassGovernanceRetention) },
             of: self.principal, in: bucket.name, for: self.exchange)
-        guard all.prefix(granted.count).allSatisfy(\.isGranted) else { throw AccessError.forbidden }
-        for (place, bypass) in zip(places, all[granted.count...]) {
+        for (place, bypass) in zip(places, all) {
             bypasses[place] = bypass.isGranted
         }
         return bypasses
@@ -145,7 +142,7 @@ extension S3Request {
     /// Returns the current settings of the target's bucket.
     func settings() async throws -> BucketSettings {
         let bucket = try await self.bucket(self.granted.bucket.name).read()
-        guard try bucket.owner == self.owner else { throw AccessError.forbidden }
+        guard try bucket.owner == self.owner else { throw try self.granted.denied(by: .otherOwner) }
         return bucket.settings
     }
 
@@ -173,7 +170,7 @@ extension Permission {
     /// Throws 403 if the client expects the bucket to have another owner.
     func checkOwner(_ expected: String?) throws {
         guard let expected, expected != self.bucket.owner.text else { return }
-        throw S3Refusal(.forbidden, "The bucket does not belong to \(expected)")
+        throw Refusal(self.denied(by: .otherOwner), "The bucket does not belong to \(expected)")
     }
 
     /// Replaces an error that says that the object doesn't exist, unless the requester may list it.
@@ -185,7 +182,8 @@ extension Permission {
         list.values = [.prefix: list.key?.description ?? ""]
         list.key = nil
         list.version = nil
-        return self.permissions.decide(list) == .denied ? AccessError.forbidden : error
+        return self.permissions.decide(list).denial == nil
+            ? error : self.denied(by: .missingAndUnlistable)
     }
 }
 

@@ -178,11 +178,11 @@ package struct S3Call: Sendable {
             do {
                 try await request.authorize(
                     action, self.key, in: bucket, as: action == .putObject ? .continuation : nil)
-            } catch AccessError.forbidden {
+            } catch let denial as Denial {
                 if action == .getObject, let key {
                     try await request.revealAbsence(of: key, in: bucket)
                 }
-                throw AccessError.forbidden
+                throw denial
             }
         }
         switch (self.route.operation, self.bucket, self.key) {

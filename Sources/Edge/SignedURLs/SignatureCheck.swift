@@ -1,10 +1,11 @@
 import Catalog
 import Gateway
 import HTTPSyntax
+import ObjectAccess
 import Primitives
 import Signing
 
-/// The checks of signed URLs that need only public keys and the time, for a cache node. A request
+/// The checks of signed URLs that need only public keys and the time. A request
 /// that passes them may still have been revoked.
 package struct SignatureCheck: Sendable {
     private var keys: URLKeyRing.Keys = [:]
@@ -28,7 +29,7 @@ package struct SignatureCheck: Sendable {
             return
         }
         guard let url = try SignedURL.read(rawQuery: Array(head.query ?? [])) else {
-            throw Refusal(.forbidden)
+            throw Denial.noCredential
         }
         try self.urls.verify(url, by: self.keys[url.policy.keyID])
         let path = head.path.dropFirst(url.policy.user == nil ? SignedURLAPI.pathPrefix.count : 1)

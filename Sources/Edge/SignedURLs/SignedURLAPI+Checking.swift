@@ -19,11 +19,10 @@ extension SignedURLAPI {
             now: self.environment.wallClock)
         if let refusal = signedURL.refusal(of: request) { throw Refusal(of: refusal) }
         let (bucket, _) = try Self.target(Self.anyName(under: rawPath))
-        if let refusal = try await self.revocation(
-            of: signedURL, into: bucket, deadline: exchange.deadline)
-        {
-            throw Refusal(of: refusal)
-        }
+        do {
+            _ = try await self.gateway.authorize(
+                BucketURL(api: self, url: signedURL, bucket: bucket), for: exchange)
+        } catch let denial as Denial { throw Refusal(ofURL: denial) }
         await Self.respond(["valid": true], to: exchange)
     }
 

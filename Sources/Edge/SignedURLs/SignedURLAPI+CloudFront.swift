@@ -15,7 +15,7 @@ import Synchronization
 extension SignedURLAPI {
     func respond(toSignedForCloudFront exchange: APIExchange) async throws {
         let head = exchange.head
-        let signers = try await self.signers.signers(deadline: exchange.deadline)
+        let signers = try await self.signers.signers(exchange.lookups)
         try self.cluster.clock.requireSynchronized()
         let now = self.environment.wallClock
         let (request, claim, signer, policy) = try self.urls.countingRefusals {
@@ -25,50 +25,22 @@ extension SignedURLAPI {
         let rawName = exchange.path.dropFirst()
         let (bucket, key) = try Self.target(rawName)
         guard signer.grant.covers(PercentCoding.decode(rawName) ?? []) else {
-            throw self.urls.refused(.outsideGrant)
+            throw self.urls.refused(.signedURL(.outsideGrant))
         }
-        let object = ObjectName(bucket: bucket, key: key)
-        try await self.checkAccess(of: claim, signer, to: object, request, exchange.deadline)
-        exchange.requireCredential(hasGracePeriod: true) { deadline in
-            let current = try await self.signers.signers(deadline: deadline)[claim.keyID]
-            guard current?.publicKey.bytes == signer.publicKey.bytes else { return false }
-            try await self.checkAccess(of: claim, signer, to: object, request, deadline)
-            return true
-        }
-        exchange.authorization.require(.afterWait) { deadline in
-            try await self.signers.revalidate(deadline: deadline)
-            try await self.scopes.revalidate(bucket, deadline: deadline)
-            return true
-        }
-        self.urls.allowed()
-        exchange.identify(visitorOf: signer.grant.owner.text, link: claim.keyID)
-        let owner = try await self.scopes.scope(of: bucket, deadline: exchange.deadline).owner
+        let signature = CloudFrontSignature(
+            api: self, request: request, claim: claim, signer: signer, policy: policy,
+            bucket: bucket)
+        let authorized = try await self.gateway.authorize(url: signature, for: exchange)
         let permission = try await self.authorizer.authorize(
-            owner, AccessRequest(.getObject, key), in: bucket, for: exchange)
-        self.allowReuse(
-            of: exchange, by: permission, until: policy.expirySeconds, network: policy.network)
+            authorized.holder.owner, AccessRequest(.getObject, key), in: bucket, for: exchange)
         var response = ObjectResponse()
         response.overrides = try Self.overrides(head.query, claim.coverage(of: request, by: policy))
         response.defaultMaxAge = Self.maxAge(until: policy.expirySeconds, now)
         response.age = .bounded
         response.ranges = .several
         try await response.serve(
-            HashedObject(key, in: bucket), of: self.access, to: exchange, inspect: permission.check)
-    }
-
-    /// Throws unless the signer owns the object's bucket and is enabled, and the URL isn't revoked.
-    private func checkAccess(
-        of claim: CloudFrontClaim, _ signer: Signer, to object: ObjectName,
-        _ request: CloudFrontRequest, _ deadline: Instant
-    ) async throws {
-        let scope = try await self.scopes.scope(of: object.bucket, deadline: deadline)
-        guard signer.grant.owner == scope.bucket.owner else {
-            throw self.urls.refused(.outsideGrant)
-        }
-        let isRevoked =
-            !scope.revoked.isEmpty
-            && scope.revoked.contains(claim.revocationID(for: request, sha256: SHA256.hash))
-        if isRevoked || scope.isSuspended { throw self.urls.refused(.revoked) }
+            HashedObject(key, in: bucket), of: authorized.objects, to: exchange,
+            inspect: permission.check)
     }
 
     /// Returns the response header overrides that the signature permits. If a wildcard matched the
@@ -104,7 +76,7 @@ final class VerifiedClaims: Sendable {
         }
         let claim = try CloudFrontClaim.read(
             rawQuery: head.query.map { Array($0) }, cookies: CloudFrontAPI.cookies(of: head))
-        guard let claim else { throw Refusal(.forbidden) }
+        guard let claim else { throw Denial.noCredential }
         guard let signer = signers[claim.keyID] else {
             throw SignedURLRefusal.unknownSigner(claim.keyID)
         }

@@ -111,13 +111,14 @@ package struct NewSignedURLRequest: Equatable, Sendable {
 extension SignedURLAPI {
     /// Creates a signed URL. The bucket's owner must have signed the request.
     func createURL(_ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange) async throws {
-        let requester = try await self.authenticator.authenticate(exchange)
+        let authorized = try await self.gateway.authorizeSignature(of: exchange)
+        let (requester, objects) = (authorized.holder, authorized.objects)
         let wanted = try NewSignedURLRequest(rawPath: rawPath, rawQuery: exchange.head.query)
         // Bypass the cache, because a signed URL with a stale epoch would never work.
-        let open = try await self.access.buckets.open(
+        let open = try await objects.buckets.open(
             wanted.bucket, deadline: exchange.deadline, bypassCache: true)
         let bucket = open.bucket
-        try await BucketAuthorizer(self.access) { _, _ in open.permissions }
+        try await self.gateway.buckets.reading { _, _ in open.permissions }
             .authorize(
                 requester.principal, AccessRequest(.manageSignedURLs), in: bucket.name,
                 for: exchange)
@@ -127,7 +128,9 @@ extension SignedURLAPI {
         }
 
         var version: [UInt8]?
-        if wanted.isForCurrentVersion { version = try await self.currentVersion(rawPath, exchange) }
+        if wanted.isForCurrentVersion {
+            version = try await self.currentVersion(rawPath, objects, exchange)
+        }
         let now = self.environment.wallClock
         let policy = SignedURLPolicy(
             id: SignedURLID(self.environment.randomNumber()),
@@ -146,10 +149,10 @@ extension SignedURLAPI {
     }
 
     private func currentVersion(
-        _ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange
+        _ rawPath: ArraySlice<UInt8>, _ objects: ObjectAccess, _ exchange: APIExchange
     ) async throws -> [UInt8] {
         let (bucket, key) = try Self.target(rawPath)
-        let head = try await self.access.head(
+        let head = try await objects.head(
             key, in: bucket, age: .current, deadline: exchange.deadline)
         return Array(head.version.description.utf8)
     }

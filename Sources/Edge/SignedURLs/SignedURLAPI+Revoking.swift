@@ -10,14 +10,14 @@ import Signing
 extension SignedURLAPI {
     /// Serves `POST /f/BUCKET/KEY?revoke=link&hf-policy=…&hf-signature=…`, which revokes that URL.
     func revokeURL(_ exchange: APIExchange) async throws {
-        let requester = try await self.authenticator.authenticate(exchange)
+        let requester = try await self.gateway.authorizeSignature(of: exchange)
         let signedURL = try await self.authenticURL(exchange)
         let bucket = try await self.ownBucket(of: signedURL.policy.path, requester, exchange)
         try await self.revoke(
             RevokedURL(
                 expirySeconds: signedURL.policy.expirySeconds,
                 number: signedURL.policy.id.rawValue),
-            in: bucket, exchange)
+            in: bucket, requester.objects, exchange)
     }
 
     /// Serves `POST /f/BUCKET/KEY?revoke=signed&number=HEX&until=SECONDS`, which revokes CloudFront
@@ -26,20 +26,20 @@ extension SignedURLAPI {
     func revokeSigned(
         _ rawPath: ArraySlice<UInt8>, _ revoked: RevokedURL, _ exchange: APIExchange
     ) async throws {
-        let requester = try await self.authenticator.authenticate(exchange)
+        let requester = try await self.gateway.authorizeSignature(of: exchange)
         guard let path = PercentCoding.decode(rawPath) else { throw Refusal(.malformedTarget) }
         let bucket = try await self.ownBucket(of: .exact(path), requester, exchange)
-        try await self.revoke(revoked, in: bucket, exchange)
+        try await self.revoke(revoked, in: bucket, requester.objects, exchange)
     }
 
     private func revoke(
-        _ revoked: RevokedURL, in bucket: BucketName, _ exchange: APIExchange
+        _ revoked: RevokedURL, in bucket: BucketName, _ access: ObjectAccess,
+        _ exchange: APIExchange
     ) async throws {
-        let access = ObjectAccess(self.access, authorization: exchange.authorization)
         let outcome = try await BucketHandle(bucket, of: access, deadline: exchange.deadline)
             .revoke(revoked)
         self.scopes.forget(bucket)
-        exchange.dropLeases(in: bucket)
+        exchange.accessChanged(in: bucket)
         guard outcome == .revoked else {
             throw Refusal(
                 .invalidRequest,
@@ -51,26 +51,26 @@ extension SignedURLAPI {
 
     /// Serves `POST /f/BUCKET?revoke=all`, which revokes all of the bucket's existing signed URLs.
     func revokeAllURLs(_ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange) async throws {
-        let requester = try await self.authenticator.authenticate(exchange)
+        let requester = try await self.gateway.authorizeSignature(of: exchange)
         guard let path = PercentCoding.decode(rawPath) else { throw Refusal(.malformedTarget) }
         guard !path.dropLast().contains(UInt8(ascii: "/")) else {
             throw Refusal(.invalidArgument, "revoke=all applies to a bucket, not to a key")
         }
         let bucket = try await self.ownBucket(of: .prefix(path), requester, exchange)
-        let access = ObjectAccess(self.access, authorization: exchange.authorization)
-        try await BucketHandle(bucket, of: access, deadline: exchange.deadline).revokeAllURLs()
+        try await BucketHandle(bucket, of: requester.objects, deadline: exchange.deadline)
+            .revokeAllURLs()
         self.scopes.forget(bucket)
-        exchange.dropLeases(in: bucket)
+        exchange.accessChanged(in: bucket)
         await Self.respond(["revoked": "all", "bucket": .text(bucket.text)], to: exchange)
     }
 
     /// Returns the bucket of a path. Throws unless the requester may revoke its URLs.
     private func ownBucket(
-        of path: SignedURLPath, _ requester: Requester, _ exchange: APIExchange
+        of path: SignedURLPath, _ requester: Authorized<Requester>, _ exchange: APIExchange
     ) async throws -> BucketName {
         let bucket = try Self.bucket(of: path)
-        try await BucketAuthorizer(self.access).authorize(
-            requester.principal, AccessRequest(.manageSignedURLs), in: bucket, for: exchange)
+        try await self.gateway.buckets.authorize(
+            requester.holder.principal, AccessRequest(.manageSignedURLs), in: bucket, for: exchange)
         return bucket
     }
 

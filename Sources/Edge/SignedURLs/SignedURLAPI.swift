@@ -1,9 +1,9 @@
-// SignedURLs gives clients without an account access to objects in buckets: through Holdfast's own
+// SignedURLs gives clients without an account access to files and objects: through Holdfast's own
 // Ed25519 signed URLs at `/f/`, and through CloudFront signed URLs and cookies.
 //
-// Start with `SignedURLAPI` and `CloudFrontAPI`. `SignedURLScopes` supplies the revocation state.
-// Signed URLs into drives have the same format, and are served by `FilesAPI`; share links are
-// served by `WebUI`.
+// Start with `SignedURLAPI` and `CloudFrontAPI`. `DriveDownload` serves the URLs into drives, and
+// `SignedURLScopes` supplies the revocation state of those into buckets. Share links are served by
+// `WebUI`.
 
 import Catalog
 import ClusterClient
@@ -24,37 +24,31 @@ package final class SignedURLAPI: EdgeAPI {
     package static var bucketNameOffset: Int? { Self.pathPrefix.count }
 
     package static func handles(_ head: RequestHead) -> Bool {
-        head.path.starts(with: Self.pathPrefix) && !SignedURL.isDriveFile(head.path)
+        head.path.starts(with: Self.pathPrefix)
     }
 
     package static func classify(_ head: RequestHead) -> RequestClass {
-        RequestClass(head, for: SignedURLAPI.self, .signedURL, key: ReuseKey(signedURL: head))
+        var kind = RequestClass(head, for: Self.self, .signedURL, key: ReuseKey(signedURL: head))
+        if SignedURL.isDriveFile(head.path) { kind.bucketNameOffset = nil }
+        return kind
     }
 
-    let environment: any Environment
-    let access: ObjectAccess
+    let gateway: Gateway
     let authorizer: BucketAuthorizer
-    let cluster: ClusterClient
-    let authenticator: RequestAuthenticator
-    let urls: SignedURLAuthenticator
     let scopes: SignedURLScopes
     let signers: SignerKeys
     let verifiedClaims = VerifiedClaims()
 
-    package init(
-        access: ObjectAccess, authenticator: RequestAuthenticator, urls: SignedURLAuthenticator
-    ) {
-        let (environment, cluster) = (access.environment, access.metadata.cluster)
-        self.environment = environment
-        self.access = access
-        self.cluster = cluster
-        self.authenticator = authenticator
-        self.urls = urls
-        self.scopes = SignedURLScopes(environment: environment, source: access.buckets)
-        self.authorizer = BucketAuthorizer(access) { [scopes] in
+    var environment: any Environment { self.gateway.environment }
+    var cluster: ClusterClient { self.gateway.cluster }
+    var urls: SignedURLAuthenticator { self.gateway.urls }
+
+    package init(_ gateway: Gateway, scopes: SignedURLScopes) {
+        (self.gateway, self.scopes) = (gateway, scopes)
+        self.authorizer = gateway.buckets.reading {
             try await scopes.scope(of: $0, deadline: $1).permissions
         }
-        self.signers = SignerKeys(environment: environment, cluster: cluster)
+        self.signers = SignerKeys(environment: gateway.environment, cluster: gateway.cluster)
     }
 
     /// Creates, checks or revokes signed URLs for a POST, and otherwise serves one.
@@ -62,7 +56,9 @@ package final class SignedURLAPI: EdgeAPI {
     /// - Throws: A refusal if the request is malformed or not authorized, or the operation's error.
     package func respond(to exchange: APIExchange) async throws {
         let rawPath = exchange.head.path.dropFirst(Self.pathPrefix.count)
-        if exchange.head.method == .post {
+        if SignedURL.isDriveFile(exchange.head.path) {
+            try await DriveDownload.serve(rawPath, exchange, self.gateway)
+        } else if exchange.head.method == .post {
             switch try SignedURLOperation(rawQuery: exchange.head.query) {
             case .create: try await self.createURL(rawPath, exchange)
             case .check: try await self.checkURL(rawPath, exchange)
@@ -76,9 +72,12 @@ package final class SignedURLAPI: EdgeAPI {
         }
     }
 
-    /// Sends an error response in S3's XML format.
+    /// Sends an error response in the format of the files API for a drive, and else in S3's.
     package func refuse(_ error: any Error, _ exchange: APIExchange) async {
         let refusal = Refusal(of: error)
+        if exchange.requestClass.bucketNameOffset == nil {
+            return await exchange.refuse(withProblem: refusal.naming(silentGroupsOf: self.cluster))
+        }
         await exchange.refuse(refusal, contentType: "application/xml") {
             refusal.s3Document(resource: exchange.path, id: exchange.id)
         }
@@ -90,38 +89,17 @@ package final class SignedURLAPI: EdgeAPI {
         try self.urls.check(signedURL, allows: rawPath, exchange)
         let (bucket, key) = try Self.target(rawPath)
         // Check revocation last, because it may need a metadata query. Only reads may be stale.
-        if exchange.head.method == .put || exchange.head.method == .delete {
-            try await self.scopes.revalidate(bucket, deadline: exchange.deadline)
-        }
-        if let refusal = try await self.revocation(
-            of: signedURL, into: bucket, deadline: exchange.deadline)
-        {
-            throw self.urls.refused(refusal)
-        }
-        exchange.requireCredential(hasGracePeriod: true) { deadline in
-            guard try await self.urls.hasKey(of: signedURL, deadline: deadline) else {
-                return false
-            }
-            return try await self.revocation(of: signedURL, into: bucket, deadline: deadline) == nil
-        }
-        exchange.authorization.require(.afterWait) { deadline in
-            try await self.urls.revalidateKeys(deadline: deadline)
-            try await self.scopes.revalidate(bucket, deadline: deadline)
-            return true
-        }
-        self.urls.allowed()
-        let scope = try await self.scopes.scope(of: bucket, deadline: exchange.deadline)
-        exchange.identify(
-            visitorOf: scope.bucket.owner.text, link: String(signedURL.policy.id.rawValue))
+        let isWrite = exchange.head.method == .put || exchange.head.method == .delete
+        let authorized = try await self.gateway.authorize(
+            url: BucketURL(api: self, url: signedURL, bucket: bucket), for: exchange,
+            Lookups(isWrite ? .recent : .cached, by: exchange.deadline))
+        let (scope, objects) = (authorized.holder, authorized.objects)
         let method = exchange.head.method
         let request = try Self.request(exchange.head, for: key, under: signedURL.policy)
         let permission = try await self.authorizer.authorize(
             scope.owner, request, in: bucket, for: exchange)
         switch method {
         case .get, .head:
-            self.allowReuse(
-                of: exchange, by: permission, until: signedURL.policy.expirySeconds,
-                network: signedURL.policy.network)
             let now = self.environment.wallClock
             var response = ObjectResponse()
             response.defaultMaxAge = Self.maxAge(until: signedURL.policy.expirySeconds, now)
@@ -129,10 +107,10 @@ package final class SignedURLAPI: EdgeAPI {
             response.age = .bounded
             response.ranges = .several
             try await response.serve(
-                HashedObject(key, in: bucket), of: self.access, to: exchange,
+                HashedObject(key, in: bucket), of: objects, to: exchange,
                 inspect: permission.check)
-        case .put: try await self.put(key, in: bucket, signedURL.policy, exchange)
-        case .delete: try await self.delete(key, in: bucket, exchange)
+        case .put: try await self.put(key, in: bucket, signedURL.policy, objects, exchange)
+        case .delete: try await self.delete(key, in: bucket, objects, exchange)
         case .post, .options, .patch, .other:
             throw Refusal.methodNotAllowed(but: "GET, HEAD, PUT, DELETE, POST, OPTIONS")
         }
@@ -148,37 +126,9 @@ package final class SignedURLAPI: EdgeAPI {
         var request = AccessRequest(head.method == .put ? .putObject : .deleteObject, key)
         request.precondition = try ObjectPrecondition(head.headers)
         guard request.impliedRead == nil || policy.methods.contains(.read) else {
-            throw Refusal(.forbidden, "A condition on the ETag needs a URL that also allows GET")
+            throw Refusal(.outsideScope, "A condition on the ETag needs a URL that also allows GET")
         }
         return request
-    }
-
-    /// Returns the reason if the URL or all of its bucket's URLs were revoked, or the bucket's
-    /// owner is disabled.
-    func revocation(
-        of signedURL: SignedURL, into bucket: BucketName, deadline: Instant
-    ) async throws -> SignedURLRefusal? {
-        let scope = try await self.scopes.scope(of: bucket, deadline: deadline)
-        return signedURL.revocation(
-            epochs: scope.epochs,
-            isRevoked: scope.isSuspended || scope.revoked.contains(signedURL.policy.id.rawValue))
-    }
-
-    private static let maxReuseSeconds: Int64 = 7 * 86_400
-
-    /// Lets caches serve an equal request without asking this API.
-    func allowReuse(
-        of exchange: APIExchange, by permission: Permission, until expirySeconds: Int64,
-        network: IPNetwork?
-    ) {
-        guard !permission.permissions.hasConditions, let key = permission.request.key else {
-            return
-        }
-        // The signer of a CloudFront URL can choose any number.
-        let end = min(expirySeconds, self.environment.wallClock.seconds + Self.maxReuseSeconds)
-        exchange.allowReuse(
-            until: Timestamp(milliseconds: end * 1_000), network: network,
-            tags: [.signingKeys] + LeaseTag.all(of: key, in: permission.bucket))
     }
 
     /// Returns the epochs that bind a signed URL to one bucket and to its owner's password.
@@ -197,7 +147,7 @@ package final class SignedURLAPI: EdgeAPI {
     func authenticURL(_ exchange: APIExchange) async throws -> SignedURL {
         let signedURL = try await self.urls.authenticURL(exchange)
         // The path of a signed URL into a drive may begin with what is also a bucket's name.
-        guard signedURL.policy.user == nil else { throw self.urls.refused(.wrongPath) }
+        guard signedURL.policy.user == nil else { throw self.urls.refused(.signedURL(.wrongPath)) }
         return signedURL
     }
 
@@ -237,7 +187,8 @@ package final class SignedURLAPI: EdgeAPI {
     // MARK: Writing
 
     private func put(
-        _ key: ObjectKey, in bucket: BucketName, _ policy: SignedURLPolicy, _ exchange: APIExchange
+        _ key: ObjectKey, in bucket: BucketName, _ policy: SignedURLPolicy, _ objects: ObjectAccess,
+        _ exchange: APIExchange
     ) async throws {
         let head = exchange.head
         if head.framing == .none, !head.headers.contains("content-length") {
@@ -249,7 +200,7 @@ package final class SignedURLAPI: EdgeAPI {
         }
         let body = ExchangeBody(exchange, limitBytes: limitBytes)
         let options = try PutOptions(head)
-        let stored = try await ObjectAccess(self.access, authorization: exchange.authorization).put(
+        let stored = try await objects.put(
             key, in: bucket, body, options, on: exchange.loop, deadline: exchange.deadline)
         var headers = exchange.makeHeaders()
         headers.add(etag: stored.etag)
@@ -258,10 +209,10 @@ package final class SignedURLAPI: EdgeAPI {
     }
 
     private func delete(
-        _ key: ObjectKey, in bucket: BucketName, _ exchange: APIExchange
+        _ key: ObjectKey, in bucket: BucketName, _ objects: ObjectAccess, _ exchange: APIExchange
     ) async throws {
         let precondition = try ObjectPrecondition(exchange.head.headers)
-        try await ObjectAccess(self.access, authorization: exchange.authorization).delete(
+        try await objects.delete(
             key, in: bucket, precondition: precondition, deadline: exchange.deadline)
         await exchange.respond(.noContent, exchange.makeHeaders())
     }

@@ -16,8 +16,7 @@ package final class SignedURLScope: Sendable {
     package let revoked: Set<UInt64>
     /// The epochs that a valid signed URL must have.
     package let epochs: URLEpochs
-    /// Whether all signed URLs are refused, because the owner is disabled or the bucket is a drive.
-    package let isSuspended: Bool
+    private let inactivity: CredentialEnd?
 
     /// - Parameters:
     ///   - user: The bucket's owner, or `nil` if the owner isn't a user.
@@ -31,7 +30,14 @@ package final class SignedURLScope: Sendable {
         self.permissions = BucketPermissions(bucket, after: earlier?.permissions)
         self.revoked = revoked
         self.epochs = SignedURLAPI.epochs(of: revocations, keyEpoch: user?.keyEpoch ?? 0)
-        self.isSuspended = user?.isActive == false || bucket.isDrive
+        self.inactivity = user?.inactivity
+    }
+
+    /// Throws a `Denial` if no signed URL works, because the owner isn't active or the bucket is a
+    /// drive.
+    package func checkOwner() throws {
+        if let inactivity { throw Denial.ended(.signedURL, of: self.bucket.owner.text, inactivity) }
+        if self.bucket.isDrive { throw Denial.unsupported }
     }
 }
 
@@ -105,11 +111,14 @@ package final class SignedURLScopes: Sendable {
         return scope
     }
 
-    /// Replaces a stale scope, or throws.
-    func revalidate(_ name: BucketName, deadline: Instant) async throws {
-        try await self.scopes.revalidate(name, in: self.environment, deadline: deadline) {
-            try await self.fetch(name, deadline: deadline)
+    func scope(of name: BucketName, _ lookups: Lookups) async throws -> SignedURLScope {
+        let deadline = lookups.deadline
+        if lookups.freshness != .cached {
+            try await self.scopes.revalidate(name, in: self.environment, deadline: deadline) {
+                try await self.fetch(name, deadline: deadline)
+            }
         }
+        return try await self.scope(of: name, deadline: deadline)
     }
 
     private static func isUnavailable(_ error: any Error) -> Bool {
@@ -130,7 +139,10 @@ package final class SignedURLScopes: Sendable {
         }
         let key = ListName(bucket: name, revision: bucket.revocations.revision)
         let list = try await self.lists.value(key, in: self.environment, deadline: deadline) {
-            let found = try await self.source.revokedURLs(of: name, deadline: deadline)
+            // A change to the list changes its revision, in the bucket's row.
+            let found = try await Basis.using(only: [], from: nil) {
+                try await self.source.revokedURLs(of: name, deadline: deadline)
+            }
             return found.map {
                 List(
                     owner: bucket.owner, revocations: $0.revocations,

@@ -40,20 +40,19 @@ struct Signer: Sendable {
         lifetime: SignerKeys.lifetime, maxStaleAge: SignerKeys.maxStaleAge,
         maxEntries: 1)
 
-    func signers(deadline: Instant) async throws -> Signers {
+    func signers(_ lookups: Lookups) async throws -> Signers {
+        let deadline = lookups.deadline
+        if lookups.freshness != .cached {
+            try await self.cache.revalidate(.all, in: self.environment, deadline: deadline) {
+                try await self.fetch(deadline: deadline)
+            }
+        }
         let signers = try await self.cache.valueOrStale(
             .all, in: self.environment, deadline: deadline
         ) { deadline in
             try await self.fetch(deadline: deadline)
         }
         return signers ?? [:]
-    }
-
-    /// Replaces stale keys, or throws.
-    func revalidate(deadline: Instant) async throws {
-        try await self.cache.revalidate(.all, in: self.environment, deadline: deadline) {
-            try await self.fetch(deadline: deadline)
-        }
     }
 
     private func fetch(deadline: Instant) async throws -> Signers {

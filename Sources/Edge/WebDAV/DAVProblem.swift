@@ -19,6 +19,12 @@ package struct DAVProblem: RefusalConvertible, Equatable {
         self.refusal = Refusal(.protocolSpecific, status: status, message)
     }
 
+    /// Creates a 403.
+    package init(_ denial: Denial, _ message: String, condition: String? = nil) {
+        self.condition = condition
+        self.refusal = Refusal.unsupported(message).because(denial)
+    }
+
     package init(_ refusal: Refusal) { self.refusal = refusal }
 
     /// Converts whatever a handler throws. Do that before inspecting an error's status.
@@ -37,6 +43,7 @@ package struct DAVProblem: RefusalConvertible, Equatable {
         if reason == .nameTaken { refusal.status = .methodNotAllowed }
         if [.tooDeep, .insideItself, .isRoot, .isOwner, .notDeleted].contains(reason) {
             refusal.status = .forbidden
+            refusal = refusal.because(.unsupported)
         }
         self.init(refusal)
         if refusal.status == .insufficientStorage { self.condition = "quota-not-exceeded" }
@@ -45,8 +52,8 @@ package struct DAVProblem: RefusalConvertible, Equatable {
     }
 
     package static let notSignedIn = DAVProblem(
-        .unauthorized,
-        "Sign in with your username and your password or an app password")
+        .unauthenticated(
+            .noCredential, "Sign in with your username and your password or an app password"))
     package static let notFound = DAVProblem(DriveRefusal.noSuchItem)
     /// `NextcloudAPI` logs the requests that fail with this error.
     package static let unknownEndpoint = DAVProblem(.notFound, "Unknown endpoint")

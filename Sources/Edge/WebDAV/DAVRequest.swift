@@ -24,12 +24,13 @@ package struct DAVRequest: DriveRequest {
     package var makeDevice: ((DAVRequest, BucketName) -> any SyncDevice)?
 
     init(
-        _ exchange: APIExchange, _ drives: DriveAccess, _ mounts: Mounts,
-        _ directory: UserDirectory, _ signedIn: SignedInUser
+        _ exchange: APIExchange, _ user: Authorized<SignedInUser>, _ mounts: Mounts,
+        _ directory: UserDirectory
     ) {
+        let signedIn = user.holder
         self.exchange = exchange
-        self.drives = DriveAccess(drives, authorization: exchange.authorization)
-        self.mounts = mounts
+        self.drives = user.drives
+        self.mounts = mounts.under(user.drives)
         self.directory = directory
         self.signedIn = signedIn
         var subject = signedIn.subject(at: exchange.clientAddress)

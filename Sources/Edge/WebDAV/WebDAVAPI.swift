@@ -12,20 +12,19 @@ import Gateway
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
+import ObjectAccess
 import Primitives
 
 /// The WebDAV API of an edge.
 package struct WebDAVAPI: EdgeAPI {
-    package let drives: DriveAccess
-    package let users: UserAuthenticator
-    package let mounts: Mounts
+    package let gateway: Gateway
+    private let mounts: Mounts
+    package var users: UserAuthenticator { self.gateway.users }
 
     private static let prefix = Array(DAVPath.drivesPrefix.utf8)
 
-    package init(drives: DriveAccess, users: UserAuthenticator) {
-        self.drives = drives
-        self.users = users
-        self.mounts = Mounts(drives)
+    package init(_ gateway: Gateway, mounts: Mounts) {
+        (self.gateway, self.mounts) = (gateway, mounts)
     }
 
     package static func handles(_ head: RequestHead) -> Bool {
@@ -47,10 +46,29 @@ package struct WebDAVAPI: EdgeAPI {
     /// - Throws: Status 401 if the credentials are missing or wrong.
     package func authenticate(_ exchange: APIExchange) async throws -> DAVRequest {
         guard exchange.head.headers.contains("authorization") else { throw DAVProblem.notSignedIn }
-        let user = try await self.users.user(
-            withBasicAuth: exchange, label: Self.sessionLabel(exchange.head))
-        guard let user else { throw DAVProblem.notSignedIn }
-        return DAVRequest(exchange, self.drives, self.mounts, self.users.directory, user)
+        return try await self.authenticate(
+            exchange, UserAuthenticator.credentials(of: exchange.head))
+    }
+
+    /// Authenticates a request by a username and password, or without them by its bearer token.
+    ///
+    /// - Throws: Status 401 if they are wrong.
+    package func authenticate(
+        _ exchange: APIExchange, _ credentials: (name: String, password: String)?
+    ) async throws -> DAVRequest {
+        do {
+            let user: Authorized<SignedInUser>
+            if let (name, password) = credentials {
+                user = try await self.gateway.authorize(
+                    name: name, password: password, label: Self.sessionLabel(exchange.head),
+                    for: exchange)
+            } else {
+                user = try await self.gateway.authorizeSession(of: exchange)
+            }
+            return DAVRequest(exchange, user, self.mounts, self.users.directory)
+        } catch let denial as Denial {
+            throw DAVProblem(DAVProblem.notSignedIn.refusal.because(denial))
+        }
     }
 
     /// Returns the label of the session that a password opens for this client.

@@ -19,7 +19,7 @@ struct ShareLinkPage {
     var expires: Timestamp?
     /// The breadcrumbs, starting at the shared item.
     var folders: [Folder] = []
-    /// The origin of the visitor's cache node, which `link.js` uses if it passes a probe.
+    /// The visitor's download origin, which `link.js` uses if it passes a probe.
     var cacheOrigin: String?
     /// The absolute URL of an image for previews in chats.
     var image: String?

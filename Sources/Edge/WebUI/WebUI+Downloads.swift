@@ -14,7 +14,7 @@ extension WebUI {
     private static let minProbedBytes: UInt64 = 256
 
     static let downloadLimitReached = Refusal(
-        .forbidden,
+        .link(.usedUp),
         "This link has reached its download limit. Ask the sender for a new link")
 
     /// Runs `send`, and counts what it sends if the link has a download limit.
@@ -34,10 +34,11 @@ extension WebUI {
         // No list of robots is complete.
         guard request.action != nil || request.client != .unknown else {
             throw Refusal(
-                .forbidden, "This link has a download limit. To download, add ?download to it")
+                .link(.unknownClient),
+                "This link has a download limit. To download, add ?download to it")
         }
         let number =
-            ticket ?? self.drives.environment.randomNumber()
+            ticket ?? self.gateway.environment.randomNumber()
         if ticket == nil {
             let action = request.action == .show ? "show" : "download"
             let url =
@@ -53,7 +54,8 @@ extension WebUI {
             if isProbe, download.sizeBytes >= Self.minProbedBytes, !link.isUsedUp { return nil }
             let step: CountDownload.Step =
                 download.isResumed ? .resume(lengthBytes: length) : .start(lengthBytes: length)
-            let refusal = await self.count(step, of: download, number, link, deadline)
+            let refusal = await self.count(
+                step, of: download, number, link, opened.drives, deadline)
             if refusal == nil { admitted = download }
             return refusal
         }
@@ -63,7 +65,7 @@ extension WebUI {
             // If this fails, the client has fewer bytes left to resume with.
             _ = await self.count(
                 .refund(unsentBytes: admitted.lengthBytes - exchange.offeredBytes), of: admitted,
-                number, link, exchange.loop.now + Self.refundTimeout)
+                number, link, opened.drives, exchange.loop.now + Self.refundTimeout)
         }
         if let failure { throw failure }
     }
@@ -71,11 +73,11 @@ extension WebUI {
     /// Returns why the download is refused, or `nil` if it is allowed.
     private func count(
         _ step: CountDownload.Step, of download: PlannedDownload, _ number: UInt64,
-        _ link: ShareLink, _ deadline: Instant
+        _ link: ShareLink, _ drives: DriveAccess, _ deadline: Instant
     ) async -> Refusal? {
         let ticket = DownloadTicket(number, content: StableHash.of(Array(download.etag.utf8)))
         do {
-            let isAllowed = try await self.drives.count(
+            let isAllowed = try await drives.count(
                 step, of: ticket, sizeBytes: download.sizeBytes, by: link, deadline: deadline)
             return isAllowed ? nil : Self.downloadLimitReached
         } catch { return Refusal(of: error) }

@@ -20,25 +20,11 @@ extension WebUI {
 
     func respond(toLink exchange: APIExchange) async throws {
         let request = ShareLinkRequest(exchange.head)
-        let found = try await self.hidingRefusals {
-            try await self.drives.link(
-                request.secret, address: exchange.auditAddress(exchange.clientAddress),
-                deadline: exchange.deadline)
-        }
-        guard let found else {
-            if exchange.cacheNode != nil {
-                exchange.extendHeaders { $0.addChecked(CacheHeader.wrongLink, "1") }
-            }
-            throw Self.linkNotFound
-        }
-        let link = found.link
+        guard let visitor = try await self.authorize(request, exchange) else { return }
+        let (found, link) = (visitor.holder.opened, visitor.holder.opened.link)
         let opened = ShareLinkVisit(
-            exchange: exchange, request: request, drives: self.drives, link: link,
+            exchange: exchange, request: request, drives: visitor.drives, link: link,
             subject: found.subject, creatorName: found.creatorName)
-        guard try await self.checkPassword(of: opened) else { return }
-        exchange.identify(
-            visitorOf: link.creator.text, link: Hex.encode(link.token.sha256.prefix(6)))
-        self.drives.requireLink(link, secret: request.secret)
         switch (exchange.head.method, link.options.role) {
         case (.get, .uploader), (.head, .uploader):
             try await self.checkAcceptsUploads(opened)
@@ -82,14 +68,9 @@ extension WebUI {
         guard found.located.isPresent else { throw Self.linkNotFound }
         if request.action == .thumbnail, link.hasPreviews, let page = request["page"] {
             return try await PDFPageResponse.serve(
-                page, of: found, in: link.item.drive, for: opened.subject, self.drives, to: exchange
+                page, of: found, in: link.item.drive, for: opened.subject, opened.drives,
+                to: exchange
             )
-        }
-        if link.password == nil, link.hasPreviews {
-            let item = DriveItem(found.item.number, in: link.item.drive)
-            let tag: LeaseTag = found.item.isFolder ? .drive(item.drive) : .file(item)
-            exchange.allowReuse(
-                until: link.expires, tags: [tag, .user(link.creator), .linkRules], age: .current)
         }
         switch request.action {
         case .thumbnail where !found.item.isFolder:
@@ -108,19 +89,19 @@ extension WebUI {
         let (drive, subject) = (opened.link.item.drive, opened.subject)
         let (request, exchange) = (opened.request, opened.exchange)
         guard let sums = found.item.sums else {
-            if await self.redirectToCache(found.item, opened) { return }
+            if await self.offerURL(of: found.item, opened) { return }
             let maxAge = self.urls.publicMaxAge(of: opened.link, until: opened.link.expires)
             if maxAge != nil, request.action == nil {
                 // A browser gets a page from the same URL.
                 exchange.extendHeaders { $0.addChecked("Vary", "Accept") }
             }
             return try await FileResponse.serve(
-                found, in: drive, for: subject, of: self.drives, to: exchange,
+                found, in: drive, for: subject, of: opened.drives, to: exchange,
                 isDownload: request.action != .show, mayCompress: true, publicMaxAge: maxAge)
         }
         guard sums.files > ZipDownload.fileLimit(in: exchange.memory) else {
             return try await FolderResponse.serveZip(
-                of: found.located, in: drive, for: subject, self.drives, to: exchange)
+                of: found.located, in: drive, for: subject, opened.drives, to: exchange)
         }
         // A tar archive has no length that a download limit could count.
         guard opened.link.options.maxDownloads == nil else {
@@ -128,26 +109,23 @@ extension WebUI {
                 .conflict, code: "too-large", "This folder is too large to download at once")
         }
         try await FolderResponse.serveTar(
-            of: found.located, in: drive, for: subject, self.drives, to: exchange)
+            of: found.located, in: drive, for: subject, opened.drives, to: exchange)
     }
 
-    /// Redirects a download to the visitor's cache node if it may, and returns whether it did. An
+    /// Offers a signed URL for a download, and returns whether the visitor was sent there. An
     /// embedded file stays here, because a player would keep its URL for more than an hour.
-    private func redirectToCache(_ item: Item, _ opened: ShareLinkVisit) async -> Bool {
-        let (link, request, exchange) = (opened.link, opened.request, opened.exchange)
-        guard link.isPublic, request.action != .show, let version = item.file?.head.version,
-            let origin = exchange.cacheForRedirect(in: self.drives.objects.metadata.cluster)
+    private func offerURL(of item: Item, _ opened: ShareLinkVisit) async -> Bool {
+        let (link, exchange) = (opened.link, opened.exchange)
+        guard link.isPublic, opened.request.action != .show, let version = item.file?.head.version
         else { return false }
-        var headers = Self.headers(exchange)
-        do {
-            let target = try await self.urls.sign(
-                DriveURLs.path(of: item.number, version, in: link.item.drive), for: link,
-                deadline: exchange.loop.now + Self.signingTimeout)
-            headers.addChecked("Location", "\(origin)\(target)&download=true")
-        } catch { return false }
-        headers.addChecked("Cache-Control", "no-store")
-        await exchange.respond(Status(307), headers)
-        return true
+        return await exchange.offer(with: Self.headers(exchange)) {
+            let path = DriveURLs.path(of: item.number, version, in: link.item.drive)
+            do {
+                let deadline = exchange.loop.now + Self.signingTimeout
+                return try await self.urls.sign(path, for: link, deadline: deadline)
+                    + "&download=true"
+            } catch { return nil }
+        }
     }
 
     private func sendPage(of found: FoundItem, _ opened: ShareLinkVisit) async throws {
@@ -187,13 +165,13 @@ extension WebUI {
         await Self.respond(body, exchange, embedding: page.cacheOrigin)
     }
 
-    /// Returns the visitor's cache node, if the link's page should name it. The node learns the
+    /// Returns the visitor's download origin, if the link's page should name it. That learns the
     /// link, so that must allow no uploads. It couldn't cache a link with a download limit, and
     /// wouldn't get the cookie for a password.
     private func cacheOrigin(for link: ShareLink, _ exchange: APIExchange) -> String? {
         guard link.isPublic,
-            let origin = exchange.nearestCache(
-                for: .linkPage, in: self.drives.objects.metadata.cluster)
+            let origin = exchange.downloadOrigin(
+                for: .linkPage, in: self.gateway.cluster)
         else { return nil }
         // Browsers block mixed content.
         return exchange.isSecure && !origin.hasPrefix("https:") ? nil : origin
@@ -229,7 +207,7 @@ extension WebUI {
     ) async throws -> ShareLinkPage.Text? {
         let (drive, exchange) = (opened.link.item.drive, opened.exchange)
         guard let object = found.object else { return nil }
-        self.drives.reads.note(found.item, in: drive, by: opened.subject, on: exchange.loop)
+        opened.drives.reads.note(found.item, in: drive, by: opened.subject, on: exchange.loop)
         var bytes: [UInt8] = []
         let reader = try await opened.drive.read(object, on: exchange.loop)
         reader.restrict(to: 0..<Self.maxTextBytes)
@@ -255,7 +233,7 @@ extension WebUI {
         guard let thumbnail else { throw missing }
         var response = ObjectResponse()
         response.defaultMaxAge = 86_400
-        try await response.serve(thumbnail, in: drive, of: self.drives.objects, to: exchange)
+        try await response.serve(thumbnail, in: drive, of: opened.drives.objects, to: exchange)
     }
 
     static func respond(

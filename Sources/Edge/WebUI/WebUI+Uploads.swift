@@ -108,7 +108,7 @@ extension WebUI {
         var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: FileUploads.chunkBytes(for: size))
         plan.fingerprint = fingerprint
         plan.details.sender = Self.sender(named: document?["sender"]?.text)
-        if try await self.drives.objects.metadata.hasReached(
+        if try await opened.drives.objects.metadata.hasReached(
             .secondRelease, deadline: opened.deadline)
         {
             let network = ClientNetwork(opened.exchange.clientAddress)
@@ -117,7 +117,7 @@ extension WebUI {
         }
         let upload: FileUpload
         do {
-            upload = try await FileUploads(self.drives).open(
+            upload = try await FileUploads(opened.drives).open(
                 plan, to: path, in: opened.link.item.drive, by: opened.subject,
                 createsParents: false, deadline: opened.deadline)
         } catch { throw Self.refusalForVisitor(error) }
@@ -140,7 +140,7 @@ extension WebUI {
             let number = request["chunk"].flatMap({ Int($0) }).flatMap({ PartNumber($0) })
         else { throw Self.noSuchUpload }
         let name = UploadName(bucket: opened.link.item.drive, id: UploadID(rawValue: id))
-        let uploads = FileUploads(self.drives)
+        let uploads = FileUploads(opened.drives)
         let upload = try await self.hidingRefusals(as: Self.noSuchUpload) {
             try await uploads.upload(name, of: opened.subject, deadline: exchange.deadline)
         }
@@ -194,7 +194,7 @@ extension WebUI {
             let refusal = Refusal(of: error)
             if refusal.status == noSpace.status { return noSpace }
             return refusal.status == .notFound ? Self.linkNotFound : refusal
-        case .forbidden: return Refusal(.forbidden)
+        case .forbidden: return Refusal(.role)
         case .quotaExceeded, .trashFull, .tooManyFiles, .changeQuotaExceeded: return noSpace
         case .noSuchUpload: return Self.noSuchUpload
         case .limitReached:

@@ -20,7 +20,7 @@ package struct WebUI: EdgeAPI {
     /// The start of the names of the cookies that prove a link's password.
     package static let linkCookiePrefix = "holdfast-link-"
     /// The types of the files that link pages load. Without its HTML, the web app can't ask for a
-    /// password at a cache node.
+    /// password at another origin.
     private static let assetSuffixes = [".css", ".js", ".svg", ".png"]
 
     package static func handles(_ head: RequestHead) -> Bool {
@@ -38,16 +38,16 @@ package struct WebUI: EdgeAPI {
             return RequestClass(head, for: Self.self, isAsset ? .asset : .other)
         }
         var link = RequestClass(head, for: Self.self, .shareLink, key: ShareLinkRequest.key(head))
-        // A password may pass every cache node. An upload is a multipart form.
+        // A password may pass every cache. An upload is a multipart form.
         if head.method == .post, let type = head.headers.first("content-type") {
             link.isPublic = type.starts(with: "application/x-www-form-urlencoded".utf8)
         }
         return link
     }
 
-    private(set) var drives: DriveAccess
-    let urls: DriveURLs
-    let directory: UserDirectory
+    let gateway: Gateway
+    var urls: DriveURLs { self.gateway.driveURLs }
+    var directory: UserDirectory { self.gateway.users.directory }
 
     /// Returns the origins of the other edges, as seen by a client that used this scheme and host.
     package typealias OtherEdges =
@@ -56,22 +56,17 @@ package struct WebUI: EdgeAPI {
     private let otherEdges: OtherEdges
 
     /// - Parameter otherEdges: The edges that the web app may fail over to.
-    package init(
-        drives: DriveAccess, urls: DriveURLs, directory: UserDirectory,
-        otherEdges: @escaping OtherEdges
-    ) {
-        self.drives = drives
-        self.urls = urls
-        self.directory = directory
+    package init(_ gateway: Gateway, otherEdges: @escaping OtherEdges) {
+        self.gateway = gateway
         self.otherEdges = otherEdges
     }
 
     /// The default Content Security Policy: same-origin scripts and styles only, and no framing.
     private static let policy = Self.policy(connectingTo: [])
 
-    static func policy(connectingTo others: [String], cacheNode: String? = nil) -> String {
+    static func policy(connectingTo others: [String], downloadOrigin: String? = nil) -> String {
         let edges = (["'self'"] + others).joined(separator: " ")
-        let cache = cacheNode.map { " \($0)" } ?? ""
+        let cache = downloadOrigin.map { " \($0)" } ?? ""
         // An `http:` or `https:` source doesn't match WebSocket URLs.
         let sockets = others.map { " ws" + $0.dropFirst("http".count) }.joined()
         return "default-src 'none'; script-src 'self'; style-src 'self'; manifest-src 'self'; "
@@ -90,9 +85,7 @@ package struct WebUI: EdgeAPI {
     package func respond(to exchange: APIExchange) async throws {
         let path = exchange.head.path
         if exchange.requestClass.credential == .shareLink {
-            var bound = self
-            bound.drives = DriveAccess(self.drives, authorization: exchange.authorization)
-            try await bound.respond(toLink: exchange)
+            try await self.respond(toLink: exchange)
         } else if path.starts(with: Self.appPrefix) {
             try await self.sendFile(at: path.dropFirst(Self.appPrefix.count), exchange)
         } else {
@@ -132,11 +125,12 @@ package struct WebUI: EdgeAPI {
         }
         let content =
             exchange.head.accepts(.gzip) ? file.compressed ?? file.plain : file.plain
-        // The policy of the document lists the other edges and the client's cache node, and a 304
-        // would leave a stale one in effect. So the document gets no ETag.
-        let cacheNode = exchange.nearestCache(in: self.drives.objects.metadata.cluster)
+        // The policy of the document lists the other edges and the client's download origin, and a
+        // 304 would leave a stale one in effect. So the document gets no ETag.
+        let downloadOrigin = exchange.downloadOrigin(in: self.gateway.cluster)
         var headers = Self.headers(
-            exchange, isDocument ? Self.policy(connectingTo: others, cacheNode: cacheNode) : nil)
+            exchange,
+            isDocument ? Self.policy(connectingTo: others, downloadOrigin: downloadOrigin) : nil)
         headers.addChecked(
             "Cache-Control", isCurrent ? "public, max-age=31536000, immutable" : "no-cache")
         if !isDocument { headers.add(etag: content.etag) }

@@ -312,6 +312,9 @@ public final class HTTPExchange {
         return held
     }
 
+    /// Whether `hold` has parked the request.
+    public var isHeld: Bool { self.waiting != nil }
+
     /// The held request, if `hold` was called.
     var waiting: HeldRequest? { if case .held(let held) = self.phase { held } else { nil } }
 

@@ -249,7 +249,7 @@ extension AccessError {
         case .unreadable: .unreadable
         case .outcomeUnknown: .unknown
         case .noSuchBucket, .noSuchKey, .noSuchVersion, .isDeleteMarker, .noSuchUpload,
-            .bucketNotEmpty, .bucketTaken, .preconditionFailed, .forbidden, .bodyMismatch,
+            .bucketNotEmpty, .bucketTaken, .preconditionFailed, .bodyMismatch,
             .bodyIncomplete, .bodyTooLarge, .quotaExceeded, .itemQuotaExceeded, .upgradeRequired,
             .exceedsLimit, .broken:
             .unexpected

@@ -179,10 +179,10 @@ extension FuzzTarget {
         )
         for user in [nil, OwnerID("ben"), bucket.owner] {
             (request.user, request.client) = (user, nil)
-            let isAllowed = permissions.decide(request) != .denied
+            let isAllowed = permissions.decide(request).denial == nil
             request.client = .init(
                 address: "10.0.0.1", isSecure: true, referer: "a", userAgent: nil)
-            if permissions.decide(request) == .denied, isAllowed {
+            if permissions.decide(request).denial != nil, isAllowed {
                 holdfast_fuzz_fail("allows more through a cache node")
             }
         }

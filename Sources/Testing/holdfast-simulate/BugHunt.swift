@@ -79,6 +79,8 @@ extension PlantedBug {
         case .ignoreTenants: ([], 0)
         // It needs a crash at the right step, which `DiskIncidentTests` supplies.
         case .deleteBeforeMove: ([], 0)
+        // `RevocationTests` plants it for every credential.
+        case .forgetCachedLookup: ([], 0)
         // These only cost time, which `ReplicationCostTests` measures.
         case .keepSlowFollower, .holdBatch, .readWithoutFlush, .waitForWholeCall: ([], 0)
         }

@@ -354,6 +354,7 @@ enum DriveSamples {
     static let queries: [AnyQuery] = [
         AnyQuery(UserQuery(ada)), AnyQuery(UsersQuery(after: ada, limit: 5)),
         AnyQuery(UsersQuery()), AnyQuery(UserSessionQuery(UsersTests.token(1), in: ada.slot)),
+        AnyQuery(EndedSessionQuery(UsersTests.token(1), in: ada.slot)),
         AnyQuery(UserSessionsQuery(of: ada)), AnyQuery(IdentityClaimQuery(UsersTests.token(5))),
         AnyQuery(LoginApprovalQuery(LoginApprovalTests.login)),
         AnyQuery(EmailClaimQuery(EmailTests.address)), AnyQuery(AccountPolicyQuery()),

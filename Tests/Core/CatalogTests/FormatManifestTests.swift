@@ -21,7 +21,9 @@ import Wire
             "command 247 ", "command 248 ", "query 247 ", "query 248 ", "row 190", "row 191",
             "derived ",
         ],
-        ClusterVersion.thirdRelease.rawValue: ["query 249 ", "row 188", "hash-state "],
+        ClusterVersion.thirdRelease.rawValue: [
+            "query 56 ", "query 249 ", "row 188", "hash-state ",
+        ],
     ]
 
     private static func format(_ kind: String, _ sample: [UInt8]) -> String {

@@ -67,7 +67,9 @@ import Testing
     ])
     func `a condition holds as it does in IAM`(condition: String, holds: Bool) throws {
         let permissions = try Self.permissions(Self.statement(if: condition))
-        #expect(permissions.decide(Self.request()) == (holds ? .allowedPublicly : .denied))
+        #expect(
+            permissions.decide(Self.request())
+                == (holds ? .allowedPublicly : .denied(.nothingAllows)))
     }
 
     @Test(arguments: [
@@ -93,23 +95,27 @@ import Testing
     @Test func `GetObject allows nothing else, not even listing or old versions`() throws {
         let permissions = try Self.permissions(Self.statement())
         expectEqual(
-            S3Action.allCases.filter { permissions.decide(Self.request($0)) != .denied },
+            S3Action.allCases.filter { permissions.decide(Self.request($0)).denial == nil },
             [
                 .getObject
             ])
-        expectEqual(permissions.decide(Self.request { $0.version = .null }), .denied)
+        expectEqual(
+            permissions.decide(Self.request { $0.version = .null }), .denied(.nothingAllows))
     }
 
     @Test func `a Deny wins, also against the owner, who can still delete the policy`() throws {
         let permissions = try Self.permissions(
             Self.statement(), Self.statement("Deny", action: Self.everything))
-        expectEqual(permissions.decide(Self.request(by: alice)), .denied)
+        expectEqual(
+            permissions.decide(Self.request(by: alice)), .denied(.statement(number: 2, sid: "")))
         expectEqual(permissions.decide(Self.request(.deleteBucketPolicy, nil, by: alice)), .allowed)
     }
 
     @Test func `the version null doesn't get around a Deny`() throws {
         let request = Self.request(by: alice) { $0.version = .null }
-        try expectEqual(Self.permissions(Self.statement("Deny")).decide(request), .denied)
+        try expectEqual(
+            Self.permissions(Self.statement("Deny")).decide(request),
+            .denied(.statement(number: 1, sid: "")))
     }
 
     @Test func `conditions without wildcards count against the budget too`() throws {
@@ -117,7 +123,7 @@ import Testing
         let permissions = try Self.permissions(Self.statement(if: #""Null":{\#(tests)}"#))
         expectEqual(permissions.decide(Self.request()), .allowedPublicly)
         var budget = MatchBudget(steps: 20_000)
-        expectEqual(permissions.decide(Self.request(), within: &budget), .denied)
+        expectEqual(permissions.decide(Self.request(), within: &budget), .denied(.policyTooComplex))
     }
 
     @Test func `the keys of a batch share a budget, and a spent one skips no Deny`() throws {
@@ -128,7 +134,8 @@ import Testing
         let decisions = [run + run, run + run, run + run, run + "b"].map {
             permissions.decide(Self.request(.getObject, $0, by: alice), within: &budget)
         }
-        expectEqual(decisions, [.allowed, .allowed, .denied, .denied])
+        expectEqual(
+            decisions, [.allowed, .allowed, .denied(.policyTooComplex), .denied(.policyTooComplex)])
     }
 
     @Test func `the largest ordinary policy needs little of the budget`() throws {
@@ -164,7 +171,7 @@ import Testing
         let decisions = [ObjectPrecondition.absent, .present].map { condition in
             permissions.decide(Self.request(.putObject) { $0.precondition = condition })
         }
-        expectEqual(decisions, [.allowedPublicly, .denied])
+        expectEqual(decisions, [.allowedPublicly, .denied(.nothingAllows)])
     }
 
     @Test func `the Not forms exempt what they list`() throws {
@@ -178,14 +185,16 @@ import Testing
             Self.request(.putObject), Self.request(.putObject, by: bob),
             Self.request(.putObject, "in/é"), Self.request(),
         ]
-        expectEqual(requests.map { permissions.decide($0) != .denied }, [false, true, true, true])
+        expectEqual(
+            requests.map { permissions.decide($0).denial == nil }, [false, true, true, true])
     }
 
     @Test func `a policy for everyone doesn't give the bucket away`() throws {
         let permissions = try Self.permissions(Self.statement(action: Self.everything))
-        expectEqual(permissions.decide(Self.request(.putBucketPolicy, nil, by: bob)), .denied)
+        expectEqual(
+            permissions.decide(Self.request(.putBucketPolicy, nil, by: bob)), .denied(.ownerOnly))
         for action in [S3Action.deleteBucket, .putObjectRetention, .bypassGovernanceRetention] {
-            expectEqual(permissions.decide(Self.request(action)), .denied)
+            expectEqual(permissions.decide(Self.request(action)), .denied(.needsAccount))
         }
     }
 
@@ -197,10 +206,12 @@ import Testing
         throws
     {
         let request = Self.request { $0.client = nil }
-        try expectEqual(Self.permissions(Self.statement(if: condition)).decide(request), .denied)
+        try expectEqual(
+            Self.permissions(Self.statement(if: condition)).decide(request), .denied(.nothingAllows)
+        )
         try expectEqual(
             Self.permissions(Self.statement(), Self.statement("Deny", if: condition)).decide(
-                request), .denied)
+                request), .denied(.statement(number: 2, sid: "")))
     }
 
     @Test func `a Deny that is too expensive to match applies`() throws {
@@ -211,7 +222,7 @@ import Testing
                 address: "", isSecure: true, referer: String(repeating: "a", count: 20_000),
                 userAgent: nil)
         }
-        try expectEqual(Self.permissions(deny).decide(request), .denied)
+        try expectEqual(Self.permissions(deny).decide(request), .denied(.policyTooComplex))
     }
 
     @Test(arguments: [("10.0.0.0/8", false), ("0.0.0.0/1", true), ("::/0", true)])
@@ -231,14 +242,15 @@ import Testing
         try expectEqual(
             requests.map(Self.permissions(settings: settings).decide),
             [
-                .allowedPublicly, .allowedPublicly, .denied,
+                .allowedPublicly, .allowedPublicly, .denied(.nothingAllows),
             ])
         settings.publicAccessBlock = PublicAccessBlock(
             blocksACLs: false, ignoresACLs: true, blocksPolicy: false, restrictsPolicy: true)
         try expectEqual(
             requests.map(Self.permissions(Self.statement(), settings: settings).decide),
             [
-                .denied, .denied, .denied,
+                .denied(.publicAccessBlocked), .denied(.publicAccessBlocked),
+                .denied(.publicAccessBlocked),
             ])
     }
 
@@ -253,7 +265,7 @@ import Testing
                 $0.scope = KeyScope(bucket: bucket, prefix: "a/", access: access, expires: expires)
                 $0.values[.prefix] = prefix
             }
-            return permissions.decide(request) != .denied
+            return permissions.decide(request).denial == nil
         }
         #expect(allows(.getObject) == (access != .write))
         #expect(allows(.listBucket, nil, prefix: "a/x") == (access != .write))

@@ -31,7 +31,7 @@ import WebUI
         ("/f", "S3"), ("/v1/me", "files"), ("/ui/", "web"), ("/ui", "web"), ("/s/hl_1", "web"),
         ("/dav/ada/a", "WebDAV"), ("/davinci/a", "S3"), ("/dav/a?X-Amz-Signature=1", "S3"),
         ("/remote.php/webdav/", "Nextcloud"), ("/status.php", "Nextcloud"),
-        ("/photos/a?Key-Pair-Id=K", "CloudFront"), ("/f/ada:2/1f", "files"),
+        ("/photos/a?Key-Pair-Id=K", "CloudFront"), ("/f/ada:2/1f", "signed URLs"),
         ("/f/photos/a:b", "signed URLs"),
     ])
     func `a path belongs to exactly one API`(target: String, api: String) throws {

@@ -144,7 +144,7 @@ extension APIClient {
         }
     }
 
-    @Test func `a lease that was issued for a revoked but cached session doesn't last`() throws {
+    @Test func `a session that is revoked but still cached gets no lease`() throws {
         try APIClient.run { _, ben in
             let phone = try await ben.signIn()
             let first = try await phone.target(of: ben.create("ben/a"))
@@ -156,12 +156,10 @@ extension APIClient {
             try await phone.call("DELETE", "/v1/sessions/current")
             // The edge gets the invalidation, but its cache still has the session.
             try await ben.wait(.milliseconds(200))
-            try await visitor.get(second)
-            for _ in 0..<4 {
+            for _ in 0..<5 {
+                try await visitor.expect(403, "GET \(second)")
                 try await ben.wait(.milliseconds(200))
-                try await visitor.request("GET \(second)")
             }
-            try await visitor.expect(403, "GET \(second)")
         }
     }
 

@@ -246,16 +246,15 @@ import Testing
             let (name, bucket) = (try key("a"), ada.testbed.client.bucket)
             let outcomes = try await ada.testbed.retry {
                 await $0.withAccess(on: ada.testbed[0]) {
-                    shared, loop, deadline -> [AccessError?] in
-                    func outcome(_ work: (ObjectAccess) async throws -> Void) async -> AccessError?
-                    {
-                        let authorization = LiveAuthorization(on: loop)
-                        authorization.require(.credential) { _ in false }
-                        try? await loop.sleep(for: LiveAuthorization.period)
+                    shared, loop, deadline -> [Denial?] in
+                    func outcome(_ work: (ObjectAccess) async throws -> Void) async -> Denial? {
+                        let authorization = Authorization(on: loop)
+                        authorization.setCredential { _ in throw Denial.role }
+                        try? await loop.sleep(for: Authorization.period)
                         do {
                             try await work(ObjectAccess(shared, authorization: authorization))
                         } catch {
-                            return error as? AccessError
+                            return error as? Denial
                         }
                         return nil
                     }
@@ -271,7 +270,7 @@ import Testing
                     ]
                 }
             }
-            expectEqual(outcomes, [.forbidden, .forbidden])
+            expectEqual(outcomes, [.revoked(.role), .revoked(.role)])
         }
     }
 

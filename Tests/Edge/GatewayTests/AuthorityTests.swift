@@ -21,7 +21,8 @@ import Testing
             let decisions = try ["ada", "bob", nil].map {
                 try Self.decide(action, by: $0, isDrive: false)
             }
-            #expect(decisions == [.allowed, .denied, .denied], "\(action)")
+            #expect(
+                decisions[0] == .allowed && decisions.compactMap(\.denial).count == 2, "\(action)")
         }
     }
 
@@ -31,7 +32,7 @@ import Testing
         #expect(try Self.decide(.getObject, by: "bob", isDrive: true) == .needsRole(.viewer))
         #expect(try Self.decide(.putObject, by: "bob", isDrive: true) == .needsRole(.editor))
         for action in [S3Action.deleteBucket, .putBucketVersioning, .manageSignedURLs] {
-            #expect(try Self.decide(action, by: "bob", isDrive: true) == .denied)
+            #expect(try Self.decide(action, by: "bob", isDrive: true) == .denied(.ownerOnly))
         }
     }
 }

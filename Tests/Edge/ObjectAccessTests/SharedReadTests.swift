@@ -55,19 +55,21 @@ struct SharedReadTests {
         }
     }
 
-    @Test(arguments: [AccessError.forbidden, .unreadable("no copy")])
-    func `waiters share a failure, but not another reader's revocation`(error: AccessError) throws {
+    @Test(arguments: [true, false])
+    func `waiters share a failure, but not another reader's revocation`(isRevoked: Bool) throws {
+        let error: any Error = isRevoked ? Denial.leaseEnded : AccessError.unreadable("no copy")
         let file = try RemoteFile()
         Self.run { world, blocks in
             let source = ReadableContent.chunks(FailingChunks(run: file.whole, error: error))
             let first = world.loop.spawn {
                 let reader = ObjectReader(
                     head: file.head, content: source, blocks: blocks, loop: world.loop)
-                await #expect(throws: error) { try await reader.next() }
+                let thrown = await #expect(throws: (any Error).self) { try await reader.next() }
+                #expect(thrown.map { "\($0)" } == "\(error)")
             }
             try await world.loop.sleep(for: .milliseconds(10))
             let isRead = (try? await world.read(file, blocks)) != nil
-            #expect(isRead == (error == .forbidden) && file.fetches.count == (isRead ? 1 : 0))
+            #expect(isRead == isRevoked && file.fetches.count == (isRead ? 1 : 0))
             await first.finished()
         }
     }
@@ -207,7 +209,7 @@ struct SharedReadTests {
 /// A source whose fetches fail after a second.
 private struct FailingChunks: ChunkSource {
     let run: ChunkRun
-    let error: AccessError
+    let error: any Error
 
     func run(at position: UInt64, deadline: Instant) -> ChunkRun { self.run }
 

@@ -80,8 +80,8 @@ struct TTLCacheLoadTests {
 
     @Test func `the recheck of a running request doesn't queue as its tenant`() {
         self.run { world in
-            let authorization = LiveAuthorization(on: world.loop)
-            authorization.require(.credential) { _ in TenantContext.current.tenant == .system }
+            let authorization = Authorization(on: world.loop)
+            authorization.setCredential { _ in #expect(TenantContext.current.tenant == .system) }
             try await TenantContext(.user("greedy")).run {
                 try await authorization.recheck(by: world.loop.now + .seconds(1))
             }

@@ -25,6 +25,11 @@ public protocol Query: WireMessage, Equatable {
     /// bucket keys only for authorized requests, and never get the keys of users or links.
     static func withoutSecrets(_ answer: Answer) -> Answer
 
+    /// Returns the invalidations by which the group announces that a result no longer gives access,
+    /// or no longer names the same content. By default it is `nil`: a change may go unannounced, so
+    /// nothing that depends on the result gets a lease.
+    func announcements(of result: QueryResult<Answer>) -> [Invalidation]?
+
     // The answer's codec. The defaults cover a `WireMessage`, an array of them, and bytes.
 
     static func write(_ answer: Answer, into writer: inout ByteWriter)
@@ -33,6 +38,7 @@ public protocol Query: WireMessage, Equatable {
 
 extension Query {
     public var slot: Slot? { nil }
+    public func announcements(of result: QueryResult<Answer>) -> [Invalidation]? { nil }
     public static func withoutSecrets(_ answer: Answer) -> Answer { answer }
 }
 
@@ -102,11 +108,20 @@ public struct AnyQuery: Equatable, Sendable {
     public var rules: QueryRules { type(of: self.query).rules }
     public var slot: Slot? { self.query.slot }
 
+    /// See `Query.announcements`.
+    public func announcements(of answer: CatalogAnswer) -> [Invalidation]? {
+        self.query.announcements(ofAny: answer)
+    }
+
     public static func == (a: Self, b: Self) -> Bool { a.query.isEqual(to: b.query) }
 }
 
 extension Query {
     fileprivate func isEqual(to other: any Query) -> Bool { (other as? Self) == self }
+
+    fileprivate func announcements(ofAny answer: CatalogAnswer) -> [Invalidation]? {
+        answer.result(of: Self.self).flatMap(self.announcements)
+    }
 
     func anyAnswer(from view: CatalogView) throws(StoreError) -> CatalogAnswer {
         Self.erase(try self.answer(from: view))

@@ -26,6 +26,7 @@ public enum QueryTable {
         BrandingQuery.self,
         ConfigQuery.self,
         UserSessionQuery.self,
+        EndedSessionQuery.self,
         UserSessionsQuery.self,
         LoginApprovalQuery.self,
         MailTokenQuery.self,

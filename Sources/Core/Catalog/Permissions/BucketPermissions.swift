@@ -4,13 +4,15 @@ import Signing
 /// Decides every request for a bucket, whatever its API. See `ops/design/buckets.md`.
 public final class BucketPermissions: Sendable {
     public enum Decision: Equatable, Sendable {
-        case denied
+        case denied(BucketDenial)
         /// The requester is the owner or in the owning team, or the policy names them.
         case allowed
         /// Allowed by a statement for everyone, or by an ACL.
         case allowedPublicly
         /// The bucket is another owner's drive, on whose root the requester needs this role.
         case needsRole(DriveRole)
+
+        public var denial: BucketDenial? { if case .denied(let rule) = self { rule } else { nil } }
     }
 
     public let bucket: Bucket
@@ -61,7 +63,7 @@ public final class BucketPermissions: Sendable {
         if self.policy?.keys.contains(.existingTag) == true { return true }
         if request.action == .putObjectRetention { return !self.respectsDefault(request) }
         return request.user != self.bucket.owner && request.action == .getObject
-            && self.bucket.settings.honorsACLs && self.decide(request) == .denied
+            && self.bucket.settings.honorsACLs && self.decide(request).denial != nil
     }
 
     /// Decides a request within a budget of its own.
@@ -73,9 +75,9 @@ public final class BucketPermissions: Sendable {
     /// Decides a request and the read that it implies. A policy that exceeds the budget denies it.
     public func decide(_ request: AccessRequest, within budget: inout MatchBudget) -> Decision {
         let decision = self.decideAction(request, &budget)
-        guard decision != .denied, let read = request.impliedRead else { return decision }
+        guard decision.denial == nil, let read = request.impliedRead else { return decision }
         let reading = self.decideAction(read, &budget)
-        return reading == .denied || reading == .allowedPublicly ? reading : decision
+        return reading.denial != nil || reading == .allowedPublicly ? reading : decision
     }
 
     /// Returns whether nothing that concerns the other keys of a request's batch has changed since
@@ -99,35 +101,44 @@ public final class BucketPermissions: Sendable {
 
     /// A key's scope and a Deny come first, then ownership, an Allow and ACLs.
     private func decideAction(_ request: AccessRequest, _ budget: inout MatchBudget) -> Decision {
-        guard request.scope?.covers(request, in: self.bucket.name) != false else { return .denied }
+        guard request.scope?.covers(request, in: self.bucket.name) != false else {
+            return .denied(.outsideKeyScope)
+        }
         guard request.action != .putObjectRetention || self.respectsDefault(request) else {
-            return .denied
+            return .denied(.retentionBelowDefault)
         }
         let (isOwner, settings) = (self.actsAsOwner(request), self.bucket.settings)
         if isOwner, settings.policy == nil || request.action.kind == .own { return .allowed }
         if self.bucket.isDrive { return Self.decideInDrive(request) }
-        // A policy that this release can't parse may have a Deny.
-        guard request.action.kind != .own, (settings.policy == nil) == (self.policy == nil) else {
-            return .denied
+        guard request.action.kind != .own else { return .denied(.ownerOnly) }
+        guard (settings.policy == nil) == (self.policy == nil) else {
+            return .denied(.unreadablePolicy)
         }
 
         let resource =
             Array(self.bucket.name.text.utf8) + (request.key.map { [0x2f] + $0.utf8 } ?? [])
-        let statements = (self.policy?.statements ?? []).filter {
-            $0.applies(to: request, on: resource, &budget)
+        let statements = (self.policy?.statements ?? []).enumerated().filter {
+            $0.element.applies(to: request, on: resource, &budget)
         }
-        guard statements.allSatisfy(\.isAllow), !budget.isExhausted else { return .denied }
+        guard !budget.isExhausted else { return .denied(.policyTooComplex) }
+        if let deny = statements.first(where: { !$0.element.isAllow }) {
+            return .denied(.statement(number: deny.offset + 1, sid: deny.element.sid))
+        }
         if isOwner { return .allowed }
-        let allows = self.isRestricted ? [] : statements
+        let allows = self.isRestricted ? [] : statements.map(\.element)
         if allows.contains(where: { $0.names(request) }) { return .allowed }
 
-        // `s3:*` for everyone must not hand the bucket, or its locks, to anonymous clients.
-        let needsUser = request.action.kind == .administer || request.action == .putObjectRetention
-        guard request.allowsPublicAccess, request.user != nil || !needsUser else { return .denied }
         let isAllowedByACL =
             request.action == .getObject && request.existing?.isPublic == true
             || request.action.kind == .list && settings.isListable
-        return !allows.isEmpty || isAllowedByACL && settings.honorsACLs ? .allowedPublicly : .denied
+        guard !allows.isEmpty || isAllowedByACL && settings.honorsACLs else {
+            let isBlocked = !statements.isEmpty || isAllowedByACL
+            return .denied(isBlocked ? .publicAccessBlocked : .nothingAllows)
+        }
+        // `s3:*` for everyone must not hand the bucket, or its locks, to anonymous clients.
+        let needsUser = request.action.kind == .administer || request.action == .putObjectRetention
+        guard request.user != nil || !needsUser else { return .denied(.needsAccount) }
+        return request.allowsPublicAccess ? .allowedPublicly : .denied(.linkRules)
     }
 
     /// Returns whether the requester is the owner, or has enough of a role in the owning team.
@@ -141,12 +152,12 @@ public final class BucketPermissions: Sendable {
     }
 
     private static func decideInDrive(_ request: AccessRequest) -> Decision {
-        guard request.user != nil else { return .denied }
+        guard request.user != nil else { return .denied(.needsAccount) }
         if request.action == .listBucketMultipartUploads { return .needsRole(.editor) }
         switch request.action.kind {
         case .probe, .list, .read: return .needsRole(.viewer)
         case .upload, .modify: return .needsRole(.editor)
-        case .administer, .own: return .denied
+        case .administer, .own: return .denied(.ownerOnly)
         }
     }
 }

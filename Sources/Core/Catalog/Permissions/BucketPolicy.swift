@@ -51,6 +51,8 @@ public struct BucketPolicy: Sendable {
 
 struct PolicyStatement: Sendable {
     let isAllow: Bool
+    /// The start of the name that its author gave it, which may be empty.
+    let sid: String
     /// The names of users and teams, or `*`.
     private let principals: (names: Set<String>, isNegated: Bool)
     let actions: Set<S3Action>
@@ -112,6 +114,7 @@ struct PolicyStatement: Sendable {
             throw PolicyError("Effect must be Allow or Deny")
         }
         self.isAllow = effect == "Allow"
+        self.sid = value["Sid"]?.text?.prefix(bytes: 64) ?? ""
         let (principal, action, resource) = try (
             value.either("Principal"), value.either("Action"), value.either("Resource")
         )

@@ -38,9 +38,8 @@ public struct UsersView {
         _ token: TokenHash, in slot: Slot, at time: Timestamp, isPending: Bool = false
     ) throws(StoreError) -> (session: UserSession, user: User)? {
         guard let session = try self.view.get(Tables.userSessions[slot, token.sha256]),
-            session.isPending == isPending, session.expires > time,
-            let user = try self.user(session.user), user.isActive,
-            user.sessionEpoch == session.epoch
+            let user = try self.user(session.user),
+            session.end(for: user, at: time, isPending: isPending) == nil
         else { return nil }
         return (session, user)
     }

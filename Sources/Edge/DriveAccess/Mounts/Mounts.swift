@@ -44,16 +44,23 @@ package struct MountList: Equatable, Sendable {
 
 /// Mounts shares and team drives in the root of each user's own drive, the only place where sync
 /// clients look.
-package final class Mounts: Sendable {
+package struct Mounts: Sendable {
     /// The number of attempts to assign names while others change them concurrently.
     private static let maxAttempts = 10
 
-    private let drives: DriveAccess
+    private var drives: DriveAccess
     private let known = TTLCache<UserName, MountList>(
         lifetime: .seconds(1), maxEntries: 10_000, sizeBytes: { 512 * $0.items.count })
     private let memberLinks = TTLCache<BucketName, Bool>(lifetime: .seconds(1), maxEntries: 10_000)
 
     package init(_ drives: DriveAccess) { self.drives = drives }
+
+    /// Returns the same mounts and caches, for the changes of one request.
+    package func under(_ drives: DriveAccess) -> Mounts {
+        var mounts = self
+        mounts.drives = drives
+        return mounts
+    }
 
     /// Returns the mounts that the user has accepted. Their items may have been deleted since.
     ///
@@ -67,7 +74,8 @@ package final class Mounts: Sendable {
             subject.user, in: self.drives.environment, deadline: deadline,
             bypassCache: bypassCache
         ) {
-            try await self.read(subject, deadline: deadline)
+            // Other requests share the load.
+            try await self.under(self.drives.asSystem).read(subject, deadline: deadline)
         }
         guard let list else { throw AccessError.unavailable("can't read the user's shares") }
         return list

@@ -34,7 +34,7 @@ extension DriveAccess {
         finish: @escaping @Sendable ([UInt8]) async throws -> DerivedContent
     ) async throws -> FoundObject? {
         guard try await self.canStoreDerivations() else { throw DecodeError.upgrading }
-        let (shared, manifest) = (self.withoutRequest, file.head.manifest)
+        let (shared, manifest) = (self.asSystem, file.head.manifest)
         let query = DerivedQuery(kind, of: manifest, in: drive)
         var found = try await self.query(query, deadline: self.stepDeadline)
         if found == .missing {

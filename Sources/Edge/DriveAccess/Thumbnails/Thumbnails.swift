@@ -118,7 +118,7 @@ extension DriveHandle {
         var found = try await self.query(query)
         if case .missing(let file) = found {
             do {
-                try await self.access.withoutRequest.generateThumbnails(
+                try await self.access.asSystem.generateThumbnails(
                     of: file, query, isAhead: false, on: loop, startingBy: self.deadline())
             } catch {
                 let reason = error as? DecodeError

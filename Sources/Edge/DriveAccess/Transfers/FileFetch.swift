@@ -38,6 +38,8 @@ package final class FileFetch {
     private let drives: DriveAccess
     private let drive: BucketName
     private let subject: LiveSubject
+    /// The check that the files of the current page are still readable.
+    private var permission: Authorization.Requirement?
     private let loop: any EventLoop
     private var waiting: ArraySlice<File>
     private var found: ArraySlice<Found> = []
@@ -151,10 +153,11 @@ package final class FileFetch {
     private func requireReadPermission(to files: [ContentsQuery.File], for subject: Subject) {
         guard !files.isEmpty else { return }
         let drive = self.drive
-        self.drives.require(.readPermission, of: subject) { drives, subject, deadline in
+        self.drives.objects.metadata.authorization?.release(self.permission)
+        self.permission = self.drives.require(of: subject) { drives, subject, deadline in
             let query = ContentsQuery(files, in: drive, for: subject, withManifests: false)
             let page = try await drives.query(query, deadline: deadline)
-            return page.files.count { $0 != nil } == files.count
+            guard page.files.count(where: { $0 != nil }) == files.count else { throw Denial.role }
         }
     }
 }

@@ -143,10 +143,9 @@ package struct FileUploads: Sendable {
     /// Stops the request if the subject loses the permission to continue an upload.
     func requirePermission(for name: UploadName, label: String? = nil, of subject: Subject) {
         guard name.bucket != subject.user.drive else { return }
-        self.drives.require(.writePermission, of: subject) { drives, subject, deadline in
+        self.drives.require(of: subject) { drives, subject, deadline in
             _ = try await FileUploads(drives).upload(
                 name, label: label, of: subject, deadline: deadline)
-            return true
         }
     }
 

@@ -31,7 +31,7 @@ package struct Accounts: Sendable {
     package var user: UserName?
     /// The request's authorization, which drops a command whose client has disconnected. The leader
     /// itself checks the permission.
-    package var authorization: LiveAuthorization?
+    private var authorization: Authorization?
 
     package static let passwordBytes = 8...1_024
     /// The lifetime of an invitation.
@@ -48,6 +48,14 @@ package struct Accounts: Sendable {
         self.passwords = passwords
         self.credential = credential
         self.deadline = deadline
+    }
+
+    /// Creates the accounts for one request.
+    package init(_ drives: DriveAccess, by credential: Credential, deadline: Instant) {
+        self.init(
+            environment: drives.environment, cluster: drives.objects.metadata.cluster,
+            passwords: drives.passwords, by: credential, deadline: deadline)
+        self.authorization = drives.objects.metadata.authorization
     }
 
     func find<Q: Query>(_ query: Q) async throws -> Q.Answer? {

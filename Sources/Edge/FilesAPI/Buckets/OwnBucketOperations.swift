@@ -57,7 +57,7 @@ enum OwnBucketOperations {
         let (name, principal) = (
             try RequestValue.bucket(body.name, "name"), Principal(of: try request.caller)
         )
-        let (authorizer, deadline) = (BucketAuthorizer(request.drives.objects), request.deadline)
+        let (authorizer, deadline) = (request.gateway.buckets, request.deadline)
         try await authorizer.authorizeCreation(of: name, by: principal, deadline: deadline)
         let drive = try await authorizer.drive(
             charging: name, ownedBy: principal.owner, deadline: deadline)
@@ -114,10 +114,10 @@ enum OwnBucketOperations {
         guard let name = BucketName(request.captures[0]) else { throw unknown }
         let bucket = try await access.buckets.currentBucket(name, deadline: request.deadline)
         guard principal.owners(as: .manager).contains(bucket.owner), !bucket.isDrive else {
-            throw unknown
+            throw unknown.because(.bucket(name, .putBucketPolicy, .ownerOnly))
         }
         let changes = BucketChanges(
-            authorizer: BucketAuthorizer(access), directory: request.users.directory,
+            authorizer: request.gateway.buckets, directory: request.users.directory,
             principal: principal,
             exchange: request.exchange)
         try await changes.authorizer.authorize(

@@ -30,8 +30,7 @@ enum ContentOperations {
         let isDownload = try request.flag("download")
         try await FileResponse.serve(
             found, in: file.drive, for: subject, of: request.drives, to: request.exchange,
-            isDownload: isDownload, mayCompress: true, publicMaxAge: request.signedURL?.publicMaxAge
-        )
+            isDownload: isDownload, mayCompress: true)
     }
 
     static func put(_ request: FilesRequest) async throws {

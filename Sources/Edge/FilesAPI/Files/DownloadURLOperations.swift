@@ -10,10 +10,10 @@ import ObjectAccess
 import Primitives
 import Signing
 
-/// Creates and serves download URLs: `/f/DRIVE:ID/VERSION`, signed for one user.
+/// Creates download URLs: `/f/DRIVE:ID/VERSION`, signed for one user.
 ///
-/// They are all that a client sends to a cache node. The path is the same for every user, so a
-/// cache node that has a small file can say so before it knows whether the URL is valid.
+/// The path is the same for every user, so a cache that has a small file can say so before it knows
+/// whether the URL is valid. `SignedURLAPI` serves them.
 enum DownloadURLOperations {
     private static let maxConcurrentLookups = 16
     private static let lifetimeSeconds: ClosedRange<UInt64> = 1...604_800
@@ -33,8 +33,6 @@ enum DownloadURLOperations {
         let path: String
         let content: DownloadURLsDocument.Content
     }
-
-    // MARK: Creating
 
     /// `POST /v1/download-urls`.
     static func create(_ request: FilesRequest, _ body: Requests.DownloadURLs) async throws {
@@ -68,9 +66,9 @@ enum DownloadURLOperations {
         await request.respond(.ok, DownloadURLsDocument(files: files))
     }
 
-    /// Returns the origin of the client's cache node, or else that of this edge.
+    /// Returns the origin from which the client should download.
     static func nearestOrigin(_ request: FilesRequest) -> String {
-        request.exchange.nearestCache(in: request.cluster)
+        request.exchange.downloadOrigin(in: request.cluster)
             ?? request.exchange.origin
     }
 
@@ -152,29 +150,5 @@ enum DownloadURLOperations {
                 versionID: head.version.description, size: head.size,
                 executable: details.isExecutable == true, contentHash: hash(details.contentHash),
                 sha256: hash(head.sha256)))
-    }
-
-    // MARK: Serving
-
-    static func get(_ request: FilesRequest) async throws {
-        let (file, version) = try self.open(request)
-        try await ContentOperations.send(file, version: version, request)
-    }
-
-    static func getThumbnail(_ request: FilesRequest) async throws {
-        let (file, version) = try self.open(request)
-        let size = try ThumbnailOperations.size(named: request.captures[2], field: "size")
-        try await ThumbnailOperations.send(file, size, version: version, request)
-    }
-
-    /// Returns what the request's URL names, and lets caches serve that URL again.
-    private static func open(_ request: FilesRequest) throws -> (FileReference, VersionID) {
-        guard let url = request.signedURL else { throw Refusal.notSignedIn }
-        let file = try request.file
-        let item = file.start
-        request.exchange.allowReuse(
-            until: url.expires, network: url.policy.network,
-            tags: [.signingKeys, .file(item), .user(url.subject.user), .linkRules])
-        return (file, try VersionOperations.id(request.captures[1]))
     }
 }

@@ -11,7 +11,9 @@ enum ThumbnailOperations {
         let size = try request.parameter("size").map { name in
             try self.size(named: name, field: "size")
         }
-        try await self.send(try request.file, size ?? .small, version: version, request)
+        let file = try request.file
+        try await FileResponse.serveThumbnail(
+            of: file.path, size ?? .small, version: version, in: file.drive, to: request)
     }
 
     static func getPage(_ request: FilesRequest) async throws {
@@ -27,28 +29,5 @@ enum ThumbnailOperations {
             throw Refusal.invalid(field, "\(field) must be small, medium or large")
         }
         return size
-    }
-
-    static func send(
-        _ file: FileReference, _ size: ThumbnailSize, version: VersionID?, _ request: FilesRequest
-    ) async throws {
-        let exchange = request.exchange
-        let thumbnail: FoundObject?
-        do {
-            thumbnail = try await request.drive(file.drive).thumbnail(
-                of: file.path, size: size, version: version, explains: true, on: exchange.loop)
-        } catch {
-            guard let reason = error as? DecodeError else { throw error }
-            throw Refusal(.notFound, code: "no-thumbnail", reason.message)
-        }
-        guard let thumbnail else {
-            throw Refusal(
-                .notFound, code: "no-thumbnail", "No thumbnail is available for this file")
-        }
-        var response = ObjectResponse()
-        // A version's thumbnail never changes.
-        response.defaultMaxAge = version == nil ? 0 : 365 * 86_400
-        try await response.serve(
-            thumbnail, in: file.drive, of: request.drives.objects, to: exchange)
     }
 }

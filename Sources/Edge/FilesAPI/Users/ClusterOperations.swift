@@ -102,18 +102,14 @@ enum ClusterOperations {
         -> Refusal
     {
         guard refusal.status == .unavailable else { return refusal }
-        let silent = ([GroupID.system] + cluster.dataGroups).filter { cluster.isCutOff(from: $0) }
-        let note = silent.isEmpty ? "" : " (no answer from metadata \(silent.phrase))"
         guard head.path.starts(with: Self.path),
             HealthMonitor(cluster).latest?.problems.contains(where: { $0.check == .noQuorum })
                 == true
-        else {
-            var explained = refusal
-            if refusal.kind == .unavailable { explained.message += note }
-            return explained
-        }
+        else { return refusal.naming(silentGroupsOf: cluster) }
         let check = HealthCheck.noQuorum
-        return Refusal(.unavailable, code: "no-quorum", "\(check.summary). \(check.advice)\(note)")
+        return Refusal(
+            .unavailable, code: "no-quorum",
+            "\(check.summary). \(check.advice)\(cluster.outageNote)")
     }
 
     /// Lists the edges and cache nodes for any user, and names the caller's own cache node.

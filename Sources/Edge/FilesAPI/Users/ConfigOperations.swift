@@ -5,6 +5,7 @@ import DriveAccess
 import Formats
 import Gateway
 import HTTPSyntax
+import ObjectAccess
 import Primitives
 
 /// The cluster's configuration.
@@ -19,7 +20,7 @@ enum ConfigOperations {
         let section = try Self.section(of: request)
         guard !section.isOperatorOnly else {
             throw Refusal(
-                .forbidden, code: "forbidden",
+                .setting(section.name), code: "forbidden",
                 "Only the operator can change this, with: holdfast config set \(section.name)")
         }
         // The fields depend on the section, so no document declares them.

@@ -67,7 +67,7 @@ enum SessionOperations {
         signingIn signIn: UserAuthenticator.SignIn, _ request: FilesRequest
     ) async throws {
         let session = try await request.users.signIn(signIn)
-        request.exchange.user = session.user.text
+        request.exchange.charge(.user(session.user.text))
         await request.respond(.created, self.describe(session)) { headers in
             // A scoped session is for an app. The browser that requests it keeps its own.
             guard signIn.scope == nil else { return }

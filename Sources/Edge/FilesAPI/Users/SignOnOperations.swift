@@ -13,8 +13,7 @@ enum SignOnOperations {
         let config = try await request.users.directory.config()
         var isRecent = false
         if let session = request.signedIn?.session {
-            isRecent = try await request.users.isRecentlyAuthenticated(
-                session, of: request.exchange)
+            isRecent = try await request.users.isRecentlyAuthenticated(session)
         }
         let document = SignOnDocument(
             provider: config.signOn?.name, passwords: config.allowsPasswords,

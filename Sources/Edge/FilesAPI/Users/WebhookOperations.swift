@@ -5,6 +5,7 @@ import Formats
 import Gateway
 import HTTPSyntax
 import IORuntime
+import ObjectAccess
 import Primitives
 
 /// Webhooks on drives and folders. The drive's leader sends their messages, also those of a test.
@@ -141,7 +142,7 @@ enum WebhookOperations {
 
     private static func requireOn(_ request: FilesRequest) async throws {
         guard try await self.isOn(request) else {
-            throw Refusal(.forbidden, code: "webhooks-off", Self.turnedOff)
+            throw Refusal(.setting("webhooks"), code: "webhooks-off", Self.turnedOff)
         }
     }
 }

@@ -1,5 +1,6 @@
 import CachePolicy
 import Catalog
+import DriveAccess
 import HTTPSyntax
 import IORuntime
 import ObjectAccess
@@ -9,8 +10,8 @@ import Synchronization
 /// What an edge remembers about a lease.
 final class IssuedLease: Sendable {
     /// The conditions of a reusable lease. It is a class, or each hit would retain all its arrays.
-    final class Options: Sendable {
-        let reuse: LeaseDraft.Reuse
+    @Memberwise final class Options: Sendable {
+        let limits: Authorization.Limits
         let lifetime: Duration
         /// See `ContentLease.Reuse`.
         let staleIfError: Duration
@@ -18,25 +19,11 @@ final class IssuedLease: Sendable {
         let groups: [GroupID]
         /// The invalidations that drop the lease. There is at least one.
         let hashes: [NameHash]
-        /// Those of `hashes` that concern values which the request may have found in a `TTLCache`.
-        let accessHashes: [NameHash]
         /// Whether the content is an object, and not a file of a drive.
         let isInBucket: Bool
-
-        init(
-            reuse: LeaseDraft.Reuse, lifetime: Duration, staleIfError: Duration, groups: [GroupID],
-            hashes: [NameHash], accessHashes: [NameHash]
-        ) {
-            self.reuse = reuse
-            self.lifetime = lifetime
-            self.staleIfError = staleIfError
-            self.groups = groups
-            self.hashes = hashes
-            self.accessHashes = accessHashes
-            self.isInBucket = reuse.tags.contains {
-                if case .object = $0 { true } else { false }
-            }
-        }
+        /// Whether an edge asks the groups for a read index before each reuse. Cache nodes never
+        /// do.
+        let needsReadIndex: Bool
     }
 
     /// The state of a cache node's transfers.
@@ -60,10 +47,10 @@ final class IssuedLease: Sendable {
     let response: ReadyResponse
     let content: ReadableContent
     /// The checks that authorized the request.
-    let access: LiveAuthorization
+    let access: Authorization
     /// Who is charged for its use.
     let tenant = TenantContext.current.tenant
-    let audit: LeaseDraft.Audit?
+    let audit: ReadAudit.Recorder?
     /// The conditions of reuse, or `nil` if the lease serves one request.
     let options: Options?
     let sizeBytes: Int
@@ -72,7 +59,7 @@ final class IssuedLease: Sendable {
     init(
         _ key: LeaseIndex.Key, number: UInt64, _ response: ReadyResponse,
         _ content: ReadableContent,
-        options: Options?, for exchange: APIExchange
+        options: Options?, audit: ReadAudit.Recorder?, for exchange: APIExchange
     ) {
         self.key = key
         self.number = number
@@ -80,9 +67,9 @@ final class IssuedLease: Sendable {
         self.response = response
         self.content = content
         // The request's own authorization would retain its connection.
-        self.access = LiveAuthorization(on: exchange.loop)
+        self.access = Authorization(on: exchange.loop)
         self.access.adoptChecks(of: exchange.authorization)
-        self.audit = exchange.leaseDraft?.audit
+        self.audit = audit
         self.options = options
         self.transfers = Mutex(Transfers(lastActive: self.issued))
         let contentBytes =

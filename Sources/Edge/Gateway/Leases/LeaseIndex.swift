@@ -21,14 +21,18 @@ struct LeaseIndex: Sendable {
 
     /// A cache node that is further behind gets a gap.
     static let maxPendingDrops = 16_384
-    private static let historySlots = 16_384
+    /// The history has between one and two times as many hashes. Caches keep a value for a second,
+    /// so it serves up to this many invalidations a second.
+    private static let generationHashes = 32_768
 
     let epoch: UInt64
     private var leases: FairCache<Key, IssuedLease>
     /// The reusable leases under each of their hashes, by their numbers.
     private var watched: [NameHash: [UInt64: IssuedLease]] = [:]
-    /// When each hash was last invalidated. Hashes share slots, which errs on the safe side.
-    private var history = [Instant?](repeating: nil, count: Self.historySlots)
+    /// When each hash was last invalidated, in two generations, of which the older is discarded.
+    private var history: (new: [NameHash: Instant], old: [NameHash: Instant]) = ([:], [:])
+    /// When the last invalidation of the old generation, and of the discarded ones, arrived.
+    private var historyEnds: (old: Instant?, discarded: Instant?)
     private var feeds: [NodeID: Feed] = [:]
     /// The nodes whose feeds have grown, for the caller to take.
     var changedFeeds: Set<NodeID> = []
@@ -74,7 +78,11 @@ struct LeaseIndex: Sendable {
 
     /// Drops the leases under a hash, and remembers the time for those that are being issued.
     mutating func invalidate(_ hash: NameHash, at now: Instant) {
-        self.history[Self.slot(of: hash)] = now
+        self.history.new[hash] = now
+        if self.history.new.count >= Self.generationHashes {
+            self.history = ([:], self.history.new)
+            self.historyEnds = (now, self.historyEnds.old)
+        }
         guard let leases = self.watched[hash]?.values.sorted(by: { $0.number < $1.number }) else {
             return
         }
@@ -83,11 +91,11 @@ struct LeaseIndex: Sendable {
 
     /// Returns whether any of the hashes may have been invalidated at or after a time.
     func wasInvalidated(_ hashes: [NameHash], since start: Instant) -> Bool {
-        hashes.contains { hash in self.history[Self.slot(of: hash)].map { $0 >= start } ?? false }
-    }
-
-    private static func slot(of hash: NameHash) -> Int {
-        Int(hash.rawValue % UInt64(Self.historySlots))
+        hashes.contains { hash in
+            let last =
+                self.history.new[hash] ?? self.history.old[hash] ?? self.historyEnds.discarded
+            return last.map { $0 >= start } ?? false
+        }
     }
 
     // MARK: Feeds

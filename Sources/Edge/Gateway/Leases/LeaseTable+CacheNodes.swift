@@ -191,7 +191,7 @@ extension LeaseTable {
             return recent?.first ?? now
         }
         let groups = self.allGroups
-        while self.headCache.confirmedTime(of: groups).map({ since - $0 > LiveAuthorization.period }
+        while self.headCache.confirmedTime(of: groups).map({ since - $0 > Authorization.period }
         )
             ?? true, loop.now - since < MetadataOutage.timeout
         {
@@ -207,7 +207,7 @@ extension LeaseTable {
             guard let address = IPAddress(hit.address)?.canonicalText else { continue }
             let lease = self.state.withLock { $0.index.find(.token(hit.lease, node)) }
             guard let lease, lease.options != nil else { continue }
-            lease.audit?(exchange.auditAddress(address), hit.count, loop)
+            lease.audit?(exchange.auditAddress(of: address), hit.count, loop)
         }
         let isResuming = request.active.contains { token in
             let lease = self.state.withLock { $0.index.find(.token(token, node)) }
@@ -281,7 +281,7 @@ extension LeaseTable {
         }
     }
 
-    private static func isGranted(_ access: LiveAuthorization, at now: Instant) async -> Bool {
+    private static func isGranted(_ access: Authorization, at now: Instant) async -> Bool {
         do { try await access.recheck(by: now + MetadataOutage.timeout) } catch {
             // Only an outage has a grace period.
             do { try await access.validate() } catch { return false }

@@ -2,6 +2,7 @@ import CachePolicy
 import Catalog
 import ClusterClient
 import Cryptography
+import DriveAccess
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
@@ -42,8 +43,6 @@ package final class LeaseTable: Sendable {
 
     /// The lifetime of a lease whose URL and object don't limit it.
     static let maxLifetime: Duration = .seconds(86_400)
-    /// The maximum age of a credential in a `TTLCache`, which it reaches during an outage.
-    private static let maxCredentialAge: Duration = .seconds(5)
     /// How recently the groups must have been confirmed for the edge itself to reuse a lease in a
     /// drive (P2). Otherwise the API decides, by its rules for outages.
     private static let maxStaleness: Duration = .seconds(1)
@@ -53,16 +52,14 @@ package final class LeaseTable: Sendable {
     let state: Mutex<State>
     /// Hides the names of tenants from cache nodes.
     private let pseudonymKey: [UInt8]
-    private let urls: SignedURLAuthenticator
     private let count = Atomic<UInt64>(0)
     private let issued: Counter
     private let hits: Counter
 
     package init(
-        _ access: ObjectAccess, urls: SignedURLAuthenticator, capacityBytes: Int,
+        _ access: ObjectAccess, capacityBytes: Int,
         registry: MetricsRegistry
     ) {
-        self.urls = urls
         self.pseudonymKey = access.environment.randomBytes(16)
         self.access = access
         self.headCache = access.headCache
@@ -78,21 +75,11 @@ package final class LeaseTable: Sendable {
 
     // MARK: Requests
 
-    /// Prepares a request for its API, so that it can end in a lease.
-    ///
-    /// - Parameter bucketPath: The part of the path that begins with the name of the bucket whose
-    ///   CORS rules apply, or `nil` if none do.
-    package func begin(_ exchange: APIExchange, bucketPath: ArraySlice<UInt8>?) {
-        exchange.leaseDraft = LeaseDraft(
-            table: self, began: exchange.loop.now,
-            commonHeaderBytes: exchange.commonHeaders.bytes.count, bucketPath: bucketPath)
-    }
-
     /// Serves a GET or HEAD of one of the edge's own clients from a lease, if there is a valid one.
     ///
     /// - Returns: Whether it has responded.
     /// - Throws: What `ReadyResponse.serve` throws.
-    package func reuse(for exchange: APIExchange) async throws -> Bool {
+    func reuse(for exchange: APIExchange) async throws -> Bool {
         guard let key = exchange.requestClass.reuseKey, exchange.cacheNode == nil,
             let hit = self.find(key, for: exchange.request, at: exchange.loop.now),
             exchange.cacheForRedirect(in: self.access.metadata.cluster) == nil
@@ -119,11 +106,11 @@ package final class LeaseTable: Sendable {
         // outage.
         guard use.age < options.lifetime, use.staleness < self.headCache.boundedAge,
             options.isInBucket || use.staleness < Self.maxStaleness,
-            self.allows(request, options.reuse)
+            self.allows(request, options.limits)
         else { return nil }
         return Hit(
             lease: lease, use: use, tenant: lease.tenant.at(request.clientAddress),
-            needsReadIndex: options.reuse.age == .current)
+            needsReadIndex: options.needsReadIndex)
     }
 
     /// Counts a hit that is being served, also in the audit log.
@@ -143,13 +130,13 @@ package final class LeaseTable: Sendable {
         try await lease.response.serve(reader, to: exchange, as: hit.use)
     }
 
-    private func allows(_ request: HTTPRequest, _ reuse: LeaseDraft.Reuse) -> Bool {
-        if let until = reuse.until {
+    private func allows(_ request: HTTPRequest, _ limits: Authorization.Limits) -> Bool {
+        if let until = limits.expires {
             guard self.access.metadata.cluster.clock.isSynchronized,
                 self.access.environment.wallClock < until
             else { return false }
         }
-        if let network = reuse.network {
+        if let network = limits.network {
             guard IPAddress(request.clientAddress).map(network.contains) == true else {
                 return false
             }
@@ -162,48 +149,61 @@ package final class LeaseTable: Sendable {
 
     /// Makes a lease of an authorized GET. Sends it to a cache node, and the content to any other
     /// client.
+    ///
+    /// - Parameter audit: Records each later read, if the content is a file in a drive.
     func serve(
-        _ reader: ObjectReader, _ settings: ObjectResponse, to exchange: APIExchange
+        _ reader: ObjectReader, _ settings: ObjectResponse, isInBucket: Bool,
+        audit: ReadAudit.Recorder? = nil, by delivery: Delivery, to exchange: APIExchange
     ) async throws {
-        guard let draft = exchange.leaseDraft else { brokenInvariant("a lease needs a draft") }
         try settings.checkVersion(of: reader.head)
         var settings = settings
         if !exchange.bucketPrefix.isEmpty { settings.policy = .unrestricted }
-        let rules = exchange.cacheNode == nil ? [] : await self.rules(at: draft.bucketPath)
-        let now = self.access.environment.wallClock
+        let rules = exchange.cacheNode == nil ? [] : await self.rules(at: delivery.bucketPath)
+        // The response is decided. What is read from here on only finds its bytes.
+        let (reads, now) = (delivery.basis?.reads, self.access.environment.wallClock)
         let own = settings.isPublic ? reader.head.cacheControl(at: now)?.lifetime : nil
-        let validity = [draft.reuse?.until.map { $0 - now }, own].compactMap { $0 }.min()
+        let expiry = exchange.authorization.limits.expires.map { $0 - now }
         let response = ReadyResponse(
             reader.head, settings,
             apiHeaders: HeaderBlock(
-                lines: exchange.commonHeaders.bytes[draft.commonHeaderBytes...]),
-            crossOrigin: rules, validity: validity)
-        let options = draft.reuse.flatMap { self.options($0, of: reader.head, at: now) }
+                lines: exchange.commonHeaders.bytes[delivery.commonHeaderBytes...]),
+            crossOrigin: rules, validity: [expiry, own].compactMap { $0 }.min())
+        let options = reads.flatMap {
+            self.options($0, of: reader.head, isInBucket: isInBucket, exchange, at: now)
+        }
+        func add(_ key: LeaseIndex.Key) -> FeedPosition? {
+            let number = self.count.add(1, ordering: .relaxed).newValue
+            return self.add(basedOn: reads ?? [], options, for: exchange.cacheNode?.node) {
+                IssuedLease(
+                    key, number: number, response, reader.content, options: $0, audit: audit,
+                    for: exchange)
+            }
+        }
         guard let node = exchange.cacheNode?.node else {
             if options != nil, let reuseKey = exchange.requestClass.reuseKey {
-                let key = LeaseIndex.Key.request(reuseKey.detached)
-                self.add(key, response, reader.content, options, exchange) { true }
+                _ = add(.request(reuseKey.detached))
             }
             return try await response.send(reader, to: exchange, as: LeaseUse(.issued))
         }
         let id = LeaseID(rawValue: self.access.environment.randomNumber())
-        let secret = self.access.environment.randomBytes(LeaseToken.secretBytes)
-        let token = LeaseToken(id, secret: secret)
+        let token = LeaseToken(
+            id, secret: self.access.environment.randomBytes(LeaseToken.secretBytes))
         let content = try await self.firstContent(of: reader, settings, for: exchange)
-        let path = draft.bucketPath.map { Array($0)[...] }
-        let position = self.add(.token(token, node), response, reader.content, options, exchange) {
-            await self.rules(at: path) == rules
-        }
         var reuse: ContentLease.Reuse?
-        if let options, let position {
+        if let position = add(.token(token, node)), let options {
             reuse = ContentLease.Reuse(
-                lifetime: options.lifetime, network: options.reuse.network, groups: options.groups,
+                lifetime: options.lifetime, network: options.limits.network, groups: options.groups,
                 position: position, staleIfError: options.staleIfError)
         }
+        await self.send(
+            ContentLease(token: token, response: response, content: content, reuse: reuse),
+            to: exchange)
+    }
+
+    private func send(_ lease: consuming ContentLease, to exchange: APIExchange) async {
         self.issued.add()
         var headers = exchange.makeHeaders()
         headers.addChecked(CacheHeader.lease, "1")
-        var lease = ContentLease(token: token, response: response, content: content, reuse: reuse)
         lease.tenant = TenantContext.current.tenant.path.map {
             Hex.encode(SHA256.hash(self.pseudonymKey + $0.utf8).prefix(6))
         }
@@ -217,84 +217,61 @@ package final class LeaseTable: Sendable {
 
     /// Returns the conditions of reuse, or `nil` if the object or the URL's expiry forbids it.
     private func options(
-        _ reuse: LeaseDraft.Reuse, of head: ObjectHead, at now: Timestamp
+        _ reads: [Basis.Read], of head: ObjectHead, isInBucket: Bool, _ exchange: APIExchange,
+        at now: Timestamp
     ) -> IssuedLease.Options? {
-        let control = head.cacheControl(at: now)
-        let limit = min(reuse.until.map { $0 - now } ?? Self.maxLifetime, Self.maxLifetime)
+        let (control, limits) = (head.cacheControl(at: now), exchange.authorization.limits)
+        let limit = min(limits.expires.map { $0 - now } ?? Self.maxLifetime, Self.maxLifetime)
         let lifetime = min(control?.lifetime ?? limit, limit)
         let stale = min(control?.staleIfError ?? .zero, limit - lifetime)
-        guard lifetime + stale > .zero, let groups = self.groups(of: reuse.tags), !groups.isEmpty
-        else {
+        let known = reads.compactMap(self.group)
+        guard lifetime + stale > .zero, !reads.isEmpty, known.count == reads.count else {
             return nil
         }
-        let access = groups.map(Self.hash) + reuse.tags.flatMap(\.access)
+        let groups = Set(known).sorted()
         return IssuedLease.Options(
-            reuse: reuse, lifetime: lifetime, staleIfError: stale, groups: groups,
-            hashes: access + reuse.tags.flatMap(\.content), accessHashes: access)
+            limits: limits, lifetime: lifetime, staleIfError: stale, groups: groups,
+            hashes: groups.map(Self.hash) + reads.map(\.hash), isInBucket: isInBucket,
+            needsReadIndex: exchange.requestClass.credential == .shareLink)
     }
 
-    private func groups(of tags: [LeaseTag]) -> [GroupID]? {
-        let groups = tags.map { $0.slot.map(self.access.metadata.cluster.group) ?? .system }
-        return groups.contains(nil) ? nil : Set(groups.compactMap { $0 }).sorted()
-    }
-
-    /// Adds a lease to the table. It isn't reusable if it was invalidated during its lookups.
+    /// Returns the group that announces a change to what was read.
     ///
-    /// - Parameter isCurrent: Checks cached values that the request's own checks don't cover.
+    /// If the slot has moved since the read, the table may name either group. Both announce the
+    /// move, as a change of everything.
+    private func group(of read: Basis.Read) -> GroupID? {
+        read.slot.map(self.access.metadata.cluster.group) ?? .system
+    }
+
+    /// Adds a lease to the table. It isn't reusable if anything has changed since it was read.
+    ///
     /// - Returns: For a cache node's reusable lease, the position of that node's feed.
-    @discardableResult
     private func add(
-        _ key: LeaseIndex.Key, _ response: ReadyResponse, _ content: ReadableContent,
-        _ options: IssuedLease.Options?, _ exchange: APIExchange,
-        isCurrent: @escaping @Sendable () async -> Bool
+        basedOn reads: [Basis.Read], _ options: IssuedLease.Options?, for node: NodeID?,
+        _ make: (IssuedLease.Options?) -> IssuedLease
     ) -> FeedPosition? {
-        let began = exchange.leaseDraft?.began ?? Instant(nanoseconds: 0)
-        let number = self.count.add(1, ordering: .relaxed).newValue
-        let node = exchange.cacheNode?.node
-        let (lease, position, isInDoubt) = self.update { index in
-            let options = index.wasInvalidated(options?.hashes ?? [], since: began) ? nil : options
-            let lease = IssuedLease(
-                key, number: number, response, content, options: options, for: exchange)
-            if options != nil || node != nil { index.insert(lease) }
-            let isInDoubt = index.wasInvalidated(
-                options?.accessHashes ?? [], since: began - Self.maxCredentialAge)
-            return (lease, options == nil ? nil : node.map(index.position), isInDoubt)
+        let groups = reads.map(self.group)
+        // One lock covers both steps, so an invalidation either is in the history or drops it.
+        let position = self.update { index in
+            let isCurrent = zip(reads, groups).allSatisfy { read, group in
+                group.map {
+                    !index.wasInvalidated([read.hash, Self.hash(of: $0)], since: read.asOf)
+                }
+                    ?? false
+            }
+            let options = isCurrent ? options : nil
+            if options != nil || node != nil { index.insert(make(options)) }
+            return options == nil ? nil : node.map(index.position)
         }
         // This starts following the groups, and confirms them for the next request.
         _ = self.headCache.confirmedTime(of: options?.groups ?? [])
-        if isInDoubt {
-            let loop = exchange.loop
-            loop.spawn { await self.recheck(lease, on: loop, isCurrent) }
-        }
         return position
     }
 
-    /// Checks a lease like a transfer in progress, until no cache can have a value from before its
-    /// issue. The request may have used one that had already been invalidated.
-    private func recheck(
-        _ lease: IssuedLease, on loop: any EventLoop, _ isCurrent: @Sendable () async -> Bool
-    ) async {
-        do {
-            for _ in 0..<2 {
-                try await loop.sleep(for: LiveAuthorization.period)
-                guard self.state.withLock({ $0.index.isWatched(lease) }) else { return }
-                let deadline = loop.now + Self.maxStaleness
-                // A check may otherwise fall back on stale keys.
-                if lease.options?.groups.contains(.system) == true {
-                    try await self.urls.revalidateKeys(deadline: deadline)
-                }
-                try await lease.access.recheck(by: deadline)
-            }
-            // The lookups have also corrected the group table, if a slot had moved.
-            if await isCurrent(), let options = lease.options,
-                self.groups(of: options.reuse.tags) == options.groups
-            {
-                return
-            }
-        } catch {
-            // Whether access has ended or is unknown, the next request will find out.
-        }
-        self.update { $0.drop(lease) }
+    /// See `Basis.History`.
+    @Sendable func hasChanged(_ reads: [Basis.Read], since start: Instant) -> Bool {
+        let hashes = reads.map(\.hash) + reads.compactMap(self.group).map(Self.hash)
+        return self.state.withLock { $0.index.wasInvalidated(hashes, since: start) }
     }
 
     // MARK: Invalidations

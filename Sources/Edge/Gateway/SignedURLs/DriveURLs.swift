@@ -36,8 +36,8 @@ package struct DriveURLs: Sendable {
     package struct Verified: Sendable {
         package let policy: SignedURLPolicy
         package let subject: Subject
-        /// When the URL or its session expires.
-        package let expires: Timestamp
+        /// The session that the URL is bound to, if any.
+        var signedIn: SignedInUser?
         /// See `DriveURLs.publicMaxAge`.
         package var publicMaxAge: Int64?
     }
@@ -48,11 +48,11 @@ package struct DriveURLs: Sendable {
 
     /// The longest time for which a share link may allow public caching.
     package let maxPublicCacheSeconds: Int64
-    private let urls: SignedURLAuthenticator
-    private let users: UserAuthenticator
-    private let drives: DriveAccess
+    let urls: SignedURLAuthenticator
+    let users: UserAuthenticator
+    let drives: DriveAccess
 
-    package init(
+    init(
         _ urls: SignedURLAuthenticator, _ users: UserAuthenticator, _ drives: DriveAccess,
         maxPublicCache: Duration
     ) {
@@ -75,7 +75,8 @@ package struct DriveURLs: Sendable {
     ) async throws -> [String] {
         guard options.isBoundToSession || signedIn.session.mayManageAccount else {
             throw Refusal(
-                .forbidden, "An app password or scoped session can't create URLs that outlive it")
+                .outsideScope, "An app password or scoped session can't create URLs that outlive it"
+            )
         }
         let expires = Timestamp(milliseconds: options.expirySeconds * 1_000)
         if self.isLink(options.methods, until: expires, isBound: options.isBoundToSession),
@@ -101,72 +102,13 @@ package struct DriveURLs: Sendable {
         return zip(targets, queries).map { "\($0.path)?\($1)" }
     }
 
-    /// Authenticates a request by its URL. The request is stopped if the URL is revoked later.
-    ///
-    /// - Throws: 403 unless the URL is signed for a drive and allows this request.
-    package func authenticate(_ exchange: APIExchange) async throws -> Verified {
-        let signedURL = try await self.urls.authenticURL(exchange)
-        // The owner of a bucket named `api` can get signed URLs with the presigned API's paths.
-        guard let holder = signedURL.policy.user, let name = UserName(holder.name) else {
-            throw self.urls.refused(.wrongPath)
-        }
-        try self.urls.check(signedURL, allows: exchange.head.path.dropFirst(), exchange)
-        if let link = holder.link.flatMap({ TokenHash(sha256: $0) }) {
-            return try await self.authenticate(exchange, signedURL, of: link)
-        }
-        let token = holder.session.flatMap { TokenHash(sha256: $0) }
-        guard let current = try await self.current(signedURL, name, token, exchange.deadline) else {
-            throw self.urls.refused(.revoked)
-        }
-        exchange.requireCredential { try await self.current(signedURL, name, token, $0) != nil }
-        var expires = signedURL.policy.expires
-        if self.isLink(signedURL.policy.methods, until: expires, isBound: token != nil) {
-            try await exchange.requireLinkRules(forURLUntil: expires, self.drives.objects)
-        }
-        var subject = Subject(name)
-        subject.teams = current.user.teams
-        subject.origin = RequestOrigin(address: exchange.clientAddress, label: "signed URL")
-        if let signedIn = current.signedIn {
-            expires = min(expires, signedIn.session.expires)
-            subject.scope = signedIn.session.fileScope
-            self.users.requireTeams(of: signedIn, for: exchange)
-            TenantContext.current.identify(as: .user(name.text))
-        } else {
-            exchange.identify(visitorOf: name.text, link: String(StableHash.of(exchange.head.path)))
-        }
-        self.urls.allowed()
-        return Verified(policy: signedURL.policy, subject: subject, expires: expires)
-    }
-
     /// Returns whether the `LinkRules` apply to a URL. One for a chunk reveals nothing, and stores
     /// nothing until its user completes the upload.
-    private func isLink(_ methods: SignedURLMethods, until end: Timestamp, isBound: Bool) -> Bool {
+    func isLink(_ methods: SignedURLMethods, until end: Timestamp, isBound: Bool) -> Bool {
         methods != .write && (!isBound || end - self.drives.clusterTime > LinkRules.maxTransferTime)
     }
 
-    private struct Current {
-        let user: User
-        let signedIn: SignedInUser?
-    }
-
-    /// Returns the URL's user and session, or `nil` if the URL is suspended or revoked.
-    private func current(
-        _ signedURL: SignedURL, _ name: UserName, _ token: TokenHash?, _ deadline: Instant
-    ) async throws -> Current? {
-        guard try await self.urls.hasKey(of: signedURL, deadline: deadline) else { return nil }
-        if let token {
-            let signedIn = try await self.users.session(token, in: name.slot, deadline: deadline)
-            guard let signedIn, signedIn.user.name == name else { return nil }
-            return Current(user: signedIn.user, signedIn: signedIn)
-        }
-        let user = try await self.urls.cluster.query(UserQuery(name), deadline: deadline).found
-        guard let user, user.isActive, signedURL.policy.epochs == Self.epochs(of: user) else {
-            return nil
-        }
-        return Current(user: user, signedIn: nil)
-    }
-
-    private static func epochs(of user: User) -> URLEpochs {
+    static func epochs(of user: User) -> URLEpochs {
         URLEpochs(bucket: Epoch(0), creator: Epoch(UInt64(user.keyEpoch)))
     }
 
@@ -191,37 +133,5 @@ package struct DriveURLs: Sendable {
         guard link.isPublic, let seconds = link.options.publicCacheSeconds else { return nil }
         let left = expires.map { ($0 - self.drives.clusterTime).components.seconds }
         return min(Int64(seconds), self.maxPublicCacheSeconds, left ?? .max)
-    }
-
-    private func authenticate(
-        _ exchange: APIExchange, _ url: SignedURL, of token: TokenHash
-    ) async throws -> Verified {
-        let name = url.policy.path.bytes.dropFirst("f/".count).prefix { $0 != UInt8(ascii: ":") }
-        let address = exchange.auditAddress(exchange.clientAddress)
-        @Sendable func open(_ deadline: Instant) async throws -> DriveAccess.OpenedShareLink? {
-            guard let slot = BucketName(String(repairing: name))?.slot,
-                try await self.urls.hasKey(of: url, deadline: deadline)
-            else { return nil }
-            let opened = try await self.drives.link(
-                token, in: slot, address: address, deadline: deadline)
-            return opened?.link.isPublic == true ? opened : nil
-        }
-        guard let opened = try await open(exchange.deadline) else {
-            throw self.urls.refused(.revoked)
-        }
-        exchange.requireCredential { try await open($0) != nil }
-        exchange.identify(
-            visitorOf: opened.link.creator.text, link: Hex.encode(token.sha256.prefix(6)))
-        self.urls.allowed()
-        let expires = min(url.policy.expires, opened.link.expires ?? url.policy.expires)
-        return Verified(
-            policy: url.policy, subject: opened.subject, expires: expires,
-            publicMaxAge: self.publicMaxAge(of: opened.link, until: expires))
-    }
-}
-
-extension SignedURLPolicy {
-    fileprivate var expires: Timestamp {
-        Timestamp(milliseconds: min(self.expirySeconds, .max / 1_000) * 1_000)
     }
 }

@@ -2,6 +2,7 @@ import ClusterClient
 import Cryptography
 import HTTPSyntax
 import IORuntime
+import ObjectAccess
 import Primitives
 import Signing
 import Telemetry
@@ -13,11 +14,11 @@ package final class SignedURLAuthenticator: Sendable {
     let cluster: ClusterClient
     private let keys: URLKeyRing
     private let verified = VerifiedURLs()
-    private let allowedCount: Counter
+    fileprivate let allowedCount: Counter
     private let refusedCount: Counter
     private let revokedCount: Counter
 
-    package init(environment: any Environment, cluster: ClusterClient, registry: MetricsRegistry) {
+    init(environment: any Environment, cluster: ClusterClient, registry: MetricsRegistry) {
         self.environment = environment
         self.cluster = cluster
         self.keys = URLKeyRing(environment: environment, cluster: cluster)
@@ -52,7 +53,7 @@ package final class SignedURLAuthenticator: Sendable {
     package func authenticURL(_ exchange: APIExchange) async throws -> SignedURL {
         let query = Array(exchange.head.query ?? [])
         let read = try self.countingRefusals { try SignedURL.read(rawQuery: query) }
-        guard let signedURL = read else { throw Refusal(.forbidden) }
+        guard let signedURL = read else { throw Denial.noCredential }
         let key = try await self.keys.key(signedURL.policy.keyID, deadline: exchange.deadline)
         try self.countingRefusals { try self.verified.verify(signedURL, by: key) }
         return signedURL
@@ -68,32 +69,47 @@ package final class SignedURLAuthenticator: Sendable {
         try self.cluster.clock.requireSynchronized()
         let refusal = signedURL.refusal(
             of: exchange, rawPath: rawPath, at: self.environment.wallClock)
-        if let refusal { throw self.refused(refusal) }
+        if let refusal { throw self.refused(.signedURL(refusal)) }
     }
 
-    /// Returns whether the key that signed a URL still exists.
-    package func hasKey(of signedURL: SignedURL, deadline: Instant) async throws -> Bool {
-        try await self.keys.key(signedURL.policy.keyID, deadline: deadline) != nil
+    /// Throws a `Denial` if the key that signed a URL has been removed.
+    package func checkKey(of signedURL: SignedURL, _ lookups: Lookups) async throws {
+        if lookups.freshness != .cached {
+            try await self.keys.revalidate(deadline: lookups.deadline)
+        }
+        let id = signedURL.policy.keyID
+        guard try await self.keys.key(id, deadline: lookups.deadline) != nil else {
+            throw Denial.signedURL(.unknownKey(id))
+        }
     }
-
-    /// Replaces stale keys, or throws.
-    package func revalidateKeys(deadline: Instant) async throws {
-        try await self.keys.revalidate(deadline: deadline)
-    }
-
-    /// Counts a request that a signed URL allows.
-    package func allowed() { self.allowedCount.add() }
 
     /// Counts a refused request, and returns its error.
-    package func refused(_ refusal: SignedURLRefusal) -> Refusal {
+    package func refused(_ denial: Denial) -> Refusal {
         self.refusedCount.add()
-        if refusal == .staleEpoch || refusal == .revoked { self.revokedCount.add() }
-        return Refusal(of: refusal)
+        let refusal = Refusal(ofURL: denial)
+        if refusal == Refusal(of: SignedURLRefusal.revoked) { self.revokedCount.add() }
+        return refusal
     }
 
     /// Runs a check, and passes its `SignedURLRefusal` through `refused`.
     package func countingRefusals<Value>(_ check: () throws -> Value) throws -> Value {
-        do { return try check() } catch let error as SignedURLRefusal { throw self.refused(error) }
+        do { return try check() } catch let error as SignedURLRefusal {
+            throw self.refused(.signedURL(error))
+        }
+    }
+}
+
+extension Gateway {
+    /// Like `authorize`, for a URL whose signature holds. It counts the result, and answers a
+    /// `Denial` as every signed URL does.
+    package func authorize<C: Credential>(
+        url: C, for exchange: APIExchange, _ lookups: Lookups? = nil
+    ) async throws -> Authorized<C.Holder> {
+        do {
+            let authorized = try await self.authorize(url, for: exchange, lookups)
+            self.urls.allowedCount.add()
+            return authorized
+        } catch let denial as Denial { throw self.urls.refused(denial) }
     }
 }
 

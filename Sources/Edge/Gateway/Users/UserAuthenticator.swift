@@ -18,9 +18,12 @@ package final class UserAuthenticator: Sendable {
     let cluster: ClusterClient
     private let passwords: PasswordHashing
     /// Sessions by their tokens' hashes. A revoked one may still work for the cache's lifetime.
-    private let known = TTLCache<[UInt8], SignedInUser>(
+    private let known = TTLCache<[UInt8], Result<SignedInUser, Denial>>(
         lifetime: .seconds(1), maxEntries: 100_000, maxNegativeEntries: 1_000,
-        sizeBytes: { 512 + 2 * $0.encoded.count }, owner: { $0.user.name.text })
+        sizeBytes: {
+            if case .success(let found) = $0 { 512 + 2 * found.encoded.count } else { 0 }
+        },
+        owner: { if case .success(let found) = $0 { found.user.name.text } else { nil } })
     let byPassword: PasswordSessions
     let failures: FailedSignIns
     package let directory: UserDirectory
@@ -28,7 +31,7 @@ package final class UserAuthenticator: Sendable {
     /// How long a session lasts after its last use, by default.
     package static let lifetimeSeconds: UInt32 = 180 * 86_400
 
-    package init(
+    init(
         environment: any Environment, cluster: ClusterClient, passwords: PasswordHashing,
         failures: FailedSignIns, callTimeout: Duration
     ) {
@@ -45,97 +48,59 @@ package final class UserAuthenticator: Sendable {
 
     // MARK: Authenticating
 
-    /// Returns the request's user, or `nil` if it has no valid session token.
+    /// Returns a session and its user.
     ///
-    /// - Parameter allowsSetup: Whether to return a user who `needsTwoFactor` instead of throwing
-    ///   403. The caller must then limit what they do.
-    package func user(
-        asking exchange: APIExchange, allowsSetup: Bool = false, deadline: Instant? = nil
-    ) async throws -> SignedInUser? {
-        guard let text = Self.token(of: exchange) else { return nil }
-        return try await self.user(
-            withToken: text, for: exchange, allowsSetup: allowsSetup,
-            deadline: deadline ?? self.deadline)
-    }
-
-    /// Returns the user of a token, or `nil` if it is malformed, expired, suspended or revoked. The
-    /// request is stopped if the session is revoked later.
-    func user(
-        withToken text: String, for exchange: APIExchange, allowsSetup: Bool = false,
-        deadline: Instant
-    ) async throws -> SignedInUser? {
-        guard let secret = BearerToken(text), secret.kind == .session else { return nil }
-        let (token, slot) = (TokenHash(of: text), secret.slot)
-        // A revocation may be what woke the request, and the cache wouldn't show it yet.
-        let found = try await self.session(
-            token, in: slot, bypassCache: exchange.hasWaited, deadline: deadline)
-        guard let found else { return nil }
-        exchange.user = found.user.name.text
-        await LoopAccount.awaitTurn()
-        if found.needsTwoFactor {
-            // The user may finish the setup at another edge, and must then be let in at once.
-            self.forget(token)
-            guard allowsSetup else { throw Self.twoFactorRequired }
+    /// - Parameter earlier: The session as the request found it at first, if it checks again.
+    /// - Throws: A `Denial` if the session is unknown, or has ended.
+    func session(
+        _ token: TokenHash, in slot: Slot, _ lookups: Lookups, since earlier: SignedInUser? = nil
+    ) async throws -> SignedInUser {
+        // The user of a known session doesn't queue with unauthenticated clients to reload it.
+        if case .success(let last) = self.known.lastValue(token.sha256) {
+            TenantContext.current.identify(as: .user(last.user.name.text))
         }
-        exchange.requireCredential { try await self.session(token, in: slot, deadline: $0) != nil }
-        self.requireTeams(of: found, for: exchange)
+        let known = try await self.known.value(
+            token.sha256, in: self.environment, deadline: lookups.deadline,
+            bypassCache: lookups.freshness == .current
+        ) { try await self.load(token, in: slot, deadline: lookups.deadline) }
+        guard let found = try known?.get() else { throw Denial.unknown(.session) }
+        // The request's queries and commands still claim the membership. Its retry won't.
+        if lookups.freshness == .recent, let teams = earlier?.user.teams,
+            !teams.allSatisfy(found.user.teams.contains)
+        {
+            throw Refusal(.unavailable, cause: "the user's teams have changed")
+        }
         return found
     }
 
-    /// Returns whether a session has ended, which the cache may not show yet.
-    package func hasEnded(_ session: UserSession, deadline: Instant) async throws -> Bool {
-        try await self.session(
-            session.token, in: session.user.slot, bypassCache: true, deadline: deadline) == nil
-    }
-
-    /// Fails a request that waited while its user left a team, because its queries and commands
-    /// still claim the membership. The client's retry has the current teams.
-    func requireTeams(of signedIn: SignedInUser, for exchange: APIExchange) {
-        guard !signedIn.user.teams.isEmpty else { return }
-        exchange.authorization.require(.afterWait) { deadline in
-            let session = signedIn.session
-            let current = try await self.session(
-                session.token, in: session.user.slot, deadline: deadline)
-            guard let teams = current?.user.teams, !signedIn.user.teams.allSatisfy(teams.contains)
-            else { return true }
-            throw Refusal(.unavailable, cause: "the user's teams have changed")
-        }
-    }
-
-    func session(
-        _ token: TokenHash, in slot: Slot, bypassCache: Bool = false, deadline: Instant
-    ) async throws -> SignedInUser? {
-        // The user of a known session doesn't queue with unauthenticated clients to reload it.
-        if let last = self.known.lastValue(token.sha256) {
-            TenantContext.current.identify(as: .user(last.user.name.text))
-        }
-        return try await self.known.value(
-            token.sha256, in: self.environment, deadline: deadline, bypassCache: bypassCache
-        ) {
-            guard
-                var found = try await self.directory.find(
-                    UserSessionQuery(token, in: slot), deadline: deadline)
-            else { return nil }
+    private func load(
+        _ token: TokenHash, in slot: Slot, deadline: Instant
+    ) async throws -> Result<SignedInUser, Denial>? {
+        let query = UserSessionQuery(token, in: slot)
+        if let found = try await self.directory.find(query, deadline: deadline) {
             self.noteUse(of: found.session)
-            // App passwords keep working. A device has no way to set up anything.
-            // Without a password, two-factor authentication is up to the identity provider.
-            if found.session.mayManageAccount, !found.hasTwoFactor, found.user.mayHavePassword {
-                let policy = try await self.directory.policy(deadline: deadline)
-                found.needsTwoFactor = policy.requiresTwoFactor
-            }
-            return found
+            return .success(found)
         }
+        guard self.cluster.isKnownToHaveReached(.thirdRelease) else { return nil }
+        return try await self.directory.find(EndedSessionQuery(token, in: slot), deadline: deadline)
+            .map { .failure(.ended(.session, of: $0.user.text, $0.end)) }
     }
 
-    /// Returns whether a request's session may take sensitive actions without the password.
-    package func isRecentlyAuthenticated(
-        _ session: UserSession, of exchange: APIExchange
-    ) async throws -> Bool {
+    /// Returns a session as it is now, which the cache may not show yet, or `nil` if it has ended.
+    package func current(_ session: UserSession, deadline: Instant) async throws -> UserSession? {
+        do {
+            return try await self.session(
+                session.token, in: session.user.slot, Lookups(.current, by: deadline)
+            ).session
+        } catch is Denial { return nil }
+    }
+
+    /// Returns whether a session may take sensitive actions without the password.
+    package func isRecentlyAuthenticated(_ session: UserSession) async throws -> Bool {
         if session.isRecentlyAuthenticated(at: self.cluster.clock.time) { return true }
         // The user may have just reauthenticated, at any edge.
-        self.forget(session.token)
-        let current = try await self.user(asking: exchange, allowsSetup: true)
-        return current?.session.isRecentlyAuthenticated(at: self.cluster.clock.time) == true
+        return try await self.current(session, deadline: self.deadline)?
+            .isRecentlyAuthenticated(at: self.cluster.clock.time) == true
     }
 
     /// Updates the session's last-used time in the background, on a best-effort basis.
@@ -151,24 +116,6 @@ package final class UserAuthenticator: Sendable {
                 // The next use tries again.
             }
         }
-    }
-
-    /// Authenticates an S3 request by a bearer token. Returns `nil` if it has none.
-    ///
-    /// - Throws: 403 if the session is invalid or scoped.
-    package func requester(_ exchange: APIExchange) async throws -> Requester? {
-        guard let header = exchange.head.headers.text("authorization"),
-            header.lowercased().hasPrefix("bearer ")
-        else { return nil }
-        let signedIn = try await self.user(asking: exchange)
-        guard let signedIn else {
-            throw Refusal(.forbidden, "The session has expired or was revoked; sign in again")
-        }
-        guard signedIn.session.mayManageAccount else {
-            throw Refusal(.forbidden, "A scoped session can't be used with this API")
-        }
-        let principal = Principal(of: signedIn)
-        return Requester(principal: principal, payload: .unsigned, chain: nil, isPresigned: false)
     }
 
     /// Returns the session token in the request's `Authorization` header or cookie.
@@ -272,7 +219,7 @@ package final class UserAuthenticator: Sendable {
         if try await self.cluster.submit(command, deadline: self.deadline) == .signedIn {
             return NewSession(token: token, name: command.token, user: parent.user)
         }
-        throw Refusal(.protocolSpecific, status: .unauthorized, "The session was revoked")
+        throw Refusal.unauthenticated(.unknown(.session), "The session was revoked")
     }
 
     func makeToken(for user: UserName) -> String {
@@ -298,7 +245,7 @@ package final class UserAuthenticator: Sendable {
         // For the same reason, unknown users go to the group too. Only invalid names stop here.
         guard let user else {
             fail(.unknownUser)
-            throw Self.wrongPassword
+            throw Self.wrongPassword(.unknownUser)
         }
         // Only a session without a scope can set up two-factor authentication.
         let policy = wanted.scope == nil ? nil : try await self.directory.policy(deadline: deadline)
@@ -316,16 +263,21 @@ package final class UserAuthenticator: Sendable {
         switch outcome {
         case .signedIn: return user
         case .wrongPassword:
-            fail(account?.isDisabled == true ? .disabled : .wrongPassword)
-            throw Self.wrongPassword
+            let isDisabled = account?.isDisabled == true
+            fail(isDisabled ? .disabled : .wrongPassword)
+            throw Self.wrongPassword(
+                record == nil ? .unknownUser : isDisabled ? .userDisabled : .wrongPassword)
         case .codeNeeded:
             // Every sign-in with two-factor authentication begins without a code.
-            if wanted.code?.isEmpty == false { fail(.wrongCode) }
-            throw Self.codeNeeded
-        case .twoFactorRequired: throw Self.twoFactorRequired
+            let isWrong = wanted.code?.isEmpty == false
+            if isWrong { fail(.wrongCode) }
+            throw Refusal.unauthenticated(
+                .signIn(isWrong ? .wrongCode : .codeMissing), code: "code-needed",
+                "Enter the code from your authenticator app, or a recovery code", field: "code")
+        case .twoFactorRequired: throw Refusal.twoFactorRequired
         case .passwordsOff:
-            throw Refusal(
-                .unauthorized, code: "sso-required",
+            throw Refusal.unauthenticated(
+                .signIn(.passwordsOff), code: "sso-required",
                 "Passwords are turned off. Use single sign-on in a browser, or an app password")
         case .tooManyAttempts(let seconds):
             fail(.throttled)
@@ -333,17 +285,9 @@ package final class UserAuthenticator: Sendable {
         }
     }
 
-    /// The password was correct, but a valid two-factor code is missing.
-    private static let codeNeeded = Refusal(
-        .unauthorized, code: "code-needed",
-        "Enter the code from your authenticator app, or a recovery code", field: "code")
-
-    package static let twoFactorRequired = Refusal(
-        .forbidden, code: "two-factor-required",
-        "Your administrator requires two-factor authentication. Set it up in the web app")
-
-    private static let wrongPassword = Refusal(
-        .protocolSpecific, status: .unauthorized, "Incorrect username or password")
+    private static func wrongPassword(_ reason: Denial.SignIn) -> Refusal {
+        .unauthenticated(.signIn(reason), "Incorrect username or password")
+    }
 
     /// Revokes a session, and returns whether it existed. This edge rejects its token immediately,
     /// and the others within a second.

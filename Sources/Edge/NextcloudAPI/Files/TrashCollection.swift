@@ -30,7 +30,8 @@ struct TrashCollection {
             let item = try await self.item(at: names)
             let target = self.request.head.headers.nonEmptyText("destination").flatMap(DAVPath.path)
             guard let target, target.path.starts(with: (self.base + "/restore/").utf8) else {
-                throw DAVProblem(.forbidden, "To restore an item, move it to \(self.base)/restore")
+                throw DAVProblem(
+                    .unsupported, "To restore an item, move it to \(self.base)/restore")
             }
             let located = try await self.request.drive(item.drive).restore(item.number)
             await FileMethods.respond(located, in: item.drive, isNew: true, self.request)

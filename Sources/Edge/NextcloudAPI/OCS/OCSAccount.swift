@@ -3,6 +3,7 @@ import DriveAccess
 import Formats
 import Gateway
 import HTTPSyntax
+import ObjectAccess
 import Primitives
 import WebDAV
 
@@ -34,7 +35,7 @@ enum OCSAccount {
         if words.count == 3, words[2] != name.text {
             // This reveals what the search for a share's recipient does, and no more.
             guard request.subject.scope == nil else {
-                throw DAVProblem(.forbidden, "A scoped session can't look up users")
+                throw DAVProblem(.outsideScope, "A scoped session can't look up users")
             }
             let login = PercentCoding.decodeText(Array(words[2].utf8)[...]) ?? ""
             let found = try await request.directory.search(

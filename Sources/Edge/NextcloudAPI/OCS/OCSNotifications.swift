@@ -4,6 +4,7 @@ import Formats
 import Gateway
 import HTTPSyntax
 import IORuntime
+import ObjectAccess
 import Primitives
 import WebDAV
 
@@ -37,7 +38,8 @@ import WebDAV
             if let mount = try await self.hint(words[1]) { try await self.hints.dismiss([mount]) }
             guard let entry = try await self.entry(words[1]) else { break }
             if !Self.dismissible.contains(entry.notification.kind) {
-                try self.refuseAction(DAVProblem(.forbidden, "Review this warning in the web app"))
+                try self.refuseAction(
+                    DAVProblem(.unsupported, "Review this warning in the web app"))
             }
             try await self.dismiss([entry])
         // Phones try to register whatever the capabilities say, and work without it.

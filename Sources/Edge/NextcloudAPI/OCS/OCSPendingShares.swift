@@ -3,6 +3,7 @@ import DriveAccess
 import Formats
 import Gateway
 import HTTPSyntax
+import ObjectAccess
 import Primitives
 import WebDAV
 
@@ -19,7 +20,7 @@ import WebDAV
 
     func call(_ path: [String]) async throws -> JSONValue {
         guard self.request.subject.scope == nil else {
-            throw DAVProblem(.forbidden, "A scoped session can't answer shares")
+            throw DAVProblem(.outsideScope, "A scoped session can't answer shares")
         }
         let words = Array(path.dropFirst(Self.prefix.count))
         switch (self.request.head.method.description, words.count, words.last) {

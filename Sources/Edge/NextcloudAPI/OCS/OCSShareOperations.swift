@@ -165,7 +165,7 @@ import WebDAV
             return .array(try await self.documents().describe(received: found))
         }
         guard self.request.head.method == .delete else {
-            throw DAVProblem(.forbidden, "You can't change a share that you have received")
+            throw DAVProblem(.role, "You can't change a share that you have received")
         }
         try await self.request.mounts.decline(
             mount.item, for: self.request.subject, deadline: self.request.deadline)
@@ -187,7 +187,7 @@ import WebDAV
             headers.contains("x-request-id") && headers.text("accept") == "*/*"
             && !headers.contains("content-type")
         guard isFromMenu || !quirks.isFileProvider else { return }
-        throw DAVProblem(.forbidden, "To leave a share, choose its top folder")
+        throw DAVProblem(.unsupported, "To leave a share, choose its top folder")
     }
 
     // MARK: Changes
@@ -203,7 +203,7 @@ import WebDAV
             return try await self.createLink(to: located, in: drive, as: role ?? .viewer, form)
         }
         guard located.role == .manager else {
-            throw DAVProblem(.forbidden, "Only managers can share this with users and teams")
+            throw DAVProblem(.role, "Only managers can share this with users and teams")
         }
         guard let recipient = form["shareWith"].flatMap({ UserName($0) }),
             try await ShareeLookup(self.request).find(recipient)?.kind == kind
@@ -325,7 +325,7 @@ import WebDAV
     /// Searches the directory for recipients.
     private func recipients(_ text: String) async throws -> JSONValue {
         guard self.request.subject.scope == nil else {
-            throw DAVProblem(.forbidden, "A scoped session can't search for users")
+            throw DAVProblem(.outsideScope, "A scoped session can't search for users")
         }
         let found = try await self.request.directory.search(text, by: self.request.signedIn)
         func lists(_ entries: [UserDirectory.Entry]) -> [JSONValue.Member] {

@@ -43,7 +43,7 @@ struct TreeSearch {
     init(_ request: DAVRequest) async throws {
         // A scoped session can't see the root, where the results' paths begin.
         guard request.subject.scope == nil else {
-            throw DAVProblem(.forbidden, "A scoped session can't search")
+            throw DAVProblem(.outsideScope, "A scoped session can't search")
         }
         self.request = request
         self.mounts = try await FoundMounts(request).present

@@ -102,52 +102,50 @@ struct PushConnection {
     private let password: String
     private var watched: Set<BucketName> = []
     private var watch: DriveWatch?
+    private var watchers: DriveWatchers?
     /// The last ETag of the tree's root, which changes with anything below it.
     private var etag: String?
     private var unread: [VersionID] = []
     private var teams: [Membership] = []
 
-    func end() { if let watch { self.dav.drives.watchers.end(watch) } }
+    func end() { if let watch { self.watchers?.end(watch) } }
 
     /// Waits until about `deadline` for a change. Returns the messages that announce what has
     /// changed since the last call.
     func next(until deadline: Instant) async throws -> [String] {
         let due = await self.watch?.next(until: deadline)
-        let user = try await self.dav.users.user(
-            named: self.name, password: self.password,
-            label: WebDAVAPI.sessionLabel(self.exchange.head), for: self.exchange,
-            deadline: self.exchange.loop.now + Self.stepTimeout)
-        guard let user else { throw DAVProblem.notSignedIn }
-        let subject = user.subject(at: self.exchange.clientAddress)
+        let request = try await self.dav.authenticate(self.exchange, (self.name, self.password))
+        let subject = request.signedIn.subject(at: self.exchange.clientAddress)
         // A new team's drive isn't watched yet, so no change announces it.
         let hasOtherTeams = subject.teams != self.teams
         if let due, due.isEmpty, !hasOtherTeams { return [] }
         self.teams = subject.teams
         let step = self.exchange.loop.now + Self.stepTimeout
         // Start watching before reading, so that no change is missed in between.
-        try await self.follow(subject, step)
+        try await self.follow(subject, request, step)
         let known = self.etag
-        let root = try await self.dav.drives.find(
+        let root = try await request.drives.find(
             ItemPath(), in: subject.user.drive, for: subject, deadline: step)
-        let found = try await FoundMounts(of: subject, self.dav.mounts, self.dav.drives, step)
+        let found = try await FoundMounts(of: subject, request.mounts, request.drives, step)
         self.etag = found.etag(of: root.item)
         var messages: [String] = self.etag == known ? [] : ["notify_file", "notify_activity"]
         guard subject.scope == nil else { return messages }
         // A change of the inbox counts as one of the user's drive, and so wakes the watch.
-        let unread = try await UserDrives(of: subject, self.dav.drives, deadline: step)
+        let unread = try await UserDrives(of: subject, request.drives, deadline: step)
             .notifications(unreadOnly: true).map(\.entry.id)
         if unread != self.unread || hasOtherTeams { messages.append(PushConnection.inboxMessage) }
         self.unread = unread
         return messages
     }
 
-    private func follow(_ subject: Subject, _ deadline: Instant) async throws {
-        let list = try await self.dav.mounts.list(
+    private func follow(_ subject: Subject, _ request: DAVRequest, _ deadline: Instant) async throws
+    {
+        let list = try await request.mounts.list(
             of: subject, bypassCache: true, deadline: deadline)
         let drives = Set(list.items.map(\.item.drive)).union([subject.user.drive])
         guard drives != self.watched else { return }
-        let watch = try await self.dav.drives.watchers.watch(Array(drives), deadline: deadline)
+        let watch = try await request.drives.watchers.watch(Array(drives), deadline: deadline)
         self.end()
-        (self.watched, self.watch) = (drives, watch)
+        (self.watched, self.watch, self.watchers) = (drives, watch, request.drives.watchers)
     }
 }

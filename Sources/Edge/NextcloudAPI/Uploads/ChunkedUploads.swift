@@ -45,7 +45,7 @@ struct ChunkedUploads {
             throw DAVProblem.notFound
         }
         guard self.request.subject.scope == nil else {
-            throw DAVProblem(.forbidden, "A scoped session can't use chunked uploads")
+            throw DAVProblem(.outsideScope, "A scoped session can't use chunked uploads")
         }
         switch (self.request.head.method.description, chunk) {
         case ("MKCOL", nil): try await self.open(folder)

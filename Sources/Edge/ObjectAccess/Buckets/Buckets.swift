@@ -212,7 +212,10 @@ package struct Buckets: Sendable {
                     .found.map { (rules: $0.crossOrigin, owner: $0.owner) }
             }
             return cached?.rules ?? []
-        } catch { return [] }
+        } catch {
+            Basis.current?.noteUnannounced()
+            return []
+        }
     }
 
     /// Returns the individually revoked URLs, or `nil` if the bucket doesn't exist.

@@ -31,6 +31,11 @@ final class CurrentObjects: Sendable {
         _ object: HashedObject, withContent: Bool, age: ReadAge, on loop: (any EventLoop)?,
         deadline: Instant
     ) async throws -> CurrentObject {
+        // The cache follows the invalidations, so what it returns is as good as a new answer.
+        Basis.current?.note(
+            ObjectQuery(object.name.key, in: object.name.bucket, withManifest: false).announcements(
+                of: .absent),
+            from: object.name.bucket.slot)
         while true {
             let group = try await self.metadata.cluster.owner(
                 of: object.name.bucket.slot, deadline: deadline)

@@ -1,3 +1,4 @@
+import ClusterClient
 import IORuntime
 import Primitives
 import Synchronization
@@ -13,20 +14,37 @@ import Synchronization
 /// `valueOrStale` reloads a hot entry in the background instead. If metadata is unavailable, it
 /// serves a stale value, up to `maxStaleAge`.
 ///
+/// Each value keeps what its load has read, and adds that to the `Basis` of every task that uses
+/// it.
+///
 /// The methods are inlinable because signed URLs and signatures need several lookups per request,
 /// and generic code is slow across modules unless it is specialized.
 package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
-    @usableFromInline typealias Outcome = Result<Value?, any Error>
+    @usableFromInline typealias Outcome = Result<Loaded, any Error>
     /// Receives `nil` if the loading caller was cancelled. One of the waiters then loads.
     @usableFromInline typealias Waiter = UnsafeContinuation<Outcome?, Never>
 
-    @usableFromInline struct Entry: Sendable {
-        /// The value, or `nil` for a negative entry.
+    @usableFromInline struct Loaded: Sendable {
+        /// The value, or `nil` if the key doesn't exist.
         @usableFromInline let value: Value?
+        let reads: [Basis.Read]?
+
+        /// Returns the value to a task, which now depends on what the load has read.
+        @usableFromInline func use() -> Value? {
+            Basis.current?.note(self.reads)
+            return self.value
+        }
+    }
+
+    @usableFromInline struct Entry: Sendable {
+        @usableFromInline let loaded: Loaded
+        @usableFromInline var value: Value? { self.loaded.value }
         /// When the load began. The value may be that old.
         @usableFromInline let loadedAt: Instant
         /// When the last load was attempted, even if it failed.
         @usableFromInline var attemptedAt: Instant
+        /// Whether its lifetime has been cut short since then.
+        @usableFromInline var isExpired = false
         @usableFromInline let sizeBytes: Int
         /// The name of the tenant that the entry is charged to.
         @usableFromInline let owner: String
@@ -34,14 +52,18 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
         let number: UInt64
 
         @usableFromInline init(
-            value: Value?, loadedAt: Instant, sizeBytes: Int, owner: String, number: UInt64
+            _ loaded: Loaded, loadedAt: Instant, sizeBytes: Int, owner: String, number: UInt64
         ) {
             self.owner = owner
             self.number = number
             self.sizeBytes = sizeBytes
-            self.value = value
+            self.loaded = loaded
             self.loadedAt = loadedAt
             self.attemptedAt = loadedAt
+        }
+
+        @usableFromInline func use() -> Value? {
+            PlantedBug.forgetCachedLookup.isPlanted ? self.value : self.loaded.use()
         }
     }
 
@@ -84,7 +106,7 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
     }
 
     @usableFromInline enum Lookup {
-        case cached(Value?)
+        case cached(Entry)
         case fetch(load: UInt64)
         case wait(load: UInt64, until: Instant)
     }
@@ -151,17 +173,20 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
         // Set for the one retry, which must not depend on another caller that is in a hurry.
         var minDeadline: Instant?
         let isSystem = self.maxEntries == 1
+        self.expireIfChanged(key)
         while true {
             let now = environment.now
             switch self.find(
                 key, at: now, deadline: deadline, minDeadline: minDeadline, mustLoad: mustLoad,
                 isSystem: isSystem)
             {
-            case .cached(let value): return value
+            case .cached(let entry): return entry.use()
             case .wait(let load, let end):
                 switch await self.wait(for: load, of: key) {
-                case .success(let value)?:
-                    if load > lastUnusableLoad, value != nil || acceptsAbsence { return value }
+                case .success(let loaded)?:
+                    if load > lastUnusableLoad, loaded.value != nil || acceptsAbsence {
+                        return loaded.use()
+                    }
                 case .failure(let failure)?:
                     // The load may have run out of time, even shortly before its deadline.
                     let failedAt = environment.now
@@ -174,15 +199,17 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
                 mustLoad = needsNewLoad
             case .fetch(let load):
                 do {
-                    let value = try await Self.run(asSystem: isSystem, fetch)
-                    self.end(load, of: key, .success(value), startedAt: now)
-                    return value
+                    let loaded = try await Self.load(at: now) {
+                        try await Self.run(asSystem: isSystem, fetch)
+                    }
+                    self.end(load, of: key, .success(loaded), startedAt: now)
+                    return loaded.use()
                 } catch {
                     self.end(
                         load, of: key, Self.hasCallerLeft ? nil : .failure(error), startedAt: now)
                     // After a failed refresh, the cached value stays valid for its lifetime.
                     if !bypassCache, let cached = self.valid(key, at: environment.now) {
-                        return cached.value
+                        return cached.use()
                     }
                     throw error
                 }
@@ -204,7 +231,9 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
         fetch: @escaping @Sendable (_ deadline: Instant) async throws -> Value?
     ) async throws -> Value? {
         let now = environment.now
-        if let fresh = self.fresh(key, at: now) { return fresh }
+        self.expireIfChanged(key)
+        let cached = self.valid(key, at: now).flatMap { $0.value == nil ? nil : $0 }
+        if let cached, now - cached.attemptedAt < self.refreshAge { return cached.use() }
         let timeout = now + MetadataOutage.timeout
         let fetchOrPostpone = { @Sendable (end: Instant) async throws -> Value? in
             do { return try await fetch(end) } catch {
@@ -213,21 +242,22 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
                 throw error
             }
         }
-        if let cached = self.valid(key, at: now), let value = cached.value,
-            now - cached.attemptedAt < self.refreshAge + MetadataOutage.timeout
-        {
+        if let cached, now - cached.attemptedAt < self.refreshAge + MetadataOutage.timeout {
             guard
                 case .fetch(let load) = self.find(
                     key, at: now, deadline: timeout, mustLoad: false, isSystem: true)
-            else { return value }
+            else { return cached.use() }
             environment.loopRoles.background.spawn {
                 let outcome: Outcome
-                do { outcome = .success(try await fetchOrPostpone(timeout)) } catch {
+                do {
+                    outcome = .success(
+                        try await Self.load(at: now) { try await fetchOrPostpone(timeout) })
+                } catch {
                     outcome = .failure(error)
                 }
                 self.end(load, of: key, outcome, startedAt: now)
             }
-            return value
+            return cached.use()
         }
         if self.stale(key, at: now) != nil {
             let end = min(deadline, timeout)
@@ -239,7 +269,7 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
                     }
                 }
             } catch let error where isUnavailable(error) {
-                if let last = self.stale(key, at: environment.now) { return last.value }
+                if let last = self.stale(key, at: environment.now) { return last.use() }
                 if environment.now >= deadline { throw error }
             }
         }
@@ -262,6 +292,27 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
             fetch: fetch)
     }
 
+    @usableFromInline static func load(
+        at now: Instant, _ fetch: () async throws -> Value?
+    ) async throws -> Loaded {
+        let basis = Basis(at: now, history: Basis.current?.history)
+        let value = try await basis.record(fetch)
+        return Loaded(value: value, reads: basis.reads)
+    }
+
+    /// Lets an entry expire early if a change to it has been announced, so that the task can still
+    /// get a lease. During an outage it remains as a stale value.
+    @usableFromInline func expireIfChanged(_ key: Key) {
+        guard let hasChanged = Basis.current?.history,
+            let entry = self.state.withLock({ $0.cached[key] }),
+            hasChanged(entry.loaded.reads ?? [], entry.attemptedAt)
+        else { return }
+        self.state.withLock { state in
+            guard state.cached[key]?.number == entry.number else { return }
+            state.cached[key]?.isExpired = true
+        }
+    }
+
     @usableFromInline static func run(
         asSystem: Bool, _ load: () async throws -> Value?
     ) async throws -> Value? {
@@ -273,10 +324,13 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
     }
 
     @inlinable func postponeRefresh(of key: Key, at now: Instant) {
-        self.state.withLock { $0.cached[key]?.attemptedAt = now }
+        self.state.withLock { state in
+            state.cached[key]?.attemptedAt = now
+            state.cached[key]?.isExpired = false
+        }
     }
 
-    /// Returns the cached value, however old it is.
+    /// Returns the cached value, however old it is. No decision may rest on it: see `Basis`.
     @inlinable package func lastValue(_ key: Key) -> Value? {
         self.state.withLock { $0.cached[key]?.value }
     }
@@ -306,7 +360,7 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
                 let isDue =
                     cached.value != nil && now - cached.attemptedAt >= self.refreshAge
                     && loads == nil
-                guard isDue else { return .cached(cached.value) }
+                guard isDue else { return .cached(cached) }
             } else if let load = loads?.last(where: {
                 $0.mayBeJoined && $0.deadline <= deadline
                     && $0.deadline >= minDeadline ?? $0.deadline
@@ -320,7 +374,7 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
         }
     }
 
-    /// Returns the value if it isn't due for a refresh.
+    /// Returns the value if it isn't due for a refresh. No decision may rest on it: see `Basis`.
     @inlinable package func fresh(_ key: Key, at now: Instant) -> Value? {
         self.state.withLock { state in
             guard let cached = state.cached[key], self.isValid(cached, at: now),
@@ -331,7 +385,8 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
     }
 
     @inlinable func isValid(_ cached: Entry, at now: Instant) -> Bool {
-        now - cached.attemptedAt < self.lifetime && now - cached.loadedAt < self.maxStaleAge
+        !cached.isExpired && now - cached.attemptedAt < self.lifetime
+            && now - cached.loadedAt < self.maxStaleAge
     }
 
     @inlinable func valid(_ key: Key, at now: Instant) -> Entry? {
@@ -368,10 +423,10 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
             let index = loads.firstIndex { $0.number == number }
             let load = index.map { loads.remove(at: $0) }
             if load != nil { state.loading[key] = loads.isEmpty ? nil : loads }
-            if case .success(let value)? = outcome, load?.isOutdated != true,
+            if case .success(let loaded)? = outcome, load?.isOutdated != true,
                 state.cached[key].map({ $0.loadedAt <= loadedAt }) ?? true
             {
-                self.store(key, value, loadedAt, in: &state)
+                self.store(key, loaded, loadedAt, in: &state)
             }
             return load?.waiters ?? []
         }
@@ -379,8 +434,9 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
     }
 
     @inlinable func store(
-        _ key: Key, _ value: Value?, _ loadedAt: Instant, in state: inout State
+        _ key: Key, _ loaded: Loaded, _ loadedAt: Instant, in state: inout State
     ) {
+        let value = loaded.value
         let sizeBytes = value.map { Self.entryBytes + self.sizeBytes($0) } ?? 0
         let owner =
             value.flatMap(self.owner) ?? state.cached[key]?.owner
@@ -400,49 +456,10 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
         }
         state.stores += 1
         state.cached[key] = Entry(
-            value: value, loadedAt: loadedAt, sizeBytes: sizeBytes, owner: owner,
+            loaded, loadedAt: loadedAt, sizeBytes: sizeBytes, owner: owner,
             number: state.stores)
         state.sizeBytes += sizeBytes
     }
-
-    /// Evicts from the owners who hold the most (max-min fairness), beginning with their largest
-    /// and oldest values. It frees a quarter of the cache, so that the sorting is rare.
-    @usableFromInline func evict(from state: inout State, forBytes sizeBytes: Int) {
-        // A small value still takes one of `maxEntries`.
-        let minCost = self.maxBytes / self.maxEntries
-        var keys: [Key] = []
-        var ranks: [EvictionRank] = []
-        for (key, entry) in state.cached where entry.value != nil {
-            ranks.append(
-                EvictionRank(
-                    cost: max(entry.sizeBytes, minCost), age: state.stores - entry.number,
-                    owner: entry.owner, index: keys.count))
-            keys.append(key)
-        }
-        ranks.sort()
-        var held: [String: Int] = [:]
-        for index in ranks.indices {
-            ranks[index].cost += held[ranks[index].owner] ?? 0
-            held[ranks[index].owner] = ranks[index].cost
-        }
-        for rank in ranks.sorted(by: >) {
-            let count = state.cached.count - state.negativeKeys.count
-            let hasSpace = state.sizeBytes + sizeBytes <= self.maxBytes / 4 * 3
-            if hasSpace, count <= self.maxEntries * 3 / 4 { return }
-            state.remove(keys[rank.index])
-        }
-    }
-}
-
-/// Orders the values of a full `TTLCache`. The greatest is evicted first.
-private struct EvictionRank: Comparable {
-    /// At first the value's own cost, and then also that of its owner's lesser values.
-    var cost: Int
-    let age: UInt64
-    let owner: String
-    let index: Int
-
-    static func < (a: Self, b: Self) -> Bool { (a.cost, a.age) < (b.cost, b.age) }
 }
 
 /// Limits that apply while metadata is unavailable.

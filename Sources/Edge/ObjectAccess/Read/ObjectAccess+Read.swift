@@ -142,7 +142,7 @@ extension ObjectAccess {
             // authorization.
             opened = .chunks(
                 MultipartChunks(
-                    metadata: Metadata(cluster: self.metadata.cluster), stores: self.chunkReader,
+                    metadata: Metadata.system(self.metadata.cluster), stores: self.chunkReader,
                     bucket: bucket, bucketKey: open.key, manifest: head.manifest, parts: parts,
                     start: 0))
         case .unknown, .manifest(.inline):

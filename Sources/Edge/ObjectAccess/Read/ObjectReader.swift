@@ -232,7 +232,7 @@ package final class ObjectReader {
             if load.hasStarted { self.prefetch(after: fetch, into: &loads) }
             do { return (try await fetch.block(of: load), range) } catch {
                 // Another reader's loss of access says nothing about this one's.
-                guard error as? AccessError == .forbidden, load.starter != fetch.reader else {
+                guard error is Denial, load.starter != fetch.reader else {
                     throw error
                 }
             }

@@ -44,7 +44,7 @@ extension BodyWriter {
             outcome = try await self.metadata.submit(command, deadline: deadline)
         } catch {
             switch error {
-            case AccessError.diskFull, AccessError.unavailable, AccessError.forbidden:
+            case AccessError.diskFull, AccessError.unavailable, is Denial:
                 self.abandon(upload, on: loop)
             default: break
             }
@@ -64,7 +64,7 @@ extension BodyWriter {
         _ = loop.spawn {
             do {
                 // Without the authorization, which may be why the body failed.
-                _ = try await Metadata(cluster: self.cluster).submit(
+                _ = try await Metadata.system(self.cluster).submit(
                     AbortUpload(upload: upload.name), deadline: self.callDeadline)
             } catch {}
         }

@@ -152,7 +152,7 @@ final class UploadMeter: Sendable {
 
     /// Reads the drive's quota and volume, and adds this edge's counts to that.
     private func refresh(_ key: Key, within timeout: Duration) async {
-        let (metadata, now) = (Metadata(cluster: self.cluster), self.environment.now)
+        let (metadata, now) = (Metadata.system(self.cluster), self.environment.now)
         let mayReport = self.cluster.isKnownToHaveReached(.secondRelease)
         self.update(key) { ($0.refreshed, $0.bytesSinceRefresh) = (now, 0) }
         do {

@@ -9,7 +9,7 @@ import Wire
 /// The S3 operations on buckets themselves.
 package enum BucketOperations {
     static func list(_ request: S3Request) async throws {
-        guard let principal = request.principal else { throw AccessError.forbidden }
+        guard let principal = request.principal else { throw Denial.noCredential }
         let list = try BucketListRequest(request.query)
         let buckets = try await request.access.buckets.listBuckets(
             ofAll: principal.owners(as: .viewer), deadline: request.deadline
@@ -21,7 +21,7 @@ package enum BucketOperations {
     }
 
     static func create(_ name: BucketName, _ request: S3Request) async throws {
-        guard let principal = request.principal else { throw AccessError.forbidden }
+        guard let principal = request.principal else { throw Denial.noCredential }
         guard !name.isAddress else { throw S3Refusal(.invalidBucketName) }
         if principal.scope != nil {
             // Tools such as rclone create a bucket before they write to it.

@@ -17,7 +17,7 @@ enum DeleteObjectsOperation {
             try await !request.access.buckets.open(bucket, deadline: request.deadline).permissions
                 .mayLetStrangersDelete
         {
-            throw AccessError.forbidden
+            throw Denial.bucket(bucket, .deleteObject, .nothingAllows)
         }
         let document = try await request.document(limitBytes: DeleteDocument.limitBytes) {
             try DeleteDocument($0)
@@ -42,12 +42,13 @@ enum DeleteObjectsOperation {
         let all = try await request.authorizer.decide(
             wanted, of: request.principal, in: bucket, for: request.exchange)
         request.permission = all.first(where: \.isGranted)
+        if request.permission == nil { try all.first?.require() }
         try request.granted.checkOwner(request.headers.nonEmptyText("x-amz-expected-bucket-owner"))
         let (stores, deadline) = (request.stores, request.deadline)
         let bypasses = try await request.bypasses(for: all)
         let entries = try await self.auditEntries(for: items, bypasses: bypasses, request)
         let results = await items.indices.concurrentResults(limit: self.deletesInFlight) {
-            guard all[$0].isGranted else { throw AccessError.forbidden }
+            try all[$0].require()
             return try await self.delete(
                 items[$0], bypasses: bypasses[$0], audit: entries[$0], in: bucket, of: stores,
                 by: deadline)

@@ -13,18 +13,14 @@ package enum ObjectOperations {
         try self.refuseCustomerKeys(request.headers)
         var response = ObjectResponse()
         response.version = try request.query.version()
-        if let signer = request.principal, response.version == nil {
-            request.exchange.allowReuse(presignedBy: signer, try request.granted)
-        }
         response.includesVersion = true
         response.overrides = try ResponseOverrides.read(request.exchange.head.query)
         if request.query.contains("partNumber") { response.part = try request.query.partNumber() }
         response.includesChecksums =
             request.headers.text("x-amz-checksum-mode")?.uppercased() == "ENABLED"
         let permission = try request.granted
-        if request.principal == nil { try self.allowReuse(of: response, object.key, request) }
-        if await request.exchange.redirectPublicObject(in: request.access.metadata.cluster) {
-            return
+        guard request.principal != nil || response.overrides.isEmpty else {
+            throw S3Refusal(.invalidRequest, "Anonymous requests can't override response headers")
         }
         do {
             try await response.serve(
@@ -37,21 +33,6 @@ package enum ObjectOperations {
         } catch {
             throw await self.addDeleteMarker(of: object, to: Refusal(of: error), request)
         }
-    }
-
-    /// Lets caches repeat the response to an anonymous read, if only its URL has influenced it.
-    private static func allowReuse(
-        of response: ObjectResponse, _ key: ObjectKey, _ request: S3Request
-    ) throws {
-        guard response.overrides.isEmpty else {
-            throw S3Refusal(.invalidRequest, "Anonymous requests can't override response headers")
-        }
-        let permission = try request.granted
-        guard response.version == nil,
-            !response.includesChecksums, !permission.permissions.hasConditions
-        else { return }
-        request.exchange.allowReuse(
-            until: nil, tags: [.linkRules] + LeaseTag.all(of: key, in: permission.bucket))
     }
 
     /// Adds the delete marker that hides the object, if any, to a `NoSuchKey` error. Only versioned

@@ -4,6 +4,7 @@ import Formats
 import Gateway
 import HTTPSyntax
 import HTTPTransport
+import IORuntime
 import ObjectAccess
 import Primitives
 import Signing
@@ -28,8 +29,8 @@ enum PostObjectOperation {
 
     /// - Parameter makeRequest: Returns the request of the form's signer, or an anonymous one.
     static func post(
-        _ exchange: APIExchange, _ authenticator: RequestAuthenticator,
-        makeRequest: (Principal?) throws -> S3Request
+        _ exchange: APIExchange, _ gateway: Gateway,
+        makeRequest: (Authorized<Requester>?) throws -> S3Request
     ) async throws {
         let call = try S3Call(
             exchange.head.method, path: exchange.path, query: S3Query(exchange.head.query))
@@ -37,21 +38,22 @@ enum PostObjectOperation {
         guard let bucket = call.bucket, call.key == nil, call.route.name == "PostObject",
             let decoder = MultipartDecoder(
                 .formData, contentType: exchange.head.headers.first("content-type") ?? [])
-        else { throw S3Refusal(.forbidden) }
+        else { throw Denial.formPolicy }
         let file = FormFile(ExchangeBody(exchange), decoder)
         let form = try await file.readFields()
-        var signer: Principal?
+        var signer: Authorized<Requester>?
         if let text = form["policy"] {
-            signer = try await authenticator.signer(ofPolicy: text, { form[$0] }, for: exchange)
+            signer = try await gateway.authorize(policy: text, { form[$0] }, for: exchange)
             let (key, policy) = (try form.key(), try PostPolicy(text))
-            try policy.check(form.policyFields(key: key, in: bucket), at: authenticator.wallClock)
-            signer?.presignedUntil = policy.expiration
+            try policy.check(
+                form.policyFields(key: key, in: bucket), at: gateway.environment.wallClock)
+            signer?.holder.principal.presignedUntil = policy.expiration
             guard let lengths = policy.lengths else { throw S3Refusal(.bodyTooLarge) }
             file.allowed = lengths
         } else if ["signature", "x-amz-signature", "awsaccesskeyid", "x-amz-credential"].contains(
             where: { form[$0] != nil })
         {
-            throw S3Refusal(.forbidden)
+            throw Denial.formPolicy
         }
         let (request, key, head) = try (makeRequest(signer), form.key(), form.putHead())
         var controls = try ObjectControls(head.headers, at: request.now)
@@ -62,7 +64,9 @@ enum PostObjectOperation {
         do {
             try await request.authorize(
                 .putObject, key, in: bucket, setting: controls, as: .start, form: head.headers)
-        } catch AccessError.noSuchBucket where signer == nil { throw AccessError.forbidden }
+        } catch AccessError.noSuchBucket where signer == nil {
+            throw Denial.failed("the bucket doesn't exist")
+        }
         var put = try PutRequest(head, payload: .unsigned)
         put.options.attributes.controls = try request.granted.controls
         put.options.event = .post

@@ -1,5 +1,6 @@
 import Formats
 import Gateway
+import ObjectAccess
 import Primitives
 import Signing
 
@@ -50,7 +51,7 @@ package struct PostPolicy: Equatable, Sendable {
     ///   condition.
     package func check(_ fields: [(name: String, value: String)], at now: Timestamp) throws {
         guard now <= self.expiration else {
-            throw S3Refusal(.forbidden, "Invalid according to Policy: Policy expired.")
+            throw Refusal(.formPolicy, "Invalid according to Policy: Policy expired.")
         }
         func value(_ field: String) -> String {
             fields.first { $0.name.hasSameBytes(as: field) }?.value ?? ""
@@ -73,13 +74,13 @@ package struct PostPolicy: Equatable, Sendable {
             case .length: holds = true
             }
             guard holds else {
-                throw S3Refusal(
-                    .forbidden,
+                throw Refusal(
+                    .formPolicy,
                     "Invalid according to Policy: Policy Condition failed: \(condition.text)")
             }
         }
         for (name, _) in fields where !allowed.contains(name) && !Self.isExempt(name) {
-            throw S3Refusal(.forbidden, "Invalid according to Policy: Extra input fields: \(name)")
+            throw Refusal(.formPolicy, "Invalid according to Policy: Extra input fields: \(name)")
         }
     }
 

@@ -145,7 +145,7 @@ package final class S3RequestBody: BodySource {
         self.chunkDigest = SHA256Digest()
         let holds = self.chain?.accepts(
             chunkHash: hash, signature: signature ?? "", using: OpenSSLPrimitives())
-        guard holds == true else { throw S3Refusal(.wrongSignature) }
+        guard holds == true else { throw S3Refusal(Refusal.wrongSignature) }
     }
 
     private static let trailerSignature = "x-amz-trailer-signature"
@@ -179,6 +179,6 @@ package final class S3RequestBody: BodySource {
         let signature = trailer.first { $0.name == Self.trailerSignature }?.value ?? ""
         let holds = self.chain?.accepts(
             trailer: Array(text.utf8), signature: signature, using: OpenSSLPrimitives())
-        guard holds == true else { throw S3Refusal(.wrongSignature) }
+        guard holds == true else { throw S3Refusal(Refusal.wrongSignature) }
     }
 }

@@ -114,7 +114,9 @@ enum MultipartOperations {
         ) { contents in
             let (granted, controls) = (try request.granted, contents.upload.attributes.controls)
             guard granted.permissions.allowsCompletion(by: granted.request, with: controls) else {
-                throw S3Refusal(.forbidden, "The upload's retention is below the bucket's default")
+                throw Refusal(
+                    try request.granted.denied(by: .retentionBelowDefault),
+                    "The upload's retention is below the bucket's default")
             }
             try declared.check(contents.upload.checksum)
             let chosen = try ChosenParts(

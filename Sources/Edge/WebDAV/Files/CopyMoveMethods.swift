@@ -3,6 +3,7 @@ import DriveAccess
 import Gateway
 import HTTPSyntax
 import IORuntime
+import ObjectAccess
 import Primitives
 
 /// `COPY` and `MOVE` (RFC 4918 §9.8, §9.9).
@@ -44,7 +45,7 @@ package enum CopyMoveMethods {
         // A rename that changes only the case resolves to the same item.
         let isRenamed = isSame && isMove && target.path.names.last != found.item.name
         guard !isSame || isRenamed else {
-            throw DAVProblem(.forbidden, "Source and destination are the same")
+            throw DAVProblem(.unsupported, "Source and destination are the same")
         }
         if !isRenamed { try quirks.checkCaseConflict(at: target) }
         guard isRenamed || target.located == nil || overwrites else {

@@ -11,7 +11,8 @@ enum MountMethods {
     /// Removes a share from the user's tree. Its owner and other recipients are unaffected.
     static func hide(_ mount: MountedItem, _ request: DAVRequest) async throws {
         guard mount.origin == .share else {
-            throw DAVProblem(.forbidden, "This belongs to a team. Ask a team manager to remove you")
+            throw DAVProblem(
+                .unsupported, "This belongs to a team. Ask a team manager to remove you")
         }
         try await request.mounts.decline(
             mount.item, for: request.subject, deadline: request.deadline)
@@ -24,14 +25,14 @@ enum MountMethods {
         let isAtTop = target.mount == nil ? target.names.count == 1 : target.isMount
         guard target.isInTree, isAtTop, let name = target.treeName else {
             throw DAVProblem(
-                .forbidden, "Shared items must stay in the top folder. Copy it instead")
+                .unsupported, "Shared items must stay in the top folder. Copy it instead")
         }
         guard target.mount == nil || target.mount == mount else {
-            throw DAVProblem(.forbidden, "Another shared item already has this name")
+            throw DAVProblem(.unsupported, "Another shared item already has this name")
         }
         guard mount.mayBeNamed(name) else {
             throw DAVProblem(
-                .forbidden,
+                .unsupported,
                 "Keep (\(mount.owner)) in the name. Without it, a device could confuse the "
                     + "share with a folder of your own")
         }

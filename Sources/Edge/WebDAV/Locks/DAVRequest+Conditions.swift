@@ -3,12 +3,13 @@ import DriveAccess
 import Gateway
 import HTTPSyntax
 import IORuntime
+import ObjectAccess
 import Primitives
 
 extension DAVRequest {
     package func target(_ path: DAVPath, withFolder: Bool = true) async throws -> DAVTarget {
         guard case .item(let drive, let path) = path.place else {
-            throw DAVProblem(.forbidden, "The list of drives is read-only")
+            throw DAVProblem(.unsupported, "The list of drives is read-only")
         }
         return try await self.target(path, in: drive, withFolder: withFolder)
     }

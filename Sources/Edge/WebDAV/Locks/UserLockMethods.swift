@@ -29,7 +29,7 @@ struct UserLockMethods {
             ClientQuirks(request.head).matches(located, by: target.path)
         else { throw DAVProblem.notFound }
         guard !located.item.isFolder else {
-            throw DAVProblem(.forbidden, "Only files can be locked")
+            throw DAVProblem(.unsupported, "Only files can be locked")
         }
         return UserLockMethods(request: request, target: target, file: located.item)
     }

@@ -23,7 +23,7 @@ enum PropertyMethods {
         // The depth is ignored for a file (RFC 4918 §10.2).
         if depth == .infinity, try await self.isFolder(path, request) {
             throw DAVProblem(
-                .forbidden, "Recursive listings are not supported. Send Depth: 0 or Depth: 1",
+                .unsupported, "Recursive listings are not supported. Send Depth: 0 or Depth: 1",
                 condition: "propfind-finite-depth")
         }
         guard case .item(let drive, let item) = path.place else {

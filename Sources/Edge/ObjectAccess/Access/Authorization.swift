@@ -2,50 +2,44 @@ import Catalog
 import ClusterClient
 import IORuntime
 import Primitives
+import Signing
 import Synchronization
 
-/// The authorization of one request in progress, which is revalidated while the request runs.
+/// Why one request may proceed: the checks that it has passed, which are repeated while it runs.
 ///
-/// Code that authenticates or authorizes a request registers its check with `require`. Bodies in
-/// both directions call `validate` as they flow. The response, and every attempt to send a command,
-/// first call `confirm`. A request that finishes within `period` runs no check a second time.
-package final class LiveAuthorization: Sendable {
-    /// Returns whether access is still granted. Throws if that is unknown at the deadline.
-    /// Throwing a `DriveRefusal` denies access, with that reason.
+/// Only the gateway creates one, and an API reaches drives and buckets only through services that
+/// are bound to it. It has the check of the request's credential, and one for each permission that
+/// a transfer needs. Bodies in both directions call `validate` as they flow. The response, and
+/// every attempt to send a command, first call `confirm`. A request that finishes within `period`
+/// runs no check a second time.
+package final class Authorization: Sendable {
+    /// Returns if access is still granted. It throws a `Denial` or a `DriveRefusal` if it isn't,
+    /// and any other error if that is unknown at the deadline.
     ///
     /// A check must not capture anything that holds the authorization, or neither is ever freed.
-    package typealias Check = @Sendable (_ deadline: Instant) async throws -> Bool
+    package typealias Check = @Sendable (Lookups) async throws -> Void
 
-    /// What a check covers. A request has at most one check of each kind.
-    package enum Requirement: Sendable {
-        /// The session, access key, link or signed URL.
-        case credential
-        case readPermission
-        case writePermission
-        /// The `LinkRules`, for a signed URL into a drive.
-        case linkRules
-        /// What else may have changed while the request waited. Only `confirm` checks it, first.
-        case afterWait
+    /// Identifies a check that `require` has added.
+    package struct Requirement: Equatable, Sendable { fileprivate let number: Int }
+
+    /// Until when, and from where, a credential may begin a request.
+    @Memberwise package struct Limits: Sendable {
+        package var expires: Timestamp?
+        package var network: IPNetwork?
     }
 
     private struct State: Sendable {
         var credential: Check?
-        var readPermission: Check?
-        var writePermission: Check?
-        var linkRules: Check?
-        var afterWait: Check?
-        var gracePeriod = LiveAuthorization.defaultGracePeriod
+        var limits = Limits()
+        var permissions: [(name: Requirement, check: Check)] = []
+        var requirementCount = 0
+        var gracePeriod = Authorization.defaultGracePeriod
         var confirmed: Instant
         var nextCheck: Instant
         var nextConfirmation: Instant
         var lastReceived: Instant
-        var isRevoked = false
-        var refusal: DriveRefusal?
+        var denial: Denial?
         var hasWritten = false
-
-        var checks: [Check?] {
-            [self.credential, self.readPermission, self.writePermission, self.linkRules]
-        }
     }
 
     /// The time between checks. Cached credentials are refreshed when they are half a second old,
@@ -74,53 +68,62 @@ package final class LiveAuthorization: Sendable {
             State(confirmed: now, nextCheck: next, nextConfirmation: next, lastReceived: now))
     }
 
-    /// Registers a check that has just passed. It replaces an earlier one of the same kind.
+    /// Sets the check of the request's credential, which has just passed.
     ///
-    /// - Parameter hasGracePeriod: Whether the check itself falls back on stale values while
-    ///   metadata is unavailable. The authorization then adds no grace period of its own, and
-    ///   doesn't count the time until now as a wait. Such a check needs an `.afterWait` check
-    ///   beside it.
-    package func require(
-        _ requirement: Requirement, hasGracePeriod: Bool = false, _ check: @escaping Check
+    /// - Parameter servesStale: Whether the check itself falls back on stale values while metadata
+    ///   is unavailable. The authorization then adds no grace period of its own, and doesn't count
+    ///   the time until now as a wait.
+    package func setCredential(
+        within limits: Limits = Limits(), servesStale: Bool = false, _ check: @escaping Check
     ) {
         self.state.withLock { state in
-            switch requirement {
-            case .credential: state.credential = check
-            case .readPermission: state.readPermission = check
-            case .writePermission: state.writePermission = check
-            case .linkRules: state.linkRules = check
-            case .afterWait: state.afterWait = check
-            }
-            guard hasGracePeriod else { return }
+            (state.credential, state.limits) = (check, limits)
+            guard servesStale else { return }
             state.gracePeriod = .zero
             state.nextConfirmation = self.loop.now + Self.period
         }
     }
 
+    package var limits: Limits { self.state.withLock { $0.limits } }
+
+    /// Adds the check of a permission, which has just passed. It stays until it is released.
+    @discardableResult
+    package func require(_ check: @escaping Check) -> Requirement {
+        self.state.withLock { state in
+            state.requirementCount += 1
+            let name = Requirement(number: state.requirementCount)
+            state.permissions.append((name, check))
+            return name
+        }
+    }
+
+    /// Removes a check, once the request has finished what needed it.
+    package func release(_ requirement: Requirement?) {
+        self.state.withLock { $0.permissions.removeAll { $0.name == requirement } }
+    }
+
     /// Takes over the checks of another request with the same credentials, which have just passed.
-    package func adoptChecks(of other: LiveAuthorization) {
+    package func adoptChecks(of other: Authorization) {
         let known = other.state.withLock { $0 }
         self.state.withLock { state in
             state.credential = known.credential
-            state.readPermission = known.readPermission
-            state.linkRules = known.linkRules
-            state.afterWait = known.afterWait
+            state.permissions = known.permissions
+            state.requirementCount = known.requirementCount
             state.gracePeriod = known.gracePeriod
         }
     }
 
     /// Runs the checks again if they are due.
     ///
-    /// - Throws: `.forbidden` once any check has failed, even if access is granted again;
+    /// - Throws: `Denial.revoked` once any check has failed, even if access is granted again;
     ///   `.unavailable` if metadata hasn't responded within the grace period and the stall timeout.
     package func validate() async throws {
         let now = self.loop.now
-        let due = self.state.withLock { $0.isRevoked || now >= $0.nextCheck ? $0 : nil }
+        let due = self.state.withLock { $0.denial != nil || now >= $0.nextCheck ? $0 : nil }
         guard let due else { return }
-        guard !due.isRevoked else { throw AccessError.forbidden }
         let mayContinue = now + MetadataOutage.timeout < due.confirmed + due.gracePeriod
         let deadline = now + (mayContinue ? MetadataOutage.timeout : Self.stallTimeout)
-        let failure = try await self.run(due.checks, by: deadline)
+        let failure = try await self.run(due, Lookups(.cached, by: deadline))
         if let failure, !mayContinue {
             throw AccessError.unavailable("could not revalidate access: \(failure)")
         }
@@ -136,18 +139,19 @@ package final class LiveAuthorization: Sendable {
     /// What a request learns after a wait may be newer than a revocation, unlike the rest of a
     /// transfer that has already begun.
     ///
-    /// - Throws: `.forbidden` if a check has failed, or `.unavailable` if one has no answer.
+    /// - Throws: `Denial.revoked` if a check has failed, or `.unavailable` if one has no answer.
     package func confirm(by deadline: Instant) async throws {
         let now = self.loop.now
-        guard self.state.withLock({ $0.isRevoked || now >= $0.nextConfirmation }) else { return }
+        guard self.state.withLock({ $0.denial != nil || now >= $0.nextConfirmation }) else {
+            return
+        }
         try await self.recheck(by: deadline)
     }
 
     /// Like `confirm`, but whether or not the checks are due.
     package func recheck(by deadline: Instant) async throws {
         let (now, due) = (self.loop.now, self.state.withLock { $0 })
-        guard !due.isRevoked else { throw AccessError.forbidden }
-        if let failure = try await self.run([due.afterWait] + due.checks, by: deadline) {
+        if let failure = try await self.run(due, Lookups(.recent, by: deadline)) {
             throw AccessError.unavailable("could not revalidate access: \(failure)")
         }
         let next = self.loop.now + Self.period
@@ -158,32 +162,36 @@ package final class LiveAuthorization: Sendable {
     }
 
     /// Runs checks until one fails, and returns the error of one that had no answer.
-    private func run(_ checks: [Check?], by deadline: Instant) async throws -> (any Error)? {
-        var isGranted = true
+    private func run(_ due: State, _ lookups: Lookups) async throws(Denial) -> (any Error)? {
+        if let denial = due.denial { throw denial }
         var failure: (any Error)?
-        for case let check? in checks where isGranted {
+        for case let check? in [due.credential] + due.permissions.map(\.check) {
             // A tenant's own backlog must not delay its revocation.
-            do {
-                isGranted = try await TenantContext.system.run { try await check(deadline) }
-            } catch let refusal as DriveRefusal {
-                self.state.withLock { $0.refusal = refusal }
-                isGranted = false
-            } catch { failure = error }
-        }
-        guard isGranted else {
-            self.state.withLock { $0.isRevoked = true }
-            throw AccessError.forbidden
+            do { try await TenantContext.system.run { try await check(lookups) } } catch {
+                switch error {
+                case let denial as Denial: throw self.revoke(denial)
+                case DriveRefusal.noSuchItem: throw self.revoke(.invisibleItem)
+                case DriveRefusal.forbidden: throw self.revoke(.role)
+                case let refusal as DriveRefusal: throw self.revoke(.failed(refusal.description))
+                case _: failure = error
+                }
+            }
         }
         return failure
     }
 
-    /// Ends access without waiting for the next check.
-    package func revoke() { self.state.withLock { $0.isRevoked = true } }
+    /// Ends access without waiting for the next check, and returns what the request now throws.
+    @discardableResult
+    package func revoke(_ reason: Denial) -> Denial {
+        self.state.withLock { state in
+            let denial = state.denial ?? .revoked(reason)
+            state.denial = denial
+            return denial
+        }
+    }
 
-    var isRevoked: Bool { self.state.withLock { $0.isRevoked } }
-
-    /// Why access has ended, if a drive refused a check.
-    package var refusal: DriveRefusal? { self.state.withLock { $0.refusal } }
+    /// Why access has ended, or `nil` if it hasn't.
+    package var denial: Denial? { self.state.withLock { $0.denial } }
 
     // MARK: Clients that disconnect
 
@@ -215,4 +223,19 @@ package final class LiveAuthorization: Sendable {
             !$0.hasWritten && now - $0.lastReceived >= Self.halfCloseGracePeriod
         }
     }
+}
+
+/// How a check of access reads metadata.
+@Memberwise package struct Lookups: Sendable {
+    package enum Freshness: Sendable {
+        /// From the edge's caches, some of which serve stale values for 5 s during an outage.
+        case cached
+        /// From the edge's caches, but never stale.
+        case recent
+        /// From the groups, because a revocation may be what has woken the request.
+        case current
+    }
+
+    @Label("_") package let freshness: Freshness
+    @Label("by") package let deadline: Instant
 }

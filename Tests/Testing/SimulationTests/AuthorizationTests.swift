@@ -7,7 +7,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@Suite struct LiveAuthorizationTests {
+@Suite struct AuthorizationTests {
     /// A credential that counts its checks. If `isValid` is `nil`, the metadata is unavailable.
     private final class Credential: Sendable {
         let state = Mutex<(isValid: Bool?, checks: Int)>((true, 0))
@@ -15,19 +15,20 @@ import Testing
 
     private func run(
         _ test:
-            @escaping @Sendable (LiveAuthorization, Credential, any EventLoop) async throws -> Void
+            @escaping @Sendable (Authorization, Credential, any EventLoop) async throws -> Void
     ) {
         let simulator = Simulator(seed: 1)
         let loop = simulator.makeNode("edge", host: "10.0.0.1").environment.simulatedLoops[0]
         simulator.spawn("request", on: loop) {
-            let (authorization, credential) = (LiveAuthorization(on: loop), Credential())
-            authorization.require(.credential) { deadline in
+            let (authorization, credential) = (Authorization(on: loop), Credential())
+            authorization.setCredential { lookups in
                 let isValid = credential.state.withLock { state in
                     state.checks += 1
                     return state.isValid
                 }
-                if let isValid { return isValid }
-                try await loop.sleep(for: deadline - loop.now)
+                if isValid == true { return }
+                if isValid == false { throw Denial.unknown(.session) }
+                try await loop.sleep(for: lookups.deadline - loop.now)
                 throw AccessError.unavailable("no leader")
             }
             do { try await test(authorization, credential, loop) } catch { Issue.record(error) }
@@ -52,18 +53,31 @@ import Testing
         self.run { authorization, credential, loop in
             for isValid in [false, true] {
                 credential.state.withLock { $0.isValid = isValid }
-                try await loop.sleep(for: LiveAuthorization.period)
-                await #expect(throws: AccessError.forbidden) { try await authorization.validate() }
+                try await loop.sleep(for: Authorization.period)
+                await #expect(throws: Denial.revoked(.unknown(.session))) {
+                    try await authorization.validate()
+                }
             }
         }
     }
 
     @Test func `a drive's refusal ends access, and is kept as the reason`() {
         self.run { authorization, _, loop in
-            authorization.require(.readPermission) { _ in throw DriveRefusal.noSuchItem }
-            try await loop.sleep(for: LiveAuthorization.period)
-            await #expect(throws: AccessError.forbidden) { try await authorization.validate() }
-            expectEqual(authorization.refusal, .noSuchItem)
+            authorization.require { _ in throw DriveRefusal.noSuchItem }
+            try await loop.sleep(for: Authorization.period)
+            await #expect(throws: Denial.revoked(.invisibleItem)) {
+                try await authorization.validate()
+            }
+        }
+    }
+
+    @Test func `a further permission replaces none, and each stays until it is released`() {
+        self.run { authorization, _, loop in
+            authorization.release(authorization.require { _ in throw Denial.outsideScope })
+            authorization.require { _ in throw Denial.role }
+            authorization.require { _ in }
+            try await loop.sleep(for: Authorization.period)
+            await #expect(throws: Denial.revoked(.role)) { try await authorization.validate() }
         }
     }
 

@@ -1,12 +1,14 @@
 import Catalog
 import Formats
 import HTTPSyntax
+import ObjectAccess
 import Primitives
 import Signing
 
 /// An error response, independent of any protocol. Each API renders it in its own format.
 ///
-/// `Refusal+Errors.swift` converts the errors of lower layers.
+/// `Refusal+Errors.swift` converts the errors of lower layers. A 401 or 403 is always created from
+/// a `Denial`, in `Refusal+Denials.swift`. Refusals are equal if the client can't tell them apart.
 package struct Refusal: Error, Equatable, Sendable {
     /// A named value that accompanies the message, as in S3's error documents.
     @Memberwise package struct Detail: Equatable, Sendable {
@@ -25,6 +27,23 @@ package struct Refusal: Error, Equatable, Sendable {
     package private(set) var signature: SigV4Refusal?
     /// The internal reason, which is logged but never sent to the client.
     package var cause: String?
+
+    private var rule = Unseen()
+
+    private struct Unseen: Equatable {
+        var denial: Denial?
+        static func == (a: Self, b: Self) -> Bool { true }
+    }
+
+    /// The rule behind the refusal. It is for the operator, and never sent to the client.
+    package var denial: Denial? { self.rule.denial }
+
+    /// Returns the same response, with this rule behind it.
+    package func because(_ denial: Denial) -> Refusal {
+        var refusal = self
+        refusal.rule.denial = denial
+        return refusal
+    }
 
     // Response headers.
 
@@ -60,11 +79,6 @@ package struct Refusal: Error, Equatable, Sendable {
     /// The stable, machine-readable error code, such as `quota-exceeded`. S3 has its own codes.
     package var code: String { self.specificCode ?? self.kind.code }
 
-    /// Makes our clients ask for the password, and retry. Its code is the same in every API.
-    package static let reauthenticationRequired = Refusal(
-        .forbidden, code: "reauthentication-required",
-        "Confirm your password to do this, or sign in again")
-
     /// Returns a 405 that lists the allowed methods.
     package static func methodNotAllowed(but allowed: String) -> Refusal {
         var refusal = Refusal(.methodNotAllowed)
@@ -92,6 +106,7 @@ package struct Refusal: Error, Equatable, Sendable {
         self.message = refusal.message
         self.details = refusal.details
         self.signature = refusal
+        if self.status == .forbidden { self.rule.denial = .signature(refusal) }
     }
 }
 

@@ -14,6 +14,7 @@ package protocol RefusalConvertible: Error {
 extension AccessError: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
 extension AccountError: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
 extension BodyError: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
+extension Denial: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
 extension DriveRefusal: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
 extension OverloadError: RefusalConvertible { package var refusal: Refusal { .init(.overloaded) } }
 extension SigV4Refusal: RefusalConvertible { package var refusal: Refusal { Refusal(of: self) } }
@@ -30,13 +31,13 @@ extension ConfigProblem: RefusalConvertible {
 
 extension LinkRuleError: RefusalConvertible {
     package var refusal: Refusal {
-        switch self {
-        case .forbidden, .signedURL: Refusal(.forbidden, code: "link-rules", self.message)
-        case .passwordRequired:
-            Refusal(.forbidden, code: "link-rules", self.message, field: "password")
-        case .tooLong:
-            Refusal(.forbidden, code: "link-rules", self.message, field: "lifetime_seconds")
-        }
+        let field: String? =
+            switch self {
+            case .forbidden, .signedURL: nil
+            case .passwordRequired: "password"
+            case .tooLong: "lifetime_seconds"
+            }
+        return Refusal(.linkRules(self), code: "link-rules", self.message, field: field)
     }
 }
 
@@ -47,7 +48,7 @@ extension PolicyError: RefusalConvertible {
 extension BucketRefusal: RefusalConvertible {
     package var refusal: Refusal {
         switch self {
-        case .publicAccessBlocked, .versionLocked: Refusal(.forbidden, self.description)
+        case .publicAccessBlocked, .versionLocked: Refusal(.bucketSetting(self), self.description)
         case .settingsChanged: Refusal(.conflict, code: "changed", self.description)
         case .isDrive: Refusal(.notImplemented, self.description)
         case .aclsDisabled, .hasPublicACL, .lockNeedsVersioning, .lockNotEnabled, .settingsTooLarge:
@@ -105,6 +106,7 @@ extension Refusal {
             }
         self.init(
             status, code: code, reason.description, field: reason == .folderGone ? "path" : nil)
+        if reason == .forbidden { self = self.because(.role) }
     }
 
     package init(of error: AccountError) {
@@ -113,7 +115,7 @@ extension Refusal {
         }
         self =
             switch error {
-            case .forbidden: make(.forbidden, "forbidden")
+            case .forbidden: Refusal(.notAdministrator, code: "forbidden", error.description)
             case .noSuchUser: make(.notFound, "no-such-user")
             case .noSuchKey: make(.notFound, "no-such-key")
             case .noSuchWebhook: make(.notFound, "no-such-webhook")
@@ -154,7 +156,6 @@ extension Refusal {
         case .bucketNotEmpty: self.init(.bucketNotEmpty)
         case .bucketTaken: self.init(.bucketTaken)
         case .preconditionFailed: self.init(.preconditionFailed)
-        case .forbidden: self.init(.forbidden)
         case .bodyMismatch(.sha256): self.init(.wrongSignedDigest)
         case .bodyMismatch(.md5), .bodyMismatch(.crc32), .bodyMismatch(.crc32c):
             self.init(.wrongDigest)
@@ -187,7 +188,7 @@ extension Refusal {
         case .tooSlow: self.init(.bodyTooSlow)
         // The connection is gone, so this only reaches the log.
         case .connection(let reason): self.init(.bodyTooSlow, cause: reason)
-        case .revoked: self.init(.forbidden, "Access was revoked during the upload")
+        case .revoked(let denial): self.init(denial, "Access was revoked during the upload")
         }
     }
 

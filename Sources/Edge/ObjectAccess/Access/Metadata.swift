@@ -5,13 +5,18 @@ import Primitives
 /// Sends commands and queries to the metadata groups, under a request's authorization.
 package struct Metadata: Sendable {
     package let cluster: ClusterClient
-    /// The authorization to confirm before every command, or `nil` for work outside a request.
-    package internal(set) var authorization: LiveAuthorization?
+    /// The authorization to confirm before every command, or `nil` for the system's own work.
+    package let authorization: Authorization?
+
+    /// Returns access for work that no request's authorization limits.
+    static func system(_ cluster: ClusterClient) -> Metadata {
+        Metadata(cluster: cluster, authorization: nil)
+    }
 
     /// Submits a command and returns its outcome. The command is dropped if the authorization is
     /// revoked or the client disconnects while it waits.
     ///
-    /// - Throws: `.forbidden` if the authorization was revoked; `.unavailable` or `.diskFull` if
+    /// - Throws: A `Denial` if the authorization was revoked; `.unavailable` or `.diskFull` if
     ///   the command was not applied; `.outcomeUnknown` if it may have been.
     package func submit<C: Command>(_ command: C, deadline: Instant) async throws -> C.Outcome {
         do throws(ClusterError) {
@@ -31,9 +36,7 @@ package struct Metadata: Sendable {
             }
             return outcome
         } catch {
-            if case .unavailable = error, self.authorization?.isRevoked == true {
-                throw AccessError.forbidden
-            }
+            if case .unavailable = error, let denial = self.authorization?.denial { throw denial }
             throw AccessError(error)
         }
     }
@@ -41,7 +44,7 @@ package struct Metadata: Sendable {
     /// Does for work that outlives its request what `submit` does for a command. Call it before the
     /// work makes its first change.
     ///
-    /// - Throws: `.forbidden` if the authorization was revoked, or `.unavailable` if that is
+    /// - Throws: A `Denial` if the authorization was revoked, or `.unavailable` if that is
     ///   unknown or the client has disconnected.
     package func authorizeJob(deadline: Instant) async throws {
         guard let authorization = self.authorization else { return }

@@ -24,9 +24,14 @@ package struct BucketAuthorizer: Sendable {
     private let source: Source
 
     /// - Parameter source: By default the edge's cache of buckets.
-    package init(_ access: ObjectAccess, source: Source? = nil) {
+    init(_ access: ObjectAccess, source: Source? = nil) {
         self.access = access
         self.source = source ?? { try await access.buckets.open($0, deadline: $1).permissions }
+    }
+
+    /// Returns an authorizer that takes the buckets' permissions from another source.
+    package func reading(from source: @escaping Source) -> BucketAuthorizer {
+        BucketAuthorizer(self.access, source: source)
     }
 
     /// Requires that a request is allowed, now and for as long as it runs.
@@ -42,9 +47,9 @@ package struct BucketAuthorizer: Sendable {
     ) async throws -> Permission {
         let all = try await self.decide(
             [request] + others.map(request.with), of: principal, in: bucket, for: exchange)
-        guard all.allSatisfy(\.isGranted) else {
-            if all[0].permissions.dependsOnClient { exchange.referToEdge() }
-            throw AccessError.forbidden
+        for permission in all where !permission.isGranted {
+            if permission.permissions.dependsOnClient { exchange.referToEdge() }
+            try permission.require()
         }
         return all[0]
     }
@@ -59,7 +64,15 @@ package struct BucketAuthorizer: Sendable {
     ) async throws -> [Permission] {
         let permissions = try await self.source(name, exchange.deadline)
         if permissions.bucket.isDrive, let expires = principal?.presignedUntil {
-            try await exchange.requireLinkRules(forURLUntil: expires, self.access)
+            let check: Authorization.Check = { [access] in
+                try await access.checkLinkRules(forURLUntil: expires, deadline: $0.deadline)
+            }
+            try await check(exchange.lookups)
+            exchange.authorization.require(check)
+        }
+        // A condition may read the time or the client, and every read of a drive is audited.
+        if permissions.hasConditions || permissions.bucket.isDrive {
+            Basis.current?.noteUnannounced()
         }
         let isOwner = principal?.owner == permissions.bucket.owner
         // Created before the queries, so that the subject ages while they wait.
@@ -80,12 +93,11 @@ package struct BucketAuthorizer: Sendable {
         let granted = all.filter(\.isGranted)
         guard let first = granted.first else { return all }
         if principal == nil {
-            exchange.identify(visitorOf: permissions.bucket.owner.text, link: name.text)
+            exchange.charge(.visitor(of: permissions.bucket.owner.text, link: name.text))
         }
         let requests = granted.map(\.request)
-        exchange.authorization.require(
-            first.request.action == .getObject ? .readPermission : .writePermission
-        ) { deadline in
+        exchange.authorization.require { lookups in
+            let deadline = lookups.deadline
             do {
                 let current = try await self.source(name, deadline)
                 let lacksTags = requests.dropFirst().contains {
@@ -95,15 +107,15 @@ package struct BucketAuthorizer: Sendable {
                 if requests.count > Self.maxDecisionsOnLoop, !lacksTags {
                     let sample = try await self.decide(
                         [first.request], by: current, subject, tenant, deadline)[0]
-                    guard sample.isGranted else { return false }
+                    try sample.require()
                     if current.decidesAlike(sample.request, as: first.request, by: permissions) {
-                        return true
+                        return
                     }
                 }
-                return try await self.decide(requests, by: current, subject, tenant, deadline)
-                    .allSatisfy(\.isGranted)
+                let all = try await self.decide(requests, by: current, subject, tenant, deadline)
+                for permission in all { try permission.require() }
             } catch AccessError.noSuchBucket {
-                return isOwner
+                guard isOwner else { throw Denial.failed("the bucket was deleted") }
             }
         }
         return all
@@ -143,16 +155,17 @@ package struct BucketAuthorizer: Sendable {
             : complete.map { permissions.decide($0) }
         var all: [Permission] = []
         for (var request, decision) in zip(complete, decisions) {
-            var isGranted = decision != .denied
+            var denial = decision.denial
             if case .needsRole(let needed) = decision {
-                isGranted = role.map { $0 >= needed } ?? false
-            } else if isGranted, request.user != bucket.owner {
+                if role.map({ $0 < needed }) ?? true { denial = .needsRole(needed) }
+            } else if denial == nil, request.user != bucket.owner {
                 request.allowsPublicAccess = try await self.allowsPublicAccess(deadline: deadline)
-                isGranted =
-                    try await self.access.buckets.isActive(bucket.owner, deadline: deadline)
-                    && (decision == .allowed || request.allowsPublicAccess)
+                if decision != .allowed, !request.allowsPublicAccess { denial = .linkRules }
+                if try await !self.access.buckets.isActive(bucket.owner, deadline: deadline) {
+                    denial = .ownerInactive
+                }
             }
-            all.append(Permission(permissions: permissions, request: request, isGranted: isGranted))
+            all.append(Permission(permissions: permissions, request: request, denial: denial))
         }
         return all
     }
@@ -180,7 +193,7 @@ package struct BucketAuthorizer: Sendable {
             all += decisions
             if isExhausted { break }
         }
-        return requests.indices.map { $0 < all.count ? all[$0] : .denied }
+        return requests.indices.map { $0 < all.count ? all[$0] : .denied(.policyTooComplex) }
     }
 
     private func controls(for request: AccessRequest, in bucket: BucketName, _ deadline: Instant)
@@ -215,7 +228,8 @@ package struct BucketAuthorizer: Sendable {
         guard principal.accessKey?.id.isFromOperator != true,
             let user = UserName(principal.owner.text)
         else { return }
-        var refusal = Refusal(.forbidden, "Ask an administrator for permission to create buckets")
+        var refusal = Refusal(
+            .setting("may_create_buckets"), "Ask an administrator for permission to create buckets")
         let metadata = self.access.metadata
         // Only an operator can create a key for an owner without an account.
         guard

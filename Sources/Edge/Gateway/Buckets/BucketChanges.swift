@@ -28,7 +28,7 @@ import Primitives
         let entries = self.entries([change.summary], in: bucket.name, ownedBy: bucket.owner)
         try await self.recording(entries, for: bucket.owner) { audit in
             try await self.handle(bucket).configure(change, ownedBy: bucket.owner, audit: audit)
-            self.exchange.dropLeases(in: bucket.name)
+            self.exchange.accessChanged(in: bucket.name)
         }
     }
 
@@ -47,7 +47,7 @@ import Primitives
         try await self.handle(bucket).configure(
             first, then: Array(changes.dropFirst()), ownedBy: bucket.owner, basis: bucket.settings,
             audit: self.entries(summaries, in: bucket.name, ownedBy: bucket.owner))
-        self.exchange.dropLeases(in: bucket.name)
+        self.exchange.accessChanged(in: bucket.name)
     }
 
     /// Changes the tags, ACL or lock of a version. It throws the same errors.
@@ -73,7 +73,8 @@ import Primitives
         case .objectLock(let lock):
             let isAllowed = try await self.directory.config()[.objectLock].flag("allow")
             guard isAllowed || settings.objectLock != nil else {
-                throw Refusal(.forbidden, "Ask an administrator to allow object lock")
+                throw Refusal(
+                    .setting("object-lock allow"), "Ask an administrator to allow object lock")
             }
             try await self.checkRetention(lock.defaultRetention?.period ?? .zero)
         case .events(let rules):
@@ -110,7 +111,8 @@ import Primitives
     private func requirePublicAccess() async throws {
         guard try await self.authorizer.allowsPublicAccess(deadline: self.exchange.deadline) else {
             throw Refusal(
-                .forbidden, "An administrator has restricted links, which includes public buckets")
+                .setting("links"),
+                "An administrator has restricted links, which includes public buckets")
         }
     }
 
@@ -119,7 +121,8 @@ import Primitives
         guard period - ObjectRetention.clockAllowance <= values.days("max_retention") ?? .zero
         else {
             throw Refusal(
-                .forbidden, "An administrator limits retention to \(values["max_retention"]) days")
+                .setting("object-lock max_retention"),
+                "An administrator limits retention to \(values["max_retention"]) days")
         }
     }
 
@@ -135,7 +138,7 @@ import Primitives
         let name = "\(bucket)" + (key.map { "/\($0)" } ?? "")
         let user = self.principal.flatMap { UserName($0.owner.text) } ?? owner
         let origin = RequestOrigin(
-            address: self.exchange.auditAddress(self.exchange.clientAddress),
+            address: self.exchange.auditAddress,
             label: self.principal?.label ?? "")
         return summaries.map { summary in
             AuditEntry(

@@ -1,0 +1,84 @@
+import Catalog
+import ClusterClient
+import Cryptography
+import DriveAccess
+import HTTPSyntax
+import ObjectAccess
+import Primitives
+
+/// The token of a session or an app password.
+struct SessionToken: Credential {
+    let users: UserAuthenticator
+    let token: TokenHash
+    let slot: Slot
+    /// Whether a user who `needsTwoFactor` is let in. The API must then limit what they do.
+    let allowsSetup: Bool
+
+    init(_ text: String, _ users: UserAuthenticator, allowsSetup: Bool = false) throws {
+        guard let secret = BearerToken(text), secret.kind == .session else {
+            throw Denial.unknown(.session)
+        }
+        (self.users, self.allowsSetup) = (users, allowsSetup)
+        (self.token, self.slot) = (TokenHash(of: text), secret.slot)
+    }
+
+    func verify(_ lookups: Lookups, since earlier: Identity<SignedInUser>?) async throws
+        -> Identity<SignedInUser>
+    {
+        var found = try await self.users.session(
+            self.token, in: self.slot, lookups, since: earlier?.holder)
+        // App passwords keep working, since a device has no way to set up anything. Without a
+        // password, two-factor authentication is up to the identity provider.
+        if earlier == nil, found.session.mayManageAccount, !found.hasTwoFactor,
+            found.user.mayHavePassword,
+            try await self.users.directory.policy(deadline: lookups.deadline).requiresTwoFactor
+        {
+            // The user may finish the setup at another edge, and must then be let in at once.
+            self.users.forget(self.token)
+            guard self.allowsSetup else { throw Refusal.twoFactorRequired }
+            found.needsTwoFactor = true
+        }
+        return Identity(found)
+    }
+}
+
+extension Identity<SignedInUser> {
+    init(_ found: SignedInUser) {
+        self.init(
+            found, sender: .user(found.user.name.text),
+            limits: .init(expires: found.session.expires))
+    }
+}
+
+extension Gateway {
+    /// Authorizes a request by the session token in its `Authorization` header or cookie.
+    ///
+    /// - Parameter allowsSetup: Whether to let in a user who `needsTwoFactor`.
+    /// - Throws: A `Denial` if it has no valid token, which each API reports in its own way.
+    package func authorizeSession(
+        of exchange: APIExchange, allowsSetup: Bool = false
+    ) async throws -> Authorized<SignedInUser> {
+        guard let text = UserAuthenticator.token(of: exchange) else { throw Denial.noCredential }
+        return try await self.authorize(
+            SessionToken(text, self.users, allowsSetup: allowsSetup), for: exchange)
+    }
+
+    /// Authorizes an S3 request by a bearer token. Returns `nil` if it has none.
+    ///
+    /// - Throws: 403 if the session is invalid or scoped.
+    package func authorizeBearer(of exchange: APIExchange) async throws -> Authorized<Requester>? {
+        guard let header = exchange.head.headers.text("authorization"),
+            header.lowercased().hasPrefix("bearer ")
+        else { return nil }
+        do {
+            return try await self.authorizeSession(of: exchange).map { signedIn in
+                guard signedIn.session.mayManageAccount else {
+                    throw Refusal(.outsideScope, "A scoped session can't be used with this API")
+                }
+                return Requester(principal: Principal(of: signedIn))
+            }
+        } catch let denial as Denial {
+            throw Refusal(denial, "The session has expired or was revoked; sign in again")
+        }
+    }
+}

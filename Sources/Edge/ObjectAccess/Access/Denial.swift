@@ -1,0 +1,175 @@
+import Catalog
+import Primitives
+import Signing
+
+/// The rule by which a request was refused, or its transfer was cut.
+///
+/// It is for the operator. The client gets a `Refusal`, which says less: a link that was deleted
+/// and one whose creator is disabled look the same. A denial never contains a secret.
+package enum Denial: Error, Equatable, Sendable {
+    /// What a request has presented.
+    package enum Credential: Equatable, Sendable {
+        case session, signedURL, link
+        case accessKey(String)
+    }
+
+    package enum SignIn: String, Sendable {
+        case unknownUser = "no user has that name, or the user has no password"
+        case wrongPassword = "the password is wrong"
+        case userDisabled = "the user is disabled"
+        case codeMissing = "the two-factor code is missing"
+        case wrongCode = "the two-factor code is wrong"
+        case passwordsOff = "passwords are turned off"
+        case passwordNotEnough = "a password alone is no longer enough for this user"
+    }
+
+    package enum Link: String, Sendable {
+        case itemDeleted = "its item is in the trash"
+        case creatorLostRole = "its creator may no longer share its item"
+        case passwordMissing = "the request lacks its password"
+        case wrongPassword = "the password is wrong"
+        case changed = "its role or password has changed"
+        case notPublic = "it has got a password, a download limit or another role"
+        case usedUp = "it has reached its download limit"
+        case unknownClient = "it has a download limit, and the client may be a robot"
+    }
+
+    // The credential.
+
+    case noCredential
+    /// It never existed, or was deleted or revoked.
+    case unknown(Credential)
+    case ended(Credential, of: String, CredentialEnd)
+    /// An S3 signature doesn't hold. The reason is `nil` if it simply differs.
+    case signature(SigV4Refusal?)
+    case signedURL(SignedURLRefusal)
+    case signIn(SignIn)
+    case link(Link)
+    case linkRules(LinkRuleError)
+    /// The fields of a form don't satisfy its signed policy, or it has none.
+    case formPolicy
+
+    // What the credential may do.
+
+    case twoFactorRequired
+    case reauthenticationRequired
+    case notAdministrator
+    /// The session, signed URL or signature is limited to other things.
+    case outsideScope
+    case bucket(BucketName, S3Action, BucketDenial)
+    /// A bucket's object lock or public access block forbids a change.
+    case bucketSetting(BucketRefusal)
+    /// The user's role on an item of a drive is too low.
+    case role
+    /// The item doesn't exist, or the user has no role on it.
+    case invisibleItem
+    /// An administrator's or operator's setting, by its name.
+    case setting(String)
+    /// Nobody may do this, and the protocol says so with 403.
+    case unsupported
+
+    // The way by which the request came.
+
+    /// A page of another site may have sent it with the user's cookie.
+    case crossSite
+    case noCORSRule
+    /// The cache node isn't trusted with more than downloads.
+    case onlyDownloads
+    /// A cache node's edge has ended the lease, and has recorded the reason itself.
+    case leaseEnded
+
+    // The circumstances of another denial.
+
+    /// An anonymous S3 request is told nothing else, whatever is wrong with it.
+    indirect case anonymous(Denial)
+    /// The request had been allowed, and was checked again while it ran.
+    indirect case revoked(Denial)
+    /// The check failed with another final error, such as a missing bucket.
+    case failed(String)
+
+    /// The denial without its circumstances.
+    package var rule: Denial {
+        switch self {
+        case .anonymous(let denial), .revoked(let denial): denial.rule
+        case _: self
+        }
+    }
+}
+
+extension Denial: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .noCredential: "the request has no credential"
+        case .unknown(let credential): "the \(credential) doesn't exist, or was revoked"
+        case .ended(let credential, let user, let end): "\(user)'s \(credential) \(end.phrase)"
+        case .signature(let reason): "the S3 signature is invalid (\(reason?.code ?? "mismatch"))"
+        case .signedURL(let reason): "the signed URL \(reason.phrase)"
+        case .signIn(let reason): "the sign-in failed: \(reason.rawValue)"
+        case .link(let reason): "the link doesn't work: \(reason.rawValue)"
+        case .linkRules(let error): "the rules for links forbid it: \(error.message)"
+        case .formPolicy: "the form doesn't satisfy a signed policy"
+        case .twoFactorRequired: "the user must first set up two-factor authentication"
+        case .reauthenticationRequired: "the user hasn't confirmed their password recently"
+        case .notAdministrator: "the user is no administrator, or their session has ended"
+        case .outsideScope: "the credential's scope doesn't cover it"
+        case .bucket(let name, let action, let rule): "\(action) in \(name): \(rule)"
+        case .bucketSetting(let refusal): "the bucket's settings forbid it: \(refusal)"
+        case .role: "the user's role on the item is too low"
+        case .invisibleItem: "the item doesn't exist, or the user has no role on it"
+        case .setting(let name): "the setting \(name) forbids it"
+        case .unsupported: "nobody may do this"
+        case .crossSite: "a page of another site may have sent the request"
+        case .noCORSRule: "no CORS rule of the bucket allows the request"
+        case .onlyDownloads: "the cache node may pass on only downloads"
+        case .leaseEnded: "the edge has ended the cache node's lease"
+        case .anonymous(let denial): "the request is anonymous, and \(denial)"
+        case .revoked(let denial): "access ended during the request: \(denial)"
+        case .failed(let reason): "it failed before access was granted: \(reason)"
+        }
+    }
+}
+
+extension Denial.Credential: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .session: "session"
+        case .signedURL: "signed URL"
+        case .link: "link"
+        // A client may have sent its secret in place of the ID, which is half as long.
+        case .accessKey(let id): "access key \(id.utf8.count > 24 ? "with a long ID" : id)"
+        }
+    }
+}
+
+extension CredentialEnd {
+    fileprivate var phrase: String {
+        switch self {
+        case .expired: "has expired"
+        case .wrongStage: "hasn't been approved"
+        case .userDisabled: "is suspended: the user is disabled"
+        case .userSuspended: "is suspended until the user signs in at the identity provider"
+        case .userDeleted: "was revoked: the user was deleted"
+        case .passwordChanged: "was revoked: the user's password or linked identity has changed"
+        }
+    }
+}
+
+extension SignedURLRefusal {
+    fileprivate var phrase: String {
+        switch self {
+        case .malformed: "is malformed"
+        case .unknownKey(let id): "names the signing key \(id), which is unknown or was removed"
+        case .unknownSigner(let id): "names the key pair \(id), which is unknown or was removed"
+        case .badSignature: "has an invalid signature"
+        case .notYetValid: "isn't valid yet"
+        case .expired: "has expired"
+        case .wrongMethod: "doesn't allow this method"
+        case .wrongPath: "is for another path"
+        case .wrongNetwork: "is for another network"
+        case .staleEpoch: "was revoked with all URLs of its bucket"
+        case .revoked: "was revoked by the bucket's owner"
+        case .invalidPolicy: "has an invalid policy"
+        case .outsideGrant: "was signed by a key that has no access to this object"
+        }
+    }
+}
