@@ -37,7 +37,8 @@ extension ClusterClient {
     }
 
     /// Answers a possibly stale query from the local replica's memory. Returns `nil` if there is no
-    /// replica or it would need the disk.
+    /// replica or it would need the disk. No `Basis` records it, so the caller must confirm the
+    /// answer, and note it.
     package func queryLocalReplica(_ query: AnyQuery, in group: GroupID) -> LocalAnswer? {
         self.state.withLock { $0.localReplicas }?.answerFromMemory(query, in: group)
     }

@@ -35,6 +35,8 @@ extension ClusterClient {
         each makeCall: (GroupID, _ timeouts: Int) async throws(ClusterError) -> Call,
         announcements: (Call.Answer) -> [Invalidation]? = { _ in nil }
     ) async throws(ClusterError) -> Call.Answer {
+        var announced: [Invalidation]?
+        defer { Basis.current?.note(announced, from: slot) }
         while true {
             let group = try await self.owner(of: slot, deadline: deadline)
             func call(timeouts: Int) async throws(ClusterError) -> Call {
@@ -45,7 +47,7 @@ extension ClusterClient {
                 try await self.callLeader(of: group, each: call, deadline: deadline)
             }
             if let answer {
-                Basis.current?.note(announcements(answer), from: slot)
+                announced = announcements(answer)
                 return answer
             }
             try await self.slotMoved(deadline: deadline)

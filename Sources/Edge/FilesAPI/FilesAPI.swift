@@ -242,20 +242,9 @@ package struct FilesAPI: EdgeAPI {
     package func refuse(_ error: any Error, _ exchange: APIExchange) async {
         let refusal = ClusterOperations.explain(
             Refusal(of: error), of: exchange.head, in: self.gateway.cluster)
-        self.addMissingCORSHeaders(to: exchange)
-        await exchange.refuse(withProblem: refusal)
-    }
-
-    /// The router refuses some requests before `respond` has added the CORS headers. A page would
-    /// take such a 415, 429 or 503 for a network error.
-    private func addMissingCORSHeaders(to exchange: APIExchange) {
-        guard let request = CrossOriginRequest(exchange.head),
-            let rule = self.rule(for: request, exchange)
-        else { return }
-        exchange.extendHeaders { headers in
-            let name = ArraySlice("Access-Control-Allow-Origin".utf8)
-            guard !headers.bytes[...].containsBytes(name) else { return }
-            rule.addAllowHeaders(for: request, to: &headers)
+        if let request = CrossOriginRequest(exchange.head) {
+            self.rule(for: request, exchange)?.addMissingHeaders(for: request, to: exchange)
         }
+        await exchange.refuse(withProblem: refusal)
     }
 }

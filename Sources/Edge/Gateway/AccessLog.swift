@@ -34,7 +34,9 @@ package struct AccessLog: Sendable {
         if let cause = exchange.cause {
             fields.append(("cause", cause.prefix(bytes: Self.maxTextBytes)))
         }
-        if let denial = exchange.denial { fields.append(("denial", "\(denial)")) }
+        if let denial = exchange.denial {
+            fields.append(("denial", "\(denial)".prefix(bytes: Self.maxTextBytes)))
+        }
         if let peer = exchange.cacheNode { fields.append(("via", peer.node.description)) }
         if let cache = cache() { fields.append(("cache", cache)) }
         self.logger.write(self.level, "request", fields)

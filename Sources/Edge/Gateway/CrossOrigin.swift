@@ -115,7 +115,18 @@ extension CrossOriginRule {
         return true
     }
 
-    private static let anyOrigin = CrossOriginRule(
+    /// Adds the headers to an error response, unless it has them. The router refuses some requests
+    /// before their API has added them, and a page would take such a 429 or 503 for a network
+    /// error.
+    package func addMissingHeaders(for request: CrossOriginRequest, to exchange: APIExchange) {
+        exchange.extendHeaders { headers in
+            let name = ArraySlice("Access-Control-Allow-Origin".utf8)
+            guard !headers.bytes[...].containsBytes(name) else { return }
+            self.addAllowHeaders(for: request, to: &headers)
+        }
+    }
+
+    package static let anyOrigin = CrossOriginRule(
         origins: ["*"], methods: ["GET", "HEAD"], requestHeaders: ["*"], exposedHeaders: ["*"],
         maxAgeSeconds: 3_600)
 

@@ -76,6 +76,9 @@ package final class SignedURLAPI: EdgeAPI {
     package func refuse(_ error: any Error, _ exchange: APIExchange) async {
         let refusal = Refusal(of: error)
         if exchange.requestClass.bucketNameOffset == nil {
+            if let request = CrossOriginRequest(exchange.head) {
+                CrossOriginRule.anyOrigin.addMissingHeaders(for: request, to: exchange)
+            }
             return await exchange.refuse(withProblem: refusal.naming(silentGroupsOf: self.cluster))
         }
         await exchange.refuse(refusal, contentType: "application/xml") {

@@ -51,6 +51,11 @@ extension APIClient {
             expectEqual(response.headers.text("access-control-allow-origin"), "*")
             expectTrue(response.requiredHeader("content-disposition").hasSuffix("a.txt"))
             try await ben.anonymous.expect(206, "GET \(url)", headers: ["Range": "bytes=1-"])
+            // The router refuses this before any API sees it.
+            let early = try await ben.anonymous.expect(
+                415, "GET \(url)",
+                headers: ["Origin": "https://a.example", "Content-Encoding": "br"])
+            expectEqual(early.headers.text("access-control-allow-origin"), "*")
             try await ada.signed(["id": .text(id)]).has(["problem": ["status": 404]])
         }
     }

@@ -100,6 +100,9 @@ extension Denial: CustomStringConvertible {
     package var description: String {
         switch self {
         case .noCredential: "the request has no credential"
+        // A client may have sent its secret in place of the ID.
+        case .unknown(.accessKey(let id)):
+            "the access key \(id.ifSafeToLog(allowsLowerCase: false)) doesn't exist, or was revoked"
         case .unknown(let credential): "the \(credential) doesn't exist, or was revoked"
         case .ended(let credential, let user, let end): "\(user)'s \(credential) \(end.phrase)"
         case .signature(let reason): "the S3 signature is invalid (\(reason?.code ?? "mismatch"))"
@@ -135,8 +138,7 @@ extension Denial.Credential: CustomStringConvertible {
         case .session: "session"
         case .signedURL: "signed URL"
         case .link: "link"
-        // A client may have sent its secret in place of the ID, which is half as long.
-        case .accessKey(let id): "access key \(id.utf8.count > 24 ? "with a long ID" : id)"
+        case .accessKey(let id): "access key \(id)"
         }
     }
 }
@@ -159,7 +161,9 @@ extension SignedURLRefusal {
         switch self {
         case .malformed: "is malformed"
         case .unknownKey(let id): "names the signing key \(id), which is unknown or was removed"
-        case .unknownSigner(let id): "names the key pair \(id), which is unknown or was removed"
+        case .unknownSigner(let id):
+            "names the key pair \(id.ifSafeToLog(allowsLowerCase: true)), "
+                + "which is unknown or was removed"
         case .badSignature: "has an invalid signature"
         case .notYetValid: "isn't valid yet"
         case .expired: "has expired"
@@ -171,5 +175,22 @@ extension SignedURLRefusal {
         case .invalidPolicy: "has an invalid policy"
         case .outsideGrant: "was signed by a key that has no access to this object"
         }
+    }
+}
+
+extension String {
+    /// Returns a client's text if it looks like the ID of a key. A mangled URL or cookie can put a
+    /// signature or a session token in its place.
+    fileprivate func ifSafeToLog(allowsLowerCase: Bool) -> String {
+        let isID =
+            self.utf8.count <= 24
+            && self.utf8.allSatisfy {
+                switch Unicode.Scalar($0) {
+                case "0"..."9", "A"..."Z", "-", "_": true
+                case "a"..."z": allowsLowerCase
+                default: false
+                }
+            }
+        return isID ? self : "[redacted]"
     }
 }

@@ -212,10 +212,7 @@ package struct Buckets: Sendable {
                     .found.map { (rules: $0.crossOrigin, owner: $0.owner) }
             }
             return cached?.rules ?? []
-        } catch {
-            Basis.current?.noteUnannounced()
-            return []
-        }
+        } catch { return [] }
     }
 
     /// Returns the individually revoked URLs, or `nil` if the bucket doesn't exist.

@@ -190,7 +190,9 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
                 case .failure(let failure)?:
                     // The load may have run out of time, even shortly before its deadline.
                     let failedAt = environment.now
-                    guard max(failedAt, end) < deadline, minDeadline == nil else { throw failure }
+                    guard max(failedAt, end) < deadline, minDeadline == nil else {
+                        throw Self.noting(failure)
+                    }
                     minDeadline = failedAt + (deadline - failedAt) / 2
                     continue
                 case nil: break
@@ -211,7 +213,7 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
                     if !bypassCache, let cached = self.valid(key, at: environment.now) {
                         return cached.use()
                     }
-                    throw error
+                    throw Self.noting(error)
                 }
             }
         }
@@ -298,6 +300,12 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
         let basis = Basis(at: now, history: Basis.current?.history)
         let value = try await basis.record(fetch)
         return Loaded(value: value, reads: basis.reads)
+    }
+
+    /// A caller that goes on without the value must get no lease.
+    @usableFromInline static func noting(_ failure: any Error) -> any Error {
+        Basis.current?.noteUnannounced()
+        return failure
     }
 
     /// Lets an entry expire early if a change to it has been announced, so that the task can still
