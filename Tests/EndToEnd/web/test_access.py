@@ -65,3 +65,25 @@ def test_the_dialog_works_with_an_edge_of_the_first_release(cluster, user, sign_
     ada.share(bob.name, "Can view")
     expect(ada.role(bob.name)).to_have_text("Can view")
     ada.create_link()
+
+
+def test_the_dialog_lists_who_has_access_through_a_team_of_the_user(cluster, user, sign_in):
+    admin, bob, eve = cluster.add_user("--administrator", prefix="admin"), cluster.add_user(), cluster.add_user()
+    own, foreign = unique("team"), unique("team")
+    file = user.send("PUT", f"content/{user.name}/trip/plan.txt?parents=true", b"plan", status=201)
+    for team, members in (own, [user, bob]), (foreign, [eve]):
+        admin.send("POST", "teams", {"name": team}, status=201)
+        for member in members:
+            admin.send("PUT", f"teams/{team}/members/{member.name}", {"role": "manager"}, status=None)
+        user.send("POST", f"files/{file['parent_id']}/grants", {"username": team, "role": "viewer"}, status=201)
+    user.send("POST", f"files/{file['parent_id']}/links", {}, status=201)
+    user.wait_at_every_edge("the edge knows the team", lambda api: api.send("GET", "teams")["teams"])
+    ada = sign_in(user)
+    ada.page.goto(f"{user.url}/ui/#/files/{file['parent_id']}")
+    ada.open_sharing("plan.txt")
+    dialog = ada.page.get_by_role("dialog")
+    expect(dialog.locator(f'[data-name="{foreign}"]')).to_contain_text("From “trip”")
+    dialog.get_by_text(f"2 members of {own}").click()
+    expect(dialog.locator(".members li", has_text=bob.name)).to_contain_text("Can view")
+    expect(dialog).not_to_contain_text(eve.name)
+    ada.expect_accessible()

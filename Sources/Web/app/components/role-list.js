@@ -1,7 +1,8 @@
 // An editable list of users and teams with their roles, and a form to add more.
 
 import {element} from "../core/dom.js";
-import {faceOf, fullName, identityOf, nameOf} from "../core/display-names.js";
+import {faceAndName, faceOf, fullName, identityOf, nameOf} from "../core/display-names.js";
+import {count} from "../core/format.js";
 import {titleOfRole} from "../core/roles.js";
 import {recipientPicker} from "../sharing/recipient-picker.js";
 import {createForm, select} from "./form.js";
@@ -34,10 +35,14 @@ export class RoleList {
             element("h3", {}, heading), this.#list);
     }
 
-    /** @param entries `{name, role, isSelf, details, fixed, more}`; `fixed` replaces the menu, and `more` extends it */
+    /**
+     * @param entries `{name, role, isSelf, details, fixed, more, members}`; `fixed` replaces the menu, `more` extends it,
+     * and `members` are the `{name, role}` of those who have access through a team
+     */
     show(entries) {
         const focused = this.#list.querySelector("li:focus-within")?.dataset.name;
-        this.#list.replaceChildren(...entries.map(entry => this.#createRow(entry)));
+        this.#list.replaceChildren(...entries.flatMap(entry =>
+            [this.#createRow(entry), ...entry.members?.length > 0 ? [this.#createMembers(entry)] : []]));
         if (focused) (this.#list.querySelector(`[data-name="${focused}"] button`) ?? this.#picker.input).focus();
     }
 
@@ -61,6 +66,13 @@ export class RoleList {
 
     #save(work) {
         return this.#options.dialog.save(() => work().finally(this.#options.load));
+    }
+
+    #createMembers({name: team, members}) {
+        return element("li", {class: "members"}, element("details", {},
+            element("summary", {}, `${count(members.length, "member")} of `, nameOf(team)),
+            element("ul", {}, members.map(({name, role}) => element("li", {},
+                faceAndName(name, fullName), element("span", {class: "hint"}, titleOfRole(role)))))));
     }
 
     #createRow({name, role, isSelf, details = [], fixed, more = []}) {

@@ -11,7 +11,7 @@ import {showError} from "../components/toasts.js";
 import * as format from "../core/format.js";
 import {folderName} from "../core/locations.js";
 import {displayName, remember} from "../core/display-names.js";
-import {canShare, rolesFor, titleOfRole} from "../core/roles.js";
+import {canRead, canShare, rolesFor, titleOfRole} from "../core/roles.js";
 
 /** @param invite see `RoleList` */
 export async function usersSection(file, {username: self}, dialog, access, invite) {
@@ -31,9 +31,9 @@ export async function usersSection(file, {username: self}, dialog, access, invit
     }
 
     async function show(current) {
-        const mine = file.owner === self ? [] : await teams({mine: true});
+        const mine = file.owner === self && current.grants.length === 0 ? [] : await teams({mine: true});
         ({grants} = current);
-        remember([...grants, ...mine]);
+        remember([...grants, ...mine, ...mine.flatMap(({members}) => members)]);
         const team = mine.find(({name}) => name === file.owner);
         const managesTeam = team?.members.some(({username, role}) => username === self && role === "manager");
         const entries = [{
@@ -42,7 +42,14 @@ export async function usersSection(file, {username: self}, dialog, access, invit
                 run: () => changeMembers(team).then(load).catch(showError)}]),
         }, ...grants.map(describe)];
         if (!entries.some(({name}) => name === self)) entries.unshift({name: self, fixed: titleOfRole(file.role)});
-        list.show(entries.map(entry => ({...entry, isSelf: entry.name === self})));
+        list.show(entries.map(entry => ({...entry, isSelf: entry.name === self, members: membersOf(entry, mine)})));
+    }
+
+    /** Only a team's members may know who else is in it. A share gives all of them its role, whatever theirs is. */
+    function membersOf({name, role: shared}, mine) {
+        const members = canShare(file) && mine.find(team => team.name === name)?.members || [];
+        return members.map(({username, role}) => ({name: username, role: shared ?? role}))
+            .filter(member => canRead(member) || file.kind === "folder");
     }
 
     /** Inherited roles are changed on the ancestor, and users can't change their own role. */
