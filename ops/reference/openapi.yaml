@@ -1988,6 +1988,42 @@ paths:
             application/json:
               schema: {type: object, required: [token], properties: {token: {type: string}}}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/access:
+    get:
+      summary: Explain whether a user, key or link may do something to an item or a bucket that the user manages
+      description: >
+        Give one of `user`, `access_key`, `link` and `anonymous`. A path that doesn't exist and one that the user
+        doesn't manage get the same 404. Locks and quotas aren't checked.
+      parameters:
+        - name: action
+          in: query
+          required: true
+          description: "`read`, `upload`, `write`, `delete` or `share`; for a bucket or a key also one like `s3:GetObject`"
+          schema: {type: string}
+        - {name: path, in: query, required: true, description: "Begins with a drive, a bucket or an ID", schema: {type: string}}
+        - {name: user, in: query, schema: {type: string}}
+        - {name: access_key, in: query, description: The ID of one of the user's own keys, schema: {type: string}}
+        - {name: link, in: query, description: The ID of a share link, schema: {type: string}}
+        - {name: anonymous, in: query, schema: {type: boolean, enum: [true]}}
+        - {name: address, in: query, description: "The client's IP address, for a policy's conditions", schema: {type: string}}
+      responses:
+        "200":
+          description: The verdict. `reason` and `details` are only for display
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [allowed, reason, details, complete]
+                properties:
+                  allowed: {type: boolean}
+                  reason: {type: string}
+                  details: {type: array, items: {type: string}}
+                  complete:
+                    type: boolean
+                    description: >
+                      False for a question about another user, who is taken to be active, and in none but the
+                      inquirer's own teams. Shares of folders that the inquirer can't see don't count either
+        default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/access:
     parameters:
       - {$ref: "#/components/parameters/id"}

@@ -71,6 +71,15 @@ import Primitives
     }
 }
 
+/// Whether a user, an access key or a link may do something, and why.
+@Memberwise public struct AccessExplanationDocument: APIDocument {
+    public let allowed: Bool
+    public let reason: String
+    public let details: [String]
+    /// If `false`, what the inquirer can't see may change the verdict.
+    public let complete: Bool
+}
+
 /// A share link and its item.
 @Memberwise public struct FileShareLinkDocument: APIDocument {
     @Flattened public var settings: ShareLinkSettingsDocument

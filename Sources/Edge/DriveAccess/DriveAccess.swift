@@ -145,6 +145,22 @@ package final class DriveAccess: Sendable {
             deadline: deadline)
     }
 
+    /// Reports whether an item exists, and which role a subject has on it through what.
+    ///
+    /// - Parameter inquirer: The user who gets the report. Without one, it reveals what a 404
+    ///   hides, and must reach only the operator.
+    /// - Throws: `DriveRefusal.noSuchDrive`; `.noSuchItem` unless the inquirer manages the item; or
+    ///   `AccessError.upgradeRequired`.
+    package func explain(
+        _ path: ItemPath, in drive: BucketName, for subject: Subject,
+        to action: DriveAction = .read,
+        inquirer: Subject? = nil, deadline: Instant
+    ) async throws -> ItemAccessReport {
+        try await self.objects.metadata.require(.thirdRelease, deadline: deadline)
+        let query = ItemAccessQuery(action, path, in: drive, for: subject, inquirer: inquirer)
+        return try await self.query(query, deadline: deadline)
+    }
+
     // MARK: Storing
 
     /// The destination and options for storing a file.

@@ -1,5 +1,6 @@
 import Catalog
 import DriveAccess
+import Gateway
 import HTTPSyntax
 
 /// The endpoints of the files API. `ops/reference/openapi.yaml` documents them.
@@ -178,6 +179,8 @@ extension FilesRoute {
         .init(.delete, "favorites/{}", for: .allFiles, FavoriteOperations.remove),
         .init(.get, "files/{}/activity", lookup: .metadata, AuditOperations.listActivity),
 
+        .init(
+            .get, "access", for: .users, query: AccessQuestion.parameters, GrantOperations.explain),
         .init(.get, "files/{}/access", lookup: .metadata, GrantOperations.listAccess),
         .init(.get, "files/{}/grants", lookup: .metadata, GrantOperations.list),
         .init(.post, "files/{}/grants", lookup: .sharing, GrantOperations.set),

@@ -7,8 +7,8 @@ import Settings
 
 /// `holdfast bucket`: manages the signed-in user's buckets and their access keys.
 enum BucketCommand {
-    /// The summary of `key` and `bucket`, which share a row in the command list.
-    static let summary = "manage keys and S3 buckets"
+    /// The summary of `key`, `bucket` and `access`, which share a row in the command list.
+    static let summary = "manage keys and S3 buckets; explain access"
 
     static let subcommand = Subcommand(
         name: "bucket", summary: Self.summary,

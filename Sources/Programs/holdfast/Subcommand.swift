@@ -67,6 +67,7 @@ struct Subcommand: Sendable {
         ClockCommand.subcommand,
         KeyCommand.subcommand,
         BucketCommand.subcommand,
+        AccessCommand.subcommand,
         UserCommand.subcommand,
         TeamCommand.subcommand,
         ConfigCommand.subcommand,

@@ -58,6 +58,7 @@ import Testing
         "get /v1/files/{id}/rewind/activity": RewindActivityDocument.self,
         "get /v1/files/{id}/locks": DocumentList<LockDocument>.self,
         "post /v1/files/{id}/fences/{writer}": FenceDocument.self,
+        "get /v1/access": AccessExplanationDocument.self,
         "get /v1/files/{id}/access": AccessListDocument.self,
         "get /v1/files/{id}/grants": DocumentList<GrantDocument>.self,
         "get /v1/rules": RulesDocument.self,

@@ -22,7 +22,7 @@ import Wire
             "derived ",
         ],
         ClusterVersion.thirdRelease.rawValue: [
-            "query 56 ", "query 249 ", "row 188", "hash-state ",
+            "query 56 ", "query 57 ", "query 249 ", "row 188", "hash-state ",
         ],
     ]
 

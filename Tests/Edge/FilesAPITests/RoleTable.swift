@@ -206,6 +206,7 @@ enum RoleTable {
     ]
 
     private static let sharing = [
+        Row("GET access?action=read&path=<drive>/file&user=guest", unscopedCreators),
         Row("GET files/<file>/access", viewers),
         Row("GET files/<file>/grants", managers),
         Row("POST files/<file>/grants", #"{"username": "guest", "role": "viewer"}"#, managers, 201),

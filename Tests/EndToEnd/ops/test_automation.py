@@ -53,6 +53,7 @@ team delete crew --transfer-to ada | ok | already-absent
 user remove bob --transfer-to ada | ok | already-absent
 bucket create box | ok | already-exists
 bucket public box | ok
+access explain read box --user ada | allowed
 bucket private box | ok
 bucket expire box 3 | ok
 bucket list | name

@@ -72,6 +72,13 @@ extension DriveClient {
             linkedFolders: [], complete: false)
     }
 
+    /// Asks whether somebody may do something to an item or a bucket that the user manages.
+    package func explainAccess(
+        _ question: [(String, String)], about path: String
+    ) async throws(FileClientError) -> AccessExplanationDocument {
+        try await self.get(["access"], question, about: path)
+    }
+
     /// Grants a role to a user or team, replacing any that they had.
     ///
     /// - Parameter expires: When the grant expires: `.some(nil)` for never, or `nil` to keep that.

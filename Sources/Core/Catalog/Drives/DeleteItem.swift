@@ -18,7 +18,7 @@ import Wire
     public func apply(to tree: DriveTree) throws -> DriveOutcome {
         let found = try tree.view.find(self.path)
         guard let item = found.item, found.isPresent else { throw DriveRefusal.noSuchItem }
-        try tree.requireRemovable(item, from: found.folders, by: self.subject)
+        try tree.view.requireRemovable(item, from: found.folders, by: self.subject)
         guard self.expected.holds(for: item), self.precondition.holds(for: item) else {
             throw DriveRefusal.changed
         }
@@ -60,13 +60,13 @@ extension Item {
     }
 }
 
-extension DriveTree {
+extension DriveView {
     /// Checks that the subject may remove an item from its folder. A role on the item alone allows
     /// changing the item, but not its folder.
     func requireRemovable(_ item: Item, from folders: [Item], by subject: Subject) throws {
         guard item.number != .root else { throw DriveRefusal.isRoot }
-        guard let access = try self.view.access(of: subject, to: folders) else {
-            try self.view.require(.viewer, of: subject, on: [item])
+        guard let access = try self.access(of: subject, to: folders) else {
+            try self.require(.viewer, of: subject, on: [item])
             throw DriveRefusal.forbidden
         }
         guard FoundPath(folders: folders, item: item, missing: []).isVisible(with: access) else {
@@ -74,7 +74,9 @@ extension DriveTree {
         }
         guard access.role >= .editor else { throw DriveRefusal.forbidden }
     }
+}
 
+extension DriveTree {
     /// Moves an item to the trash.
     @discardableResult
     func delete(_ item: Item, in folders: [Item], by user: UserName) throws(StoreError) -> Item {

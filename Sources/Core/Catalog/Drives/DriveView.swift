@@ -12,6 +12,8 @@ import Primitives
     @Label("_") private var grants: GrantCache?
     /// The owner, if it has been read already.
     @Label("ownedBy") private var knownOwner: OwnerID?
+    /// The items whose grants are disregarded. Only an `ItemAccessQuery` has any.
+    var itemsWithoutGrants: [ItemNumber] = []
 
     /// Returns the drive's row, or `nil` if the drive doesn't exist.
     public func row() throws(StoreError) -> Drive? { try self.view.get(Tables.drives[self.name]) }
@@ -43,14 +45,13 @@ import Primitives
         return rights.within(scope, items, in: self.name)
     }
 
-    private func rightsWithoutScope(
+    func rightsWithoutScope(
         of subject: Subject, to items: [Item]
     ) throws(StoreError) -> ItemAccess? {
         guard let owner = try self.owner() else { return nil }
-        if owner == subject.user.owner { return ItemAccess(inDriveOf: owner) }
-        let role = subject.teams.first { $0.team.owner == owner }?.role
-        var rights = role.map { ItemAccess($0, inDriveOf: owner) }
-        let recipients = [subject.user] + subject.teams.map(\.team)
+        var rights = subject.role(inDriveOf: owner).map { ItemAccess($0, inDriveOf: owner) }
+        if owner == subject.user.owner { return rights }
+        let recipients = subject.recipients
         var firstDeletion: VersionID?
         for item in items {
             if let moved = item.shared { rights?.narrow(to: moved) }
@@ -83,6 +84,7 @@ import Primitives
     /// Returns a grant, unless it has expired in log time. An idle group's time stands still, but
     /// its leader proposes `ExpireRows` whenever a row is due, which advances it.
     func grant(on item: ItemNumber, to recipient: UserName) throws(StoreError) -> Grant? {
+        if self.itemsWithoutGrants.contains(item) { return nil }
         let grant = try self.view.get(Tables.grants[self.name, item, recipient])
         guard let expires = grant?.expires, let now = try self.view.applied()?.time else {
             return grant
@@ -97,7 +99,7 @@ import Primitives
     ) throws(StoreError) -> [ItemNumber: DriveRole] {
         var roles: [ItemNumber: DriveRole] = [:]
         for shared in try self.items(among: items, in: Tables.grants) {
-            for recipient in [subject.user] + subject.teams.map(\.team) {
+            for recipient in subject.recipients {
                 guard let grant = try self.grant(on: shared, to: recipient) else { continue }
                 let role = min(grant.role, subject.scope?.role ?? grant.role)
                 roles[shared] = max(roles[shared] ?? role, role)

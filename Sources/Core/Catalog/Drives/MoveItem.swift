@@ -25,7 +25,7 @@ import Wire
     public func apply(to tree: DriveTree) throws -> DriveOutcome {
         let source = try tree.view.find(self.source)
         guard let item = source.item else { throw DriveRefusal.noSuchItem }
-        try tree.requireRemovable(item, from: source.folders, by: self.subject)
+        try tree.view.requireRemovable(item, from: source.folders, by: self.subject)
         guard source.isPresent || self.precondition == .none || self.precondition == .absent else {
             throw DriveRefusal.noSuchItem
         }

@@ -21,10 +21,15 @@ import Wire
     /// Whether the request is a rewind, a cleanup or a move. An owner's is no `MassChange`.
     public var isHarmless = false
 
+    /// The names whose grants apply: the user's and their teams'.
+    public var recipients: [UserName] { [self.user] + self.teams.map(\.team) }
+
     /// Returns whether the user is this owner, or a manager of this team.
-    func manages(_ owner: OwnerID) -> Bool {
-        self.user.owner == owner
-            || self.teams.contains { $0.team.owner == owner && $0.role == .manager }
+    public func manages(_ owner: OwnerID) -> Bool { self.role(inDriveOf: owner) == .manager }
+
+    /// Returns the role that the user has without any grant, as the owner or in the owning team.
+    func role(inDriveOf owner: OwnerID) -> DriveRole? {
+        self.user.owner == owner ? .manager : self.teams.first { $0.team.owner == owner }?.role
     }
 }
 

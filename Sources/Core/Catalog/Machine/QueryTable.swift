@@ -40,6 +40,7 @@ public enum QueryTable {
         DriveQuery.self,
         ItemQuery.self,
         ItemRoleQuery.self,
+        ItemAccessQuery.self,
         ChildrenQuery.self,
         TreeQuery.self,
         FilesQuery.self,

@@ -99,8 +99,19 @@ public final class BucketPermissions: Sendable {
         }
     }
 
+    /// Returns the rule by which `decide` allows a request's action, or `nil` if none does.
+    public func allowance(of request: AccessRequest) -> BucketAllowance? {
+        var (budget, rule) = (MatchBudget(), BucketAllowance?.none)
+        return self.decideAction(request, &budget) { rule = $0 }.denial == nil ? rule : nil
+    }
+
     /// A key's scope and a Deny come first, then ownership, an Allow and ACLs.
-    private func decideAction(_ request: AccessRequest, _ budget: inout MatchBudget) -> Decision {
+    ///
+    /// - Parameter note: Gets the rule that allows the request, unless the result is a denial.
+    private func decideAction(
+        _ request: AccessRequest, _ budget: inout MatchBudget,
+        note: (BucketAllowance) -> Void = { _ in }
+    ) -> Decision {
         guard request.scope?.covers(request, in: self.bucket.name) != false else {
             return .denied(.outsideKeyScope)
         }
@@ -108,6 +119,10 @@ public final class BucketPermissions: Sendable {
             return .denied(.retentionBelowDefault)
         }
         let (isOwner, settings) = (self.actsAsOwner(request), self.bucket.settings)
+        if isOwner, let role = request.role(in: self.bucket) {
+            let owner = self.bucket.owner
+            note(request.user == owner ? .owner : .owningTeam(owner, role: role))
+        }
         if isOwner, settings.policy == nil || request.action.kind == .own { return .allowed }
         if self.bucket.isDrive { return Self.decideInDrive(request) }
         guard request.action.kind != .own else { return .denied(.ownerOnly) }
@@ -125,8 +140,11 @@ public final class BucketPermissions: Sendable {
             return .denied(.statement(number: deny.offset + 1, sid: deny.element.sid))
         }
         if isOwner { return .allowed }
-        let allows = self.isRestricted ? [] : statements.map(\.element)
-        if allows.contains(where: { $0.names(request) }) { return .allowed }
+        let allows = self.isRestricted ? [] : statements
+        let named = allows.first { $0.element.names(request) }
+        let allow = named ?? allows.first
+        note(allow.map { .statement(number: $0.offset + 1, sid: $0.element.sid) } ?? .acl)
+        if named != nil { return .allowed }
 
         let isAllowedByACL =
             request.action == .getObject && request.existing?.isPublic == true

@@ -34,6 +34,13 @@ enum GrantOperations {
         await request.respond(.ok, document)
     }
 
+    /// Says whether somebody may do something to an item or a bucket that the user manages.
+    static func explain(_ request: FilesRequest) async throws {
+        let answer = try await AccessExplainer(request.drives, for: request.caller.user)
+            .answer(AccessQuestion(request.parameter), deadline: request.deadline)
+        await request.respond(.ok, answer)
+    }
+
     private static func documents(
         of grants: [ItemGrant], in drive: BucketName, _ request: FilesRequest
     ) async -> [GrantDocument] {

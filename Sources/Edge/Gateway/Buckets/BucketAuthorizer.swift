@@ -80,10 +80,7 @@ package struct BucketAuthorizer: Sendable {
             isOwner ? nil : principal?.subject(at: "").map { LiveSubject($0, self.access) }
         let client = exchange.trustedClient
         let complete = requests.map {
-            var request = $0
-            request.user = principal?.owner
-            request.scope = principal?.scope
-            request.teams = principal?.teams ?? []
+            var request = $0.sent(by: principal)
             request.client = client
             return request
         }
@@ -121,6 +118,18 @@ package struct BucketAuthorizer: Sendable {
         return all
     }
 
+    /// Decides a request that nobody has sent, for `AccessExplainer`.
+    func preview(
+        _ request: AccessRequest, of principal: Principal?, by permissions: BucketPermissions,
+        deadline: Instant
+    ) async throws -> Permission {
+        // A live subject would bring back the teams that the explainer has left out.
+        let subject = permissions.bucket.isDrive ? principal?.subject(at: "") : nil
+        return try await self.decide(
+            [request.sent(by: principal)], by: permissions,
+            subject.map { LiveSubject($0, self.access) }, TenantContext.current.tenant, deadline)[0]
+    }
+
     /// Looks up what `BucketPermissions.decide` turns out to need.
     private func decide(
         _ requests: [AccessRequest], by permissions: BucketPermissions, _ live: LiveSubject?,
@@ -128,7 +137,10 @@ package struct BucketAuthorizer: Sendable {
     ) async throws -> [Permission] {
         let subject = try await live?.current(deadline: deadline)
         let bucket = permissions.bucket
-        if permissions.hasConditions {
+        // The operator's process only explains, and doesn't follow the cluster's clocks.
+        if permissions.hasConditions,
+            self.access.metadata.cluster.node != CommandProposer.operatorNode
+        {
             try self.access.metadata.cluster.clock.requireSynchronized()
         }
         var role: DriveRole?
@@ -266,5 +278,14 @@ package struct BucketAuthorizer: Sendable {
         }
         return drive
     }
+}
 
+extension AccessRequest {
+    fileprivate func sent(by principal: Principal?) -> AccessRequest {
+        var request = self
+        request.user = principal?.owner
+        request.scope = principal?.scope
+        request.teams = principal?.teams ?? []
+        return request
+    }
 }

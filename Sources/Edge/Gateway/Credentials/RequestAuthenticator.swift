@@ -102,7 +102,9 @@ final class RequestAuthenticator: Sendable {
         ) {
             let found = try await self.cluster.signingKey(of: id, scope: scope, deadline: deadline)
             guard let (stored, key) = found else { return nil }
-            return try await self.principal(of: stored, deadline: deadline).map { ($0, key) }
+            return try await self.cluster.principal(
+                of: stored, in: self.environment, deadline: deadline
+            ).map { ($0, key) }
         }
         switch found {
         case .success(let key): return key
@@ -130,7 +132,9 @@ final class RequestAuthenticator: Sendable {
                 of: id, over: text, signature: signature, deadline: deadline)
             switch proof {
             case .valid(let key):
-                switch try await self.principal(of: key, deadline: deadline) {
+                switch try await self.cluster.principal(
+                    of: key, in: self.environment, deadline: deadline)
+                {
                 case .success(let principal): return .holds(principal)
                 case .failure(let denial): return .denied(denial)
                 }
@@ -148,19 +152,23 @@ final class RequestAuthenticator: Sendable {
 
     // MARK: Keys
 
-    /// Returns who a key acts as, or why it no longer works.
-    func principal(of key: AccessKey, deadline: Instant) async throws -> Result<Principal, Denial> {
-        let user = try await self.cluster.user(key.owner, deadline: deadline)
-        var end = user?.inactivity
-        if key.isRevoked(by: user) { end = end ?? .passwordChanged }
-        if key.scope?.hasExpired(at: self.environment.wallClock) == true { end = end ?? .expired }
-        if let end { return .failure(.ended(.accessKey(key.id.text), of: key.owner.text, end)) }
-        return .success(Principal(key, teams: user?.teams ?? []))
-    }
-
     /// Anybody can name a key, so every one that doesn't work is called unknown.
     static func refusal(of key: String, _ denial: Denial? = nil) -> Refusal {
         Refusal(of: SigV4Refusal.unknownAccessKey(key)).because(denial ?? .unknown(.accessKey(key)))
+    }
+}
+
+extension ClusterClient {
+    /// Returns who a key acts as, or why it no longer works.
+    func principal(of key: AccessKey, in environment: any Environment, deadline: Instant)
+        async throws -> Result<Principal, Denial>
+    {
+        let user = try await self.user(key.owner, deadline: deadline)
+        var end = user?.inactivity
+        if key.isRevoked(by: user) { end = end ?? .passwordChanged }
+        if key.scope?.hasExpired(at: environment.wallClock) == true { end = end ?? .expired }
+        if let end { return .failure(.ended(.accessKey(key.id.text), of: key.owner.text, end)) }
+        return .success(Principal(key, teams: user?.teams ?? []))
     }
 }
 
