@@ -254,7 +254,13 @@ extension LeaseTable {
     private func monitor(
         _ lease: IssuedLease, _ id: LeaseID, _ node: NodeID, on loop: any EventLoop
     ) {
-        guard !self.state.withLock({ $0.index.isWatched(lease) }) else { return }
+        // No invalidation announces that a link or a key has expired.
+        let hasExpired = lease.options?.limits.expires.map {
+            $0 <= self.access.environment.wallClock
+        }
+        guard hasExpired == true || !self.state.withLock({ $0.index.isWatched(lease) }) else {
+            return
+        }
         let mustStart = lease.transfers.withLock { transfers in
             guard !transfers.isMonitored, !transfers.isRevoked else { return false }
             transfers.isMonitored = true
