@@ -111,6 +111,20 @@ struct StyleTests {
         }
     }
 
+    @Test func `every kind of credential is in the matrix of revocations`() throws {
+        func search(_ pattern: String) throws -> [String] {
+            try SourceTree.search(pattern, in: ["Sources"], named: "*.swift").map(\.text)
+        }
+        let types = try search(#"\b(struct|class|enum|actor|extension) [\w.]+:.*\bCredential\b"#)
+            .compactMap { $0.firstMatch(of: #/(\w+):/#).map { String($0.1) } }
+        // Counting `verify` finds a conformance that is spelled otherwise. The protocol has one.
+        try #expect(search(#"\bsince \w+: Identity<"#).count == types.count + 1)
+        let matrix = try Checkout.text("Tests/Edge/FilesAPITests/RevocationProbe.swift")
+        #expect(
+            types.filter { !matrix.contains(": \"\($0)\"\n") } == [],
+            "add a case to RevocationProbe.Credential, with the type as its verifier")
+    }
+
     /// Each `withLock` would wrap the closure in two more thunks, so that it grows without bound.
     @Test func `a mutex holds a closure only inside a struct`() throws {
         var functionTypes = ["->"]

@@ -79,7 +79,7 @@ extension PlantedBug {
         case .ignoreTenants: ([], 0)
         // It needs a crash at the right step, which `DiskIncidentTests` supplies.
         case .deleteBeforeMove: ([], 0)
-        // `RevocationTests` plants it for every credential.
+        // `ForgottenLookupTests` plants it for every cached lookup.
         case .forgetCachedLookup: ([], 0)
         // These only cost time, which `ReplicationCostTests` measures.
         case .keepSlowFollower, .holdBatch, .readWithoutFlush, .waitForWholeCall: ([], 0)

@@ -57,24 +57,6 @@ import Testing
         }
     }
 
-    @Test(.full) func `links to a bucket, CloudFront URLs and signed cookies are reused`()
-        throws
-    {
-        try APIClient.run(hasAllSlots: true) { _, ben in
-            let account = try await RevocationAccount(ben, drive: "ben")
-            for credential in [RevocationProbe.Credential.bucketURL, .cloudFrontURL] {
-                let probe = try #require(account.probes.first { $0.credential == credential })
-                let url = String(probe.line.dropFirst("GET ".count))
-                try await Self.expectReuse(url, ben)
-                guard credential == .cloudFrontURL else { continue }
-                let parts = url.split(separator: "?").map(String.init)
-                let cookies = parts[1].split(separator: "&").map { "CloudFront-\($0)" }
-                let headers = ["Cookie": cookies.joined(separator: "; ")]
-                expectTrue(try await Self.isReused(parts[0], ben, headers: headers))
-            }
-        }
-    }
-
     @Test func `a link with a password is checked for every request`() throws {
         try APIClient.run { _, ben in
             let id = try await ben.create("ben/a", "secret")

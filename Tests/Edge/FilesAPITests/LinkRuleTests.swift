@@ -13,66 +13,6 @@ import Testing
         try await ada.waitForRevocation()
     }
 
-    @Test(.full, arguments: [["allow": "off"], ["require_password": "on"]] as [JSONValue])
-    func `a rule stops links and URLs into drives at every API, until it is relaxed`(
-        rule: JSONValue
-    )
-        throws
-    {
-        var settings = SimulatedClusterSettings()
-        (settings.nodeCount, settings.hasAllSlots) = (3, true)
-        settings.access.cacheBytes = 32 << 20
-        try Testbed(settings).run { testbed in
-            testbed.simulator.network.streamBufferBytes = RevocationProbe.socketBufferBytes
-            let (ada, ben) = (
-                try await APIClient(testbed, "ada"), try await APIClient(testbed, "ben")
-            )
-            let cache = try await testbed.addCache()
-            try await ada.grant("manager", on: "ada:1", to: "ben")
-            let account = try await RevocationAccount(ben, drive: "ada")
-            let files: JSONValue = ["files": [["path": "ada/docs/big"]]]
-            let url = try await ben.call("POST", "/v1/download-urls", files).string(
-                "files.0.origin_url")
-            let long = RevocationProbe(
-                credential: .signedURL, needsPermission: true, line: "GET \(url)", headers: [],
-                shape: .download)
-            func isLink(_ probe: RevocationProbe) -> Bool {
-                probe.line == long.line || probe.credential == .shareLink
-                    || probe.credential == .accessKey && probe.needsPermission
-            }
-            let probes = (account.probes + [long]).filter {
-                ![.session, .appPassword, .password].contains($0.credential)
-            }
-            func begin() async throws -> [(RevocationProbe, OpenRequest)] {
-                var requests: [(RevocationProbe, OpenRequest)] = []
-                for probe in probes {
-                    requests.append((probe, try await probe.begin(ben)))
-                    guard probe.isCacheable else { continue }
-                    requests.append((probe, try await probe.begin(ben, at: cache.machine)))
-                }
-                return requests
-            }
-            func finish(_ requests: [(RevocationProbe, OpenRequest)], isBlocked: Bool) async throws
-            {
-                for (probe, request) in requests {
-                    #expect(
-                        try await probe.finish(request)
-                            == (isBlocked && isLink(probe) ? .stopped : .served),
-                        "\(probe.credential): \(probe.line.prefix(60))")
-                    try await request.close()
-                }
-            }
-            // Until then the edge would repeat the checks of new leases by itself.
-            try await ada.wait(.seconds(6))
-            try await finish(try await begin(), isBlocked: false)
-            let running = try await begin()
-            try await Self.set(rule, ada)
-            try await finish(running + (try await begin()), isBlocked: true)
-            try await Self.set(["allow": "on", "require_password": "off"], ada)
-            try await finish(try await begin(), isBlocked: false)
-        }
-    }
-
     @Test func `a link without a required password can't be created, but can be fixed`() throws {
         try ShareLinkTests.run { ben, plans, visitor, ada in
             let link = try await ben.link(plans)

@@ -34,9 +34,13 @@ struct RevocationAccount: Sendable {
     let drive: String
     /// The ID of `docs` in that drive, which has the file `big`.
     let folder: String
+    /// The ID of `docs/big`.
+    let file: String
     let accessKey: String
     private let secret: String
     private let appPassword: String
+    /// The second at which all credentials expire that can, or `nil` if they outlast the test.
+    private let expiry: Int64?
     private(set) var linkIDs: [String] = []
     private(set) var probes: [RevocationProbe] = []
 
@@ -44,11 +48,21 @@ struct RevocationAccount: Sendable {
     /// The user's own bucket. Like their drive, it contains `big`.
     var bucket: String { "\(self.name)-files" }
 
-    /// - Parameter user: A new user whose name begins with `ben`.
-    init(_ user: APIClient, drive: String) async throws {
-        self.drive = drive
+    /// The user's client for the S3 API.
+    var s3: APIClient { self.ben.with(accessKey: self.accessKey, secret: self.secret) }
+
+    private var now: Timestamp { self.ben.testbed[0].environment.wallClock }
+    private var lifetimeSeconds: Int64 { self.expiry.map { $0 - self.now.seconds } ?? 600 }
+
+    /// - Parameters:
+    ///   - user: A new user whose name begins with `ben`.
+    ///   - isComplete: Whether to add the rarer credentials. The client must have a cache node.
+    init(
+        _ user: APIClient, drive: String, isComplete: Bool = false, expiry: Int64? = nil
+    ) async throws {
+        (self.drive, self.expiry) = (drive, expiry)
         try await Self.createBucket(of: user)
-        self.ben = try await user.signIn(["label": "web"])
+        self.ben = try await Self.signIn(user, until: expiry)
         self.appPassword = try await user.signIn(["label": "phone"]).token
         let key = try await self.ben.call("POST", "/v1/access-keys")
         self.accessKey = try #require(key["id"]?.text)
@@ -60,12 +74,34 @@ struct RevocationAccount: Sendable {
         let file = try await self.ben.send(
             "PUT", "/v1/content/\(drive)/docs/big?parents=true", body: content)
         self.folder = try #require(file.document?["parent_id"]?.text, "\(file.text)")
+        self.file = try #require(file.document?["id"]?.text)
         try await self.addSessionProbes()
-        try await self.addSignedURLProbes(file: try #require(file.document?["id"]?.text))
+        try await self.addSignedURLProbes()
         try await self.addLinkProbes()
         self.addAccessKeyProbes()
+        if isComplete {
+            try await self.addOtherDriveProbes()
+            try await self.addOtherBucketProbes(content)
+            try await self.addOtherAccessKeyProbes()
+        }
         // Last, because the long polls must know the drives' final state.
         try await self.addWaitingProbes()
+    }
+
+    /// The API lets nobody choose a session's lifetime.
+    private static func signIn(_ user: APIClient, until expiry: Int64?) async throws -> APIClient {
+        guard let expiry else { return try await user.signIn(["label": "web"]) }
+        let (testbed, name) = (user.testbed, try #require(UserName(user.name)))
+        let secret = BearerToken(.session, in: name.slot, random: Array("brief".utf8))
+        // A session ends up to five seconds late, like a share, and the test waits for one.
+        let seconds = expiry - 4 - testbed[0].environment.wallClock.seconds
+        let session = CreateUserSession(
+            user: name, token: TokenHash(of: secret.text), label: "web",
+            lifetimeSeconds: UInt32(seconds),
+            password: APIClient.passwordRecord.sha256)
+        let group = try #require(try testbed.node(0).cluster.group(owning: name.slot))
+        _ = try await testbed.submit(AnyCommand(session), in: group)
+        return APIClient(testbed, user.name, token: secret.text)
     }
 
     private static func createBucket(of user: APIClient) async throws {
@@ -125,8 +161,8 @@ struct RevocationAccount: Sendable {
         }
     }
 
-    private mutating func addSignedURLProbes(file: String) async throws {
-        let download = try await self.ben.call("GET", "/files/download/\(file)")
+    private mutating func addSignedURLProbes() async throws {
+        let download = try await self.ben.call("GET", "/files/download/\(self.file)")
         self.add(.signedURL, "GET \(download.string("download_url"))")
         let upload = try await self.ben.call(
             "POST", "/v1/uploads",
@@ -147,22 +183,24 @@ struct RevocationAccount: Sendable {
             needsPermission: false)
     }
 
+    /// Creates a link to `docs`, and returns its path.
+    private mutating func link(_ options: JSONValue) async throws -> String {
+        let link = try await self.ben.link(
+            self.folder, options.with(["lifetime_seconds": .integer(self.lifetimeSeconds)]))
+        self.linkIDs.append(link.string("id"))
+        return link.string("path")
+    }
+
     private mutating func addLinkProbes() async throws {
-        var paths: [String] = []
-        for role in ["viewer", "uploader"] {
-            let link = try await self.ben.call(
-                "POST", "/v1/files/\(self.folder)/links", ["role": .text(role)])
-            self.linkIDs.append(try #require(link["id"]?.text))
-            paths.append(try #require(link["path"]?.text))
-        }
+        let paths = [try await self.link([:]), try await self.link(["role": "uploader"])]
         self.add(.shareLink, "GET \(paths[0])/big")
         self.add(.shareLink, "GET \(paths[0])?archive")
         self.add(.shareLink, "POST \(paths[1])", [Form.contentType], Self.form())
         for (method, name, shape) in [
             ("GET", "big", RevocationProbe.Shape.download), ("PUT", "by-link", Self.upload),
         ] {
-            let link = try await self.sendSigned(
-                "POST", "/f/\(self.bucket)/\(name)?expires-in=600&methods=\(method)")
+            let query = "expires-in=\(self.lifetimeSeconds)&methods=\(method)"
+            let link = try await self.sendSigned("POST", "/f/\(self.bucket)/\(name)?\(query)")
             let path = try #require(link.document?["path"]?.text, "\(link.text)")
             self.add(.bucketURL, "\(method) \(path)", [], shape, needsPermission: false)
         }
@@ -179,29 +217,90 @@ struct RevocationAccount: Sendable {
 
     private mutating func addAccessKeyProbes() {
         let docs = "/\(self.drive)/docs"
-        self.add(.accessKey, "GET \(self.presign("GET", "\(docs)/big"))")
-        self.add(.accessKey, "PUT \(self.presign("PUT", "\(docs)/by-key"))", [], Self.upload)
-        for (method, shape) in [("GET", RevocationProbe.Shape.download), ("PUT", Self.upload)] {
-            let target = self.presign(
-                method, "/\(self.bucket)/\(method == "GET" ? "big" : "by-key")")
-            self.add(.accessKey, "\(method) \(target)", [], shape, needsPermission: false)
+        for folder in [docs, "/\(self.bucket)"] {
+            self.addV4(.presignedV4, "GET", "\(folder)/big", by: self.signer)
+            self.addV4(.presignedV4, "PUT", "\(folder)/by-key", by: self.signer)
         }
-        let signature = self.signV2("GET\n\n\n4102444800\n\(docs)/big")
-        let escaped = String(decoding: PercentCoding.encode(Array(signature.utf8)), as: UTF8.self)
-        self.add(
-            .accessKey,
-            "GET \(docs)/big?AWSAccessKeyId=\(self.accessKey)&Expires=4102444800&Signature=\(escaped)"
-        )
-        let policyText = """
-            {"expiration": "2100-01-01T00:00:00Z", "conditions": \
-            [{"bucket": "\(self.drive)"}, {"key": "docs/by-form"}]}
-            """
-        let policy = Base64.encode(Array(policyText.utf8))
+        self.addV2("\(docs)/big")
+        let policy = self.formPolicy([("key", "docs/by-form")])
         let form = Self.form([
             ("key", "docs/by-form"), ("AWSAccessKeyId", self.accessKey), ("policy", policy),
             ("signature", self.signV2(policy)),
         ])
-        self.add(.accessKey, "POST /\(self.drive)", [Form.contentType], form)
+        self.add(.formV2, "POST /\(self.drive)", [Form.contentType], form)
+    }
+
+    private mutating func addOtherDriveProbes() async throws {
+        let (ben, visitor) = (self.ben, self.ben.anonymous)
+        let image = try await ben.create("\(self.drive)/docs/deep/a.gif", "GIF89a")
+        // The simulated thumbnail process fails at random.
+        try await ben.eventually {
+            try await ben.request("GET files/\(image)/thumbnail").status == .ok
+        }
+        self.add(.session, "GET /v1/files/\(image)/thumbnail", [self.bearer])
+        let file: JSONValue = ["files": [["id": .text(self.file)]]]
+        let unbound: JSONValue = [
+            "bind_session": false, "expires_in": .integer(self.lifetimeSeconds),
+        ]
+        let urls: [(RevocationProbe.Credential, JSONValue)] = [
+            (.longURL, file), (.longURL, ["files": [["id": .text(image), "thumbnail": "small"]]]),
+            (.unboundURL, file.with(unbound)),
+        ]
+        for (credential, body) in urls {
+            let signed = try await ben.expect(200, "POST download-urls", body)
+            self.add(credential, "GET \(signed.string("files.0.origin_url"))")
+        }
+        let open = try await self.link([:])
+        self.add(.shareLink, "GET \(open)/deep/a.gif?thumbnail=1")
+        let redirect = try await visitor.expect(307, "GET \(open)/big")
+        self.add(.linkURL, "GET \(redirect.requiredHeader("location"))")
+        let locked = try await self.link(["password": "open sesame"])
+        let cookie = try await visitor.expect(303, "POST \(locked)", text: "password=open+sesame")
+            .requiredHeader("set-cookie").prefix { $0 != ";" }
+        self.add(.passwordLink, "GET \(locked)/big", ["Cookie: \(cookie)"])
+    }
+
+    private mutating func addOtherBucketProbes(_ content: [UInt8]) async throws {
+        let cookies = "\(Self.cloudFrontQuery)&Key-Pair-Id=K-\(self.name)".split(separator: "&")
+            .map { "CloudFront-\($0)" }.joined(separator: "; ")
+        self.add(
+            .cloudFrontCookies, "GET /\(self.bucket)/big", ["Cookie: \(cookies)"],
+            needsPermission: false)
+        try await self.ben.expect(200, "PUT /\(self.bucket)/open", body: content)
+        try await self.ben.expect(
+            200, "PUT /\(self.bucket)/acl", body: content, headers: ["x-amz-acl": "public-read"])
+        let allow: JSONValue = [
+            "Effect": "Allow", "Principal": "*", "Action": "s3:GetObject",
+            "Resource": .text("arn:aws:s3:::\(self.bucket)/open"),
+        ]
+        try await self.ben.expect(204, "PUT /\(self.bucket)?policy", ["Statement": allow])
+        self.add(.publicPolicy, "GET /\(self.bucket)/open", needsPermission: false)
+        self.add(.publicACL, "GET /\(self.bucket)/acl", needsPermission: false)
+    }
+
+    private mutating func addOtherAccessKeyProbes() async throws {
+        let (docs, object) = ("/\(self.drive)/docs", "/\(self.bucket)/big")
+        self.addV4(.headerV4, "GET", object, by: self.signer)
+        self.addV4(.headerV4, "GET", "\(docs)/big", by: self.signer)
+        self.addV4(.headerV4, "PUT", "\(docs)/by-header", by: self.signer)
+        self.addV2(object)
+        let scoped = try await self.ben.expect(
+            201, "POST access-keys",
+            ["bucket": .text(self.bucket), "lifetime_seconds": .integer(self.lifetimeSeconds)])
+        let signer = Self.signer(scoped.string("id"), secret: scoped.string("secret"))
+        self.addV4(.scopedKey, "GET", object, by: signer)
+
+        let scope = SigV4Scope(day: SigV4Date.day(self.now), region: "us-east-1")
+        let fields = [
+            ("key", "docs/by-form-4"), ("x-amz-algorithm", "AWS4-HMAC-SHA256"),
+            ("x-amz-credential", "\(self.accessKey)/\(scope)"),
+            ("x-amz-date", SigV4Date.text(self.now)),
+        ]
+        let (policy, primitives) = (self.formPolicy(fields), OpenSSLPrimitives())
+        let signature = SigV4SigningKey(secret: self.secret, scope: scope, using: primitives)
+            .sign(policy, using: primitives)
+        let form = Self.form(fields + [("policy", policy), ("x-amz-signature", signature)])
+        self.add(.formV4, "POST /\(self.drive)", [Form.contentType], form)
     }
 
     private mutating func addWaitingProbes() async throws {
@@ -231,21 +330,62 @@ struct RevocationAccount: Sendable {
     /// Sends a request that is signed with the access key.
     @discardableResult
     func sendSigned(_ method: String, _ target: String, edge: Int = 1) async throws -> APIResponse {
-        try await self.ben.send(
-            method, self.presign(method, target, edge: edge), [("Authorization", "")], edge: edge)
+        try await self.s3.send(method, target, edge: edge)
     }
 
-    private func presign(_ method: String, _ target: String, edge: Int = 1) -> String {
-        let edge = self.ben.testbed[edge]
-        var request = SignableRequest(
-            method: method, target: target, headers: [.init("host", edge.host)])
+    private var signer: SigV4Signer { Self.signer(self.accessKey, secret: self.secret) }
+
+    private static func signer(_ key: String, secret: String) -> SigV4Signer {
         SigV4Signer(
-            accessKey: self.accessKey, secret: self.secret, region: "us-east-1",
-            primitives: OpenSSLPrimitives()
-        )
-        .presign(&request, expiresSeconds: 600, at: edge.environment.wallClock)
-        return String(
-            decoding: request.rawPath + [UInt8(ascii: "?")] + request.rawQuery, as: UTF8.self)
+            accessKey: key, secret: secret, region: "us-east-1", primitives: OpenSSLPrimitives())
+    }
+
+    private mutating func addV4(
+        _ credential: RevocationProbe.Credential, _ method: String, _ path: String,
+        by signer: SigV4Signer
+    ) {
+        // The URL of the scoped key must outlast that key.
+        let (now, seconds) = (self.now, credential == .scopedKey ? 600 : self.lifetimeSeconds)
+        let signed = { @Sendable (host: String) -> (line: String, headers: [String]) in
+            var request = SignableRequest(
+                method: method, target: path, headers: [.init("host", host)])
+            guard credential == .headerV4 else {
+                signer.presign(&request, expiresSeconds: seconds, at: now)
+                return (
+                    "\(method) \(path)?\(String(decoding: request.rawQuery, as: UTF8.self))", []
+                )
+            }
+            signer.sign(&request, payload: .unsigned, at: now)
+            let headers = request.headers.dropFirst().map {
+                "\($0.name): \(String(decoding: $0.value, as: UTF8.self))"
+            }
+            return ("\(method) \(path)", headers)
+        }
+        let usual = signed(self.ben.testbed[1].host)
+        self.add(
+            credential, usual.line, usual.headers, method == "GET" ? .download : Self.upload,
+            needsPermission: !path.hasPrefix("/\(self.bucket)/"))
+        self.probes[self.probes.count - 1].signed = signed
+    }
+
+    private mutating func addV2(_ path: String) {
+        let expires = self.expiry ?? 4_102_444_800
+        let signature = self.signV2("GET\n\n\n\(expires)\n\(path)")
+        let escaped = String(decoding: PercentCoding.encode(Array(signature.utf8)), as: UTF8.self)
+        self.add(
+            .presignedV2,
+            "GET \(path)?AWSAccessKeyId=\(self.accessKey)&Expires=\(expires)&Signature=\(escaped)",
+            needsPermission: !path.hasPrefix("/\(self.bucket)/"))
+    }
+
+    /// Returns the policy of a form with these fields, in Base64.
+    private func formPolicy(_ fields: [(String, String)]) -> String {
+        let conditions = ([("bucket", self.drive)] + fields).map { #"{"\#($0)": "\#($1)"}"# }
+        let text = """
+            {"expiration": "2100-01-01T00:00:00Z", \
+            "conditions": [\(conditions.joined(separator: ", "))]}
+            """
+        return Base64.encode(Array(text.utf8))
     }
 
     private func signV2(_ text: String) -> String {

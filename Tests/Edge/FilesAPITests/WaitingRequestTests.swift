@@ -35,9 +35,9 @@ import Testing
 
     // MARK: Revocation
 
-    @Test(.ci, arguments: [RevocationTests.Revocation.revokeCredentials, .revokeShare, .leaveTeam])
+    @Test(.ci, arguments: [Revocation.revokeCredentials, .revokeShare, .leaveTeam])
     func `a request that waited while its access was revoked neither reads nor writes`(
-        revocation: RevocationTests.Revocation
+        revocation: Revocation
     ) throws {
         try Self.run(hasAllSlots: true) { ada, ben in
             let drive = revocation == .leaveTeam ? "crew" : "ada"
@@ -64,7 +64,7 @@ import Testing
             Self.cutOff(1, ada.testbed)
             var requests: [OpenRequest] = []
             for probe in probes { requests.append(try await probe.send(edge)) }
-            try await RevocationTests.carryOut(revocation, account, by: ada)
+            try await revocation.carryOut(account, by: ada)
             try await ada.wait(.milliseconds(1_300))
             var waiting: [(RevocationProbe, OpenRequest)] = []
             for (probe, request) in zip(probes, requests) {
@@ -92,7 +92,7 @@ import Testing
         case .upload: return [probe]
         case .wait: return []
         // The signature covers the method.
-        case .download where probe.credential == .accessKey: return [probe]
+        case .download where probe.credential.isAccessKey: return [probe]
         case .download:
             let head = RevocationProbe(
                 credential: probe.credential, needsPermission: probe.needsPermission,
@@ -223,8 +223,6 @@ import Testing
 }
 
 extension RevocationProbe {
-    fileprivate var isDownload: Bool { if case .download = self.shape { true } else { false } }
-
     /// Sends the whole request.
     fileprivate func send(_ client: APIClient) async throws -> OpenRequest {
         var body: [UInt8] = []
