@@ -559,8 +559,8 @@ let package = Package(
         .testTarget(
             name: "GatewayTests",
             dependencies: [
-                "Catalog", "Cryptography", "Gateway", "HTTPSyntax", "IORuntime", "ObjectAccess",
-                "Primitives", "Signing",
+                "CachePolicy", "Catalog", "Cryptography", "Gateway", "HTTPSyntax", "IORuntime",
+                "ObjectAccess", "Primitives", "Signing",
             ], path: "Tests/Edge/GatewayTests"),
         .testTarget(
             name: "NextcloudAPITests",

@@ -22,7 +22,7 @@ import Wire
             "derived ",
         ],
         ClusterVersion.thirdRelease.rawValue: [
-            "query 56 ", "query 57 ", "query 249 ", "row 188", "hash-state ",
+            "query 56 ", "query 57 ", "ended-session ", "query 249 ", "row 188", "hash-state ",
         ],
     ]
 
@@ -46,6 +46,8 @@ import Wire
         let changes = ItemChangesQuery(
             below: path(""), since: folder.change, in: ada.drive, for: ada,
             acceptsPlaceholders: true)
+        let ended = AnyAnswer(
+            EndedSession(user: ada, end: .passwordChanged), to: EndedSessionQuery.self)
         return audited + [
             Self.format("placeholders", AnyQuery(tree).encoded),
             Self.format("placeholders", AnyQuery(changes).encoded),
@@ -56,6 +58,7 @@ import Wire
             Self.format("settings-changed", Array(refusal.bytes)),
             Self.format("awaited-job", AnyCommand(job).encoded),
             Self.format("owner-only-item", folder.encoded),
+            Self.format("ended-session", CatalogAnswer.found(ended).encoded),
         ]
     }
 

@@ -77,6 +77,25 @@ import Testing
         #expect(try !self.isSignedIn(2, world) && self.isSignedIn(3, world))
     }
 
+    @Test func `a session that has ended says why, as long as it has its row`() throws {
+        let world = try DriveWorld()
+        func ends() throws -> [CredentialEnd?] {
+            try [1, 2, 3].map {
+                try world.query(EndedSessionQuery(Self.token($0), in: ada.slot)).found?.end
+            }
+        }
+        try world.group.apply(operation: Self.signIn(1, seconds: 5))
+        try world.group.apply(operation: Self.signIn(2))
+        try expectEqual(ends(), [nil, nil, nil])
+        world.group.pass(.seconds(5))
+        try expectEqual(world.send(Self.disable(true)), .userChanged)
+        try expectEqual(ends(), [.userDisabled, .userDisabled, nil])
+        try expectEqual(world.send(Self.disable(false)), .userChanged)
+        try expectEqual(ends(), [.expired, nil, nil])
+        try expectEqual(world.send(RevokeUserSession(Self.token(2), of: ada)), .sessionRevoked)
+        try expectEqual(ends(), [.expired, nil, nil])
+    }
+
     @Test func `a session's lifetime counts from its last use`() throws {
         let world = try DriveWorld()
         try world.group.apply(operation: Self.signIn(1))

@@ -3,7 +3,7 @@ import IORuntime
 import Primitives
 
 /// An edge's leases, by their keys and by the invalidations that drop them. It does no I/O.
-struct LeaseIndex: Sendable {
+package struct LeaseIndex: Sendable {
     enum Key: Hashable, Sendable {
         /// A lease for the edge's own clients.
         case request(ReuseKey)
@@ -23,7 +23,7 @@ struct LeaseIndex: Sendable {
     static let maxPendingDrops = 16_384
     /// The history has between one and two times as many hashes. Caches keep a value for a second,
     /// so it serves up to this many invalidations a second.
-    private static let generationHashes = 32_768
+    package static let generationHashes = 32_768
 
     let epoch: UInt64
     private var leases: FairCache<Key, IssuedLease>
@@ -37,7 +37,7 @@ struct LeaseIndex: Sendable {
     /// The nodes whose feeds have grown, for the caller to take.
     var changedFeeds: Set<NodeID> = []
 
-    init(capacityBytes: Int, epoch: UInt64) {
+    package init(capacityBytes: Int, epoch: UInt64) {
         self.leases = FairCache(capacityBytes: capacityBytes)
         self.epoch = epoch
     }
@@ -77,7 +77,7 @@ struct LeaseIndex: Sendable {
     // MARK: Invalidations
 
     /// Drops the leases under a hash, and remembers the time for those that are being issued.
-    mutating func invalidate(_ hash: NameHash, at now: Instant) {
+    package mutating func invalidate(_ hash: NameHash, at now: Instant) {
         self.history.new[hash] = now
         if self.history.new.count >= Self.generationHashes {
             self.history = ([:], self.history.new)
@@ -90,7 +90,7 @@ struct LeaseIndex: Sendable {
     }
 
     /// Returns whether any of the hashes may have been invalidated at or after a time.
-    func wasInvalidated(_ hashes: [NameHash], since start: Instant) -> Bool {
+    package func wasInvalidated(_ hashes: [NameHash], since start: Instant) -> Bool {
         hashes.contains { hash in
             let last =
                 self.history.new[hash] ?? self.history.old[hash] ?? self.historyEnds.discarded
