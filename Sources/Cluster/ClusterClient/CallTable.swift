@@ -95,7 +95,7 @@ package enum CallTable {
                 commands: [SetBackupHold.self, RecordBackup.self]),
 
             Row(callers: .operator, kinds: [StoreCallKind.scrub, StoreCallKind.throttle]),
-            Row(callers: .operator, kinds: [MetaCallKind.dismissReplica]),
+            Row(callers: .operator, kinds: [MetaCallKind.dismissReplica, NodeCallKind.denials]),
             Row(callers: .operator, commands: CommandTable.commands(proposedBy: .operator)),
             // Restoring a backup.
             Row(

@@ -13,6 +13,8 @@ package enum NodeCallKind {
     package static let report: UInt16 = 0x0401
     /// Asks whether a twin of the caller runs. See `TwinGuard`.
     package static let names: UInt16 = 0x0402
+    /// Asks an edge for the `DenialList` of a request ID, or for its newest if the head is empty.
+    package static let denials: UInt16 = 0x0403
 }
 
 /// A node's report, and that of its cache if it is an edge that has served reads.

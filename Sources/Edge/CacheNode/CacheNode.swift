@@ -8,11 +8,13 @@
 import Cryptography
 import EdgeNode
 import Gateway
+import HTTPSyntax
 import HTTPTransport
 import IORuntime
 import ObjectAccess
 import Primitives
 import Telemetry
+import Wire
 
 /// The cache role: serves clients on an HTTP and an optional HTTPS listener.
 ///
@@ -20,11 +22,14 @@ import Telemetry
 package final class CacheNode: Sendable {
     /// How long a download waits for an edge. The node's `BlockReader` needs this as its timeout.
     package static let maxPause: Duration = .seconds(60)
+    private static let reportPause: Duration = .seconds(1)
+    private static let reportTimeout: Duration = .seconds(4)
 
     private let plain: HTTPServer
     private let secure: HTTPServer?
     private let follower: LeaseFollower
     private let responder: CacheResponder
+    private let denials: DenialLog
     private let environment: any Environment
     private let logger: Logger
 
@@ -43,13 +48,15 @@ package final class CacheNode: Sendable {
         let follower = LeaseFollower(
             origin, capacityBytes: settings.leaseCacheBytes, loop: environment.loops[0],
             registry: registry, logger: logger)
+        self.denials = DenialLog(
+            environment, node: origin.node, registry: registry, logger: logger, drives: nil)
         let responder = CacheResponder(
             environment: environment,
             client: LeaseClient(origin: origin, follower: follower, blocks: blocks),
             warming: WarmingBudget(
                 directory: diskDirectory, blocks: blocks, environment: environment),
             registry: registry, meter: meter,
-            accessLog: AccessLog(isOn: settings.logsAccess, logger: logger))
+            accessLog: AccessLog(isOn: settings.logsAccess, logger: logger), denials: self.denials)
         func server(_ security: (any ChannelSecurity)?) -> HTTPServer {
             HTTPServer(
                 environment, settings: settings.http, security: security,
@@ -81,6 +88,26 @@ package final class CacheNode: Sendable {
         self.follower.start()
         let loop = self.environment.loops[0]
         loop.spawn { await self.responder.filter.run(self.responder.client.origin, on: loop) }
+        loop.spawn {
+            while !self.responder.drain.isRaised {
+                do { try await loop.sleep(for: Self.reportPause) } catch { return }
+                await self.reportDenials(on: loop)
+            }
+        }
+    }
+
+    /// Sends the node's own denials to its edge, where the operator looks them up. They wait while
+    /// there is no edge. Those of a report that fails are only in this node's log.
+    private func reportDenials(on loop: any EventLoop) async {
+        guard !self.follower.isCutOff else { return }
+        let list = self.denials.takeUnreported()
+        guard !list.records.isEmpty else { return }
+        do {
+            try await self.responder.client.origin.send(
+                OriginClient.request(.post, CachePath.denials), body: .bytes(list.encoded),
+                deadline: loop.now + Self.reportTimeout, on: loop
+            ).discard()
+        } catch { self.logger.debug("denials not reported", ["error": "\(error)"]) }
     }
 
     /// Forgets all leases, and with them the keys and the content of the smallest files.

@@ -55,6 +55,7 @@ final class CacheResponder: HTTPResponder {
     private let hot: HotPath
     private let meter: any UsageMeter
     private let accessLog: AccessLog
+    private let denials: DenialLog
     private let commonHeaders: HeaderBlock
     private let compression: CompressionBudget
     /// Indexed by `Outcome`.
@@ -65,7 +66,8 @@ final class CacheResponder: HTTPResponder {
 
     init(
         environment: any Environment, client: LeaseClient, warming: WarmingBudget,
-        registry: MetricsRegistry, meter: any UsageMeter, accessLog: AccessLog
+        registry: MetricsRegistry, meter: any UsageMeter, accessLog: AccessLog,
+        denials: DenialLog
     ) {
         self.environment = environment
         self.client = client
@@ -73,6 +75,7 @@ final class CacheResponder: HTTPResponder {
         self.hot = HotPath(blocks: client.blocks, meter: meter, registry: registry)
         self.meter = meter
         self.accessLog = accessLog
+        self.denials = denials
         self.commonHeaders = APIExchange.commonHeaders(of: client.origin.node)
         self.compression = CompressionBudget(environment)
         self.process = environment.randomNumber()
@@ -125,6 +128,8 @@ final class CacheResponder: HTTPResponder {
                 await Self.refuse(error, exchange)
             }
             if let refusal = exchange.replacement { await Self.refuse(refusal, exchange) }
+            // A relayed response has the edge's ID, under which the edge has recorded it.
+            if outcome != .relayed { self.denials.record(exchange) }
         }
         self.counters[outcome.rawValue].add()
         self.accessLog.record(

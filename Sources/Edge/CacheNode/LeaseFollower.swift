@@ -225,7 +225,7 @@ final class LeaseFollower: Sendable {
         let (revoked, unknown) = (Set(response.revoked), Set(response.unknown))
         for ((watched, lease), confirmed) in zip(active, confirmations) {
             if revoked.contains(lease.id) {
-                watched.access.revoke(.leaseEnded)
+                watched.access.revoke(.endedByEdge(lease.id.recordName))
             } else if unknown.contains(lease.id) {
                 watched.transfer.leaseWasLost(lease.id)
             } else if let confirmed {

@@ -101,7 +101,9 @@ final class LeaseTransfer: ChunkSource {
         } catch { return nil }
         switch answer {
         case .response(let response):
-            guard response.head.status.isTransient else { throw Denial.leaseEnded }
+            guard response.head.status.isTransient else {
+                throw Denial.endedByEdge(response.head.headers.text("x-amz-request-id") ?? "-")
+            }
             await response.discard()
             return nil
         case .lease(let lease, _):
@@ -203,7 +205,7 @@ final class LeaseTransfer: ChunkSource {
                     self.leaseWasLost(token.id)
                 } else if case OriginCallError.status(let status) = error, !status.isTransient {
                     follower.remove(token.id)
-                    if status == .forbidden { throw Denial.leaseEnded }
+                    if status == .forbidden { throw Denial.endedByEdge(token.id.recordName) }
                     throw AccessError.unreadable("\(path): \(status)")
                 }
                 try await self.pause(after: "\(path): \(error)", deadline: deadline)

@@ -44,13 +44,19 @@ package final class LiveSubject: Sendable {
         if self.metadata.cluster.node == CommandProposer.operatorNode { return subject }
         let found = try await self.metadata.query(UserQuery(subject.user), deadline: deadline)
         if let user = found.found {
-            guard user.isActive else { throw DriveRefusal.forbidden }
+            guard user.isActive else { throw self.refuse() }
             subject.teams = user.teams
         } else if !subject.teams.isEmpty {
             // The owner of an access key need not be a user, but a team member must be.
-            throw DriveRefusal.forbidden
+            throw self.refuse()
         }
         self.state.withLock { $0 = State(subject: subject, read: now) }
         return subject
+    }
+
+    /// Ends the request, if there is one, with a reason that the drive's refusal can't carry.
+    private func refuse() -> DriveRefusal {
+        self.metadata.authorization?.revoke(.userInactive)
+        return .forbidden
     }
 }

@@ -14,6 +14,7 @@ struct CacheNodeGate: HTTPResponder {
     let cluster: ClusterClient
     let health: HealthEndpoints
     let publicURL: PublicURL?
+    let denials: DenialLog
     let router: any HTTPResponder
 
     private static let maxReportBytes = 1_024
@@ -29,6 +30,11 @@ struct CacheNodeGate: HTTPResponder {
                 try await self.acceptReport(of: node, site, exchange)
             } else if request.head.path.elementsEqual(CachePath.ping.utf8) {
                 try await exchange.respond(OutgoingResponse(.noContent))
+            } else if request.head.path.elementsEqual(CachePath.denials.utf8) {
+                let body = try await exchange.collectBody(limit: DenialList.maxBytes)
+                let list = try? DenialList(decoding: body)
+                if let list { self.denials.adopt(list, of: node) }
+                try await exchange.respond(OutgoingResponse(list == nil ? .badRequest : .noContent))
             } else if let resolved = Self.resolve(request) {
                 await self.router.respond(to: resolved, exchange)
             } else {

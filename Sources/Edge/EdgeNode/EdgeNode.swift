@@ -29,6 +29,7 @@ import Wire
 /// It keeps no durable state, and responds with 503 until the cluster client has started.
 package final class EdgeNode: Sendable {
     package let health: HealthEndpoints
+    package let denials: DenialLog
     private let plain: HTTPServer
     private let secure: HTTPServer?
     /// Serves the cache nodes, whose connections the peer listener accepts.
@@ -64,6 +65,8 @@ package final class EdgeNode: Sendable {
         (self.drives, self.cluster, self.work) = (drives, cluster, BackgroundWork(drives))
         self.failures = FailedSignIns(
             environment: environment, audit: drives.reads, registry: registry, logger: logger)
+        self.denials = DenialLog(
+            environment, node: cluster.node, registry: registry, logger: logger, drives: drives)
         let gateway = Gateway(
             drives, failures: self.failures, callTimeout: settings.callTimeout,
             maxPublicCache: settings.maxPublicCache, registry: registry)
@@ -94,9 +97,11 @@ package final class EdgeNode: Sendable {
                 acceptsSigV2Headers: settings.acceptsSigV2Headers),
             web: web, crossOrigin: CrossOriginGate(buckets: access.buckets), limits: self.limits,
             leases: LeaseTable(
-                access, capacityBytes: settings.leaseCacheBytes, registry: registry),
+                access, capacityBytes: settings.leaseCacheBytes, denials: self.denials,
+                registry: registry),
             hot: HotPath(blocks: access.blocks, meter: meter, registry: registry),
-            metrics: EdgeMetrics(registry), meter: meter, logger: logger, settings: settings)
+            metrics: EdgeMetrics(registry), meter: meter, denials: self.denials, logger: logger,
+            settings: settings)
         let isLowOnMemory = { @Sendable in access.blocks.isLowOnMemory }
         func server(_ security: (any ChannelSecurity)?) -> HTTPServer {
             HTTPServer(
@@ -108,7 +113,7 @@ package final class EdgeNode: Sendable {
             environment, settings: settings.httpForCacheNodes,
             responder: CacheNodeGate(
                 cluster: cluster, health: self.health, publicURL: settings.publicURL,
-                router: router), isLowOnMemory: isLowOnMemory)
+                denials: self.denials, router: router), isLowOnMemory: isLowOnMemory)
     }
 
     private var servers: [HTTPServer] {

@@ -32,6 +32,7 @@ final class EdgeRouter: HTTPResponder {
     private let meter: any UsageMeter
     private let logger: Logger
     private let accessLog: AccessLog
+    private let denials: DenialLog
     private let callTimeout: Duration
     private let commonHeaders: HeaderBlock
     /// `commonHeaders` with `Strict-Transport-Security`.
@@ -47,7 +48,7 @@ final class EdgeRouter: HTTPResponder {
         apis: [any EdgeAPI], s3: S3API, web: WebUI, crossOrigin: CrossOriginGate,
         limits: ClientLimits,
         leases: LeaseTable, hot: HotPath, metrics: EdgeMetrics, meter: any UsageMeter,
-        logger: Logger,
+        denials: DenialLog, logger: Logger,
         settings: EdgeSettings
     ) {
         self.environment = environment
@@ -65,6 +66,7 @@ final class EdgeRouter: HTTPResponder {
         self.metrics = metrics
         self.meter = meter
         self.logger = logger
+        self.denials = denials
         self.accessLog = AccessLog(isOn: settings.logsAccess, logger: logger)
         self.callTimeout = settings.callTimeout
         self.compression = CompressionBudget(environment)
@@ -101,6 +103,7 @@ final class EdgeRouter: HTTPResponder {
             request, requestClass, transport, id: id, callTimeout: self.callTimeout,
             commonHeaders: headers, bucket: bucket, publicURL: url, compression: self.compression)
         await exchange.serve(meter: self.meter) {
+            defer { self.denials.record(exchange) }
             guard let hit else {
                 return await self.route(exchange, host, isStarting: !self.cluster.isStarted)
             }
@@ -216,9 +219,6 @@ final class EdgeRouter: HTTPResponder {
             self.logger.warning(
                 "request failed",
                 ["request": exchange.id, "status": status.rawValue, "cause": cause])
-        }
-        if status == .unauthorized || status == .forbidden, exchange.denial == nil {
-            self.logger.error("refusal without a reason", ["request": exchange.id])
         }
         self.accessLog.record(exchange, in: span)
     }

@@ -60,6 +60,13 @@ struct FilesRequest: DriveRequest {
         }
     }
 
+    /// Returns the problem of one entry of a successful response.
+    func problem(ofEntry error: any Error) -> ProblemDocument {
+        let refusal = Refusal(of: error)
+        self.exchange.noteRefusedEntry(refusal)
+        return refusal.document(self.exchange.id)
+    }
+
     /// Authenticates a long-running request again, since its session may be revoked and its teams
     /// may change.
     func renewed() async throws -> FilesRequest {

@@ -301,7 +301,7 @@ package final class APIExchange {
             reader.restrict(to: part.range)
             do { try await reader.fill() } catch {
                 guard hasStarted else { throw error }
-                return self.cut("\(error)")
+                return self.cut(by: error)
             }
             do throws(HTTPExchangeError) {
                 if !hasStarted {
@@ -319,7 +319,7 @@ package final class APIExchange {
                             try await self.authorization.validate()
                             return try self.writeNow(from: reader)
                         }
-                    } catch { return self.cut("\(error)") }
+                    } catch { return self.cut(by: error) }
                     // No bytes are held during this wait, so a slow client's can be taken back.
                     guard let count else {
                         self.memory.release(.response)
@@ -362,7 +362,7 @@ package final class APIExchange {
                 try await self.write(bytes)
                 do { slice = try await next() } catch {
                     let refusal = Refusal(of: error)
-                    return self.cut(refusal.cause ?? refusal.message)
+                    return self.cut(by: error, refusal.cause ?? refusal.message)
                 }
             }
             try self.exchange.finish()
@@ -381,6 +381,7 @@ package final class APIExchange {
             let key = headers.text("sec-websocket-key")
         else { throw Refusal(.invalidRequest, "This endpoint requires WebSocket version 13") }
         var response = HeaderBlock()
+        response.addChecked("x-amz-request-id", self.id.text)
         response.addChecked("Upgrade", "websocket")
         response.addChecked("Sec-WebSocket-Accept", WebSocketConnection.accept(of: key))
         self.status = .switchingProtocols
@@ -407,7 +408,7 @@ package final class APIExchange {
         var rest = consume bytes
         while !rest.isEmpty {
             do { try await self.authorization.validate() } catch {
-                self.cut("\(error)")
+                self.cut(by: error)
                 throw .aborted("\(error)")
             }
             let count = min(rest.count, Self.maxWriteBytes)
@@ -434,8 +435,9 @@ package final class APIExchange {
         }
     }
 
-    private func cut(_ cause: String) {
-        (self.cause, self.denial) = (cause, self.authorization.denial)
+    private func cut(by error: any Error, _ cause: String? = nil) {
+        self.cause = cause ?? "\(error)"
+        self.noteCut(by: error)
         self.exchange.abort()
     }
 

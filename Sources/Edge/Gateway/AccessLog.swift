@@ -34,7 +34,7 @@ package struct AccessLog: Sendable {
         if let cause = exchange.cause {
             fields.append(("cause", cause.prefix(bytes: Self.maxTextBytes)))
         }
-        if let denial = exchange.denial {
+        if let (denial, _) = exchange.finalDenial {
             fields.append(("denial", "\(denial)".prefix(bytes: Self.maxTextBytes)))
         }
         if let peer = exchange.cacheNode { fields.append(("via", peer.node.description)) }

@@ -27,7 +27,8 @@ package struct UserCollection {
             case .trashbin: names.first == "trash" && names.count - 2 <= CatalogLimits.itemDepth
             case .versions: names.first == "versions" && names.count <= 3
             }
-        guard exists, segments.dropFirst(3).first == user.text else { throw DAVProblem.notFound }
+        guard exists else { throw DAVProblem.notFound }
+        guard segments.dropFirst(3).first == user.text else { throw DAVProblem.otherUser }
         self.kind = kind
         self.base = DAVPath.escaped(segments.prefix(4))
         self.names = names

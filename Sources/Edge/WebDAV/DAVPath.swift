@@ -55,7 +55,7 @@ package struct DAVPath: Equatable {
             try self.init(user.drive, Self.ownPrefix, words.dropFirst(2))
             (self.isInTree, self.treeName) = (true, self.names.first)
         } else if words.starts(with: Self.filesPrefix) {
-            guard words.count > 3, words[3] == user.text else { throw DAVProblem.notFound }
+            guard words.count > 3, words[3] == user.text else { throw DAVProblem.otherUser }
             try self.init(user.drive, Array(words.prefix(4)), words.dropFirst(4))
             (self.isInTree, self.treeName) = (true, self.names.first)
         } else if words.first == "dav" {

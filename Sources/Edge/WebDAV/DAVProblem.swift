@@ -9,7 +9,7 @@ import ObjectAccess
 package struct DAVProblem: RefusalConvertible, Equatable {
     /// The name of the failed precondition's element (RFC 4918 §16).
     var condition: String?
-    package let refusal: Refusal
+    package private(set) var refusal: Refusal
 
     package var status: Status { self.refusal.status }
     package var message: String { self.refusal.message }
@@ -26,6 +26,13 @@ package struct DAVProblem: RefusalConvertible, Equatable {
     }
 
     package init(_ refusal: Refusal) { self.refusal = refusal }
+
+    /// Returns the same response, with this rule behind it.
+    package func because(_ denial: Denial) -> DAVProblem {
+        var problem = self
+        problem.refusal = self.refusal.because(denial)
+        return problem
+    }
 
     /// Converts whatever a handler throws. Do that before inspecting an error's status.
     package init(of error: any Error) {
@@ -55,16 +62,20 @@ package struct DAVProblem: RefusalConvertible, Equatable {
         .unauthenticated(
             .noCredential, "Sign in with your username and your password or an app password"))
     package static let notFound = DAVProblem(DriveRefusal.noSuchItem)
+    /// The path names another user than the one who has signed in.
+    package static let otherUser = DAVProblem.notFound.because(.notOwn("collection"))
     /// `NextcloudAPI` logs the requests that fail with this error.
     package static let unknownEndpoint = DAVProblem(.notFound, "Unknown endpoint")
     /// The parent of a new item is missing (RFC 4918 §9.3.1, §9.7.1, §9.8.5).
     package static let noFolder = DAVProblem(
-        .conflict, "The parent folder doesn't exist. Create it first")
+        .conflict, "The parent folder doesn't exist. Create it first"
+    ).because(.invisibleItem)
     package static let failed = DAVProblem(
         .preconditionFailed, "A precondition of the request failed")
     /// Replaces 404 for desktop clients, which would forget an item that may only have moved with
     /// its folder.
     static let moved = DAVProblem(.preconditionFailed, "The item was moved or deleted. Sync again")
+        .because(.invisibleItem)
     package static func malformed(_ message: String) -> DAVProblem {
         DAVProblem(.badRequest, message)
     }

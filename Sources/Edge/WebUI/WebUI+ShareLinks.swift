@@ -65,7 +65,10 @@ extension WebUI {
             guard let path = request.pathWithoutPunctuation else { throw Self.fileNotFound }
             return await Self.redirect(to: path, exchange)
         }
-        guard found.located.isPresent else { throw Self.linkNotFound }
+        guard found.located.isPresent else {
+            exchange.denial = .link(.itemDeleted)
+            throw Self.linkNotFound
+        }
         if request.action == .thumbnail, link.hasPreviews, let page = request["page"] {
             return try await PDFPageResponse.serve(
                 page, of: found, in: link.item.drive, for: opened.subject, opened.drives,

@@ -163,6 +163,7 @@ extension WebUI {
     }
 
     private static let noSuchUpload = Refusal(.noSuchKey, "This upload has expired. Try again")
+        .because(.notOwn("upload"))
 
     // MARK: Visitors' input
 

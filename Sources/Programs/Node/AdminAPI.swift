@@ -50,10 +50,7 @@ struct AdminAPI: HTTPResponder {
             request.head.method, String(repairing: request.head.path)
         )
         do throws(HTTPExchangeError) {
-            // Load balancers send any host name.
-            let isProbe = path == "/healthz" || path == "/readyz" || path == "/startupz"
-            guard isProbe || self.names.meaning(of: request.head.host) == .edge else {
-                let advice = "Unknown host name. Use an IP address, or add it to --admin-hosts\n"
+            if let advice = self.reasonToRefuse(request, at: path) {
                 return try await exchange.respond(
                     OutgoingResponse(.forbidden), body: Array(advice.utf8))
             }
@@ -62,7 +59,8 @@ struct AdminAPI: HTTPResponder {
                 return try await exchange.respond(OutgoingResponse(.preconditionFailed))
             }
             if method == .delete, path == "/cache" {
-                return try await exchange.respond(OutgoingResponse(self.purge(for: request)))
+                let status: Status = await self.purge() ? .noContent : .unavailable
+                return try await exchange.respond(OutgoingResponse(status))
             }
             if method == .put, path == "/log-level" {
                 return try await exchange.respond(OutgoingResponse(self.setLogLevel(request)))
@@ -105,17 +103,24 @@ struct AdminAPI: HTTPResponder {
         }
     }
 
+    /// Returns the body of a 403. The port's clients are operators, so it names the rule.
+    private func reasonToRefuse(_ request: HTTPRequest, at path: String) -> String? {
+        // Load balancers send any host name.
+        let isProbe = path == "/healthz" || path == "/readyz" || path == "/startupz"
+        guard isProbe || self.names.meaning(of: request.head.host) == .edge else {
+            return "Unknown host name. Use an IP address, or add it to --admin-hosts\n"
+        }
+        let isChange = request.head.method == .put || request.head.method == .delete
+        guard isChange, !self.isLocal(request) else { return nil }
+        return "Only programs on the node's machine may change anything, and no web page\n"
+    }
+
     /// The port has no authentication, so only programs on this machine may change anything or see
     /// users' names. A web page can't, because browsers send its `Origin` with a PUT or DELETE.
     private func isLocal(_ request: HTTPRequest) -> Bool {
         let client = SocketAddress(host: request.clientAddress, port: 0)
         return (client.isLoopback || client.host == self.host)
             && !request.head.headers.contains("origin")
-    }
-
-    private func purge(for request: HTTPRequest) async -> Status {
-        guard self.isLocal(request) else { return .forbidden }
-        return await self.purge() ? .noContent : .unavailable
     }
 
     /// Handles `GET /cache/route?ADDRESS`, and `/cache/destinations?ADDRESS` for JSON.
@@ -141,7 +146,6 @@ struct AdminAPI: HTTPResponder {
 
     /// Handles `PUT /log-level?LEVEL`.
     private func setLogLevel(_ request: HTTPRequest) -> Status {
-        guard self.isLocal(request) else { return .forbidden }
         let name = String(repairing: request.head.query ?? [])
         guard let level = LogLevel(name: name) else { return .badRequest }
         self.logger.fixed(at: .info).info(

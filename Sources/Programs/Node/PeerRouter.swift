@@ -1,6 +1,7 @@
 import ClusterClient
 import Cryptography
 import EdgeNode
+import Gateway
 import Health
 import IORuntime
 import MetaNode
@@ -83,6 +84,10 @@ final class PeerRouter: PeerResponder {
             guard let (names, peers) = self.roles.withLock({ $0.names }) else { break }
             let answer = await names.answer(request, from: caller.node, peers)
             return .response(PeerResponse(head: answer.encoded))
+        case NodeCallKind.denials >> 8 where request.kind == NodeCallKind.denials:
+            guard let edge = self.roles.withLock({ $0.edge }) else { break }
+            let found = edge.denials.find(String(repairing: request.head))
+            return .response(PeerResponse(head: found.encoded))
         case NodeCallKind.report >> 8:
             guard let status = self.roles.withLock({ $0.status }) else { break }
             return .response(await status.answer(request, from: caller))

@@ -38,7 +38,12 @@ enum AccessCommand {
             also: "[--user NAME] [--access-key ID] [--link URL] [--anonymous] [--address IP]",
             help: "say whether somebody may do this, and why; exits with 5 if not. Users can ask "
                 + "about what they manage, and operators about anything",
-            run: Self.explain)
+            run: Self.explain),
+        Verb(
+            "denial", "[ID]",
+            help: "show the rule that refused the request with this x-amz-request-id, or the latest "
+                + "refusals. Only for operators",
+            run: Self.showDenials),
     ]
 
     /// Enough for an election in each of the groups that an answer reads.

@@ -71,6 +71,11 @@ import Wire
             ])
     }
 
+    @Test func `only the operator may read denials`() {
+        #expect(CallTable.allows(kind: NodeCallKind.denials, from: Self.operator))
+        #expect(!CallTable.allows(kind: NodeCallKind.denials, from: Caller(Self.node, roles: .all)))
+    }
+
     @Test func `every command has a row unless it is a leader's, and so has every query`() {
         let nodes = Caller(Self.node, roles: .all)
         func names(_ isIncluded: (CommandProposer?) -> Bool) -> Set<String> {

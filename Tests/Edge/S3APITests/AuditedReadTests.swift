@@ -34,7 +34,8 @@ import Testing
             try await s3.anonymous.expect(400, "GET /photos", headers: ["Authorization": "NTLM a"])
             let lines = s3.anonymous.testbed.simulator.trace.lines
             expectEqual(lines.count { $0.contains("invalid S3 key or signature") }, 1)
-            let access = lines.filter { $0.contains("path=/photos/a ") }
+            let access = lines.filter { $0.contains("component=access") }
+                .filter { $0.contains("path=/photos/a ") }
             expectEqual(access.map { $0.contains("user=root") }, [true, false])
             expectEqual(lines.filter { $0.contains("X-Amz-") }, [])
         }

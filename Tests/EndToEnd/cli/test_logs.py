@@ -1,5 +1,6 @@
-"""`holdfast log-level`, `holdfast throttle` and `holdfast scrub`."""
+"""`holdfast log-level`, `holdfast access denial`, `holdfast throttle` and `holdfast scrub`."""
 
+import json
 import urllib.error
 import urllib.request
 
@@ -35,9 +36,8 @@ def test_the_admin_port_refuses_host_names_that_a_web_page_could_own(tmp_path, m
 
 def test_the_log_level_changes_without_a_restart(node):
     def request_id():
-        with pytest.raises(urllib.error.HTTPError) as refusal:
-            urllib.request.urlopen(node.url() + "/v1/me", timeout=10)
-        return refusal.value.headers["x-amz-request-id"]
+        with urllib.request.urlopen(node.url() + "/ui/", timeout=10) as response:
+            return response.headers["x-amz-request-id"]
 
     log, admin = node.directory / "node-1/log", node.setting(1, "admin")
     unlogged = request_id()
@@ -52,6 +52,19 @@ def test_the_log_level_changes_without_a_restart(node):
         f"http://{admin}/log-level?error", method="PUT", headers={"Origin": "https://example.com"})
     with pytest.raises(urllib.error.HTTPError, match="403"):
         urllib.request.urlopen(from_a_web_page, timeout=10)
+
+
+def test_the_operator_looks_up_why_a_request_was_refused(node):
+    with pytest.raises(urllib.error.HTTPError, match="401") as refusal:
+        urllib.request.urlopen(node.url() + "/v1/me", timeout=10)
+    request = refusal.value.headers["x-amz-request-id"]
+    wait_for("the denial is logged", lambda: f"request={request}" in (node.directory / "node-1/log").read_text())
+
+    shown = node.admin("access", "denial", request.lower())
+    assert f"{request} node 1: 401 for GET /v1/me" in shown and shown.endswith("the request has no credential")
+    assert shown in node.admin("access", "denial")
+    assert json.loads(node.admin("access", "denial", request, "--json"))["status"] == 401
+    assert "no edge remembers" in node.admin("access", "denial", "0123", fails=True)
 
 
 def test_rates_change_while_the_node_runs(node):

@@ -34,7 +34,8 @@ package struct Testbed: Sendable {
 
     /// Starts the cluster, creates the bucket, runs the scenario, and discards the simulator.
     ///
-    /// The test fails if the scenario throws, exceeds `span` of virtual time, or blocks a loop.
+    /// The test fails if the scenario throws, exceeds `span` of virtual time, blocks a loop, or
+    /// gets a 401 or 403 that has no `Denial`.
     package func run(
         within span: Duration = .seconds(300), createsBucket: Bool = true,
         _ scenario: @escaping @Sendable (Testbed) async throws -> Void
@@ -54,6 +55,10 @@ package struct Testbed: Sendable {
         let outcome = self.simulator.run(for: span)
         #expect(outcome.ending == .finished, "unfinished: \(outcome.unfinished)")
         #expect(outcome.blockingCallsOnLoops == 0)
+        let bare = self.simulator.trace.lines.filter {
+            $0.containsBytes("refusal without a reason")
+        }
+        #expect(bare.isEmpty, "a 401 or 403 needs a Denial")
         self.simulator.discard()
     }
 

@@ -108,6 +108,7 @@ import Wire
                 served += [MetaCallKind.raftMessages, MetaCallKind.raftHeartbeats]
                 served += [
                     NodeCallKind.report, NodeCallKind.names, MetaCallKind.forwardedApplication,
+                    NodeCallKind.denials,
                 ]
                 for kind in UInt16(0x0100)...0x02ff {
                     let request = PeerRequest(kind: kind, head: [])

@@ -23,6 +23,8 @@ extension Grant {
         guard entry.clock.hasEnded(span) else {
             let isValid = span.end > entry.now
             grant.keptUntil = isValid ? nil : entry.clock.end(of: span)
+            // The row stays, so nothing else would end the leases that the grant has allowed.
+            entry.invalidateAccess(to: drive)
             tree.notify(recipient, of: isValid ? grant.role : nil, on: item, by: grant.grantedBy)
             return try entry.set(key, to: grant)
         }

@@ -38,7 +38,7 @@ struct BatchOperations: Sendable {
         let results = parsed.map { change -> EntryResult<BatchDocument.Change> in
             switch change.flatMap({ _ in outcomes.removeFirst() }) {
             case .success(let outcome): .success(outcome)
-            case .failure(let error): .failure(Refusal(of: error).document(request.exchange.id))
+            case .failure(let error): .failure(request.problem(ofEntry: error))
             }
         }
         await request.respond(.ok, BatchDocument(results: results))

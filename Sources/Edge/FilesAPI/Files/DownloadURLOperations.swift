@@ -60,7 +60,7 @@ enum DownloadURLOperations {
                         url: nearest + target, originURL: origin + target, expiresAt: expiry,
                         content: found.content))
             case .failure(let error):
-                return .failure(Refusal(of: error).document(request.exchange.id))
+                return .failure(request.problem(ofEntry: error))
             }
         }
         await request.respond(.ok, DownloadURLsDocument(files: files))

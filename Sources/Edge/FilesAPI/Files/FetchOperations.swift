@@ -42,7 +42,7 @@ enum FetchOperations {
                         versionID: head.version.description, size: head.size, length: lengthBytes)
                     piece += start.json.line
                 case .failure(let error):
-                    let problem = Refusal(of: error).document(request.exchange.id)
+                    let problem = request.problem(ofEntry: error)
                     piece += EntryResult<FetchedDocument>.failure(problem).json.line
                 }
             }

@@ -4,6 +4,7 @@ import DriveAccess
 import Formats
 import Gateway
 import HTTPSyntax
+import ObjectAccess
 import Primitives
 
 /// Rewinds, and the copies and moves that clients request with `Prefer: respond-async` (RFC 7240).
@@ -47,6 +48,7 @@ enum JobOperations {
         let id = UInt64(request.captures[0], radix: 16)
         guard let job = try await self.jobs(request).jobs().first(where: { $0.id == id }) else {
             throw Refusal(.notFound, code: "no-such-job", "You have no such job")
+                .because(.notOwn("job"))
         }
         await request.respond(.ok, self.describe(job))
     }

@@ -54,7 +54,7 @@ enum NotificationOperations {
                 } catch {
                     // The session is no longer valid, or metadata is unavailable. The client
                     // reconnects.
-                    return
+                    return request.exchange.noteCut(by: error)
                 }
                 if view.account != account { changes.append(["id": "account"]) }
                 for change in changes {

@@ -6,6 +6,7 @@ import Formats
 import Gateway
 import HTTPSyntax
 import IORuntime
+import ObjectAccess
 import Primitives
 
 /// Share links, which give anyone who has the URL access to a file or folder.
@@ -181,6 +182,7 @@ enum ShareLinkOperations {
     }
 
     static let noSuchLink = Refusal(.notFound, code: "no-such-link", "There is no such link")
+        .because(.notOwn("link"))
 
     static func delete(_ request: FilesRequest) async throws {
         let file = try request.file

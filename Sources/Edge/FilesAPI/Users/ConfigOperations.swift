@@ -20,7 +20,7 @@ enum ConfigOperations {
         let section = try Self.section(of: request)
         guard !section.isOperatorOnly else {
             throw Refusal(
-                .setting(section.name), code: "forbidden",
+                .operatorOnly, code: "forbidden",
                 "Only the operator can change this, with: holdfast config set \(section.name)")
         }
         // The fields depend on the section, so no document declares them.

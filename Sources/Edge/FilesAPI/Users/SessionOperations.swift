@@ -5,12 +5,14 @@ import Formats
 import Gateway
 import HTTPSyntax
 import HTTPTransport
+import ObjectAccess
 import Primitives
 
 /// Signing in and out.
 enum SessionOperations {
     private static let noSuchSession = Refusal(
-        .notFound, code: "no-such-session", "You have no such session")
+        .notFound, code: "no-such-session", "You have no such session"
+    ).because(.notOwn("session"))
 
     static func create(_ request: FilesRequest, _ body: Requests.SignIn) async throws {
         var signIn = UserAuthenticator.SignIn(

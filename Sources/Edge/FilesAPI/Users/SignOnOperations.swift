@@ -4,6 +4,7 @@ import ClusterClient
 import DriveAccess
 import Gateway
 import HTTPSyntax
+import ObjectAccess
 import Primitives
 
 /// Single sign-on with OpenID Connect.
@@ -62,6 +63,7 @@ enum SignOnOperations {
         } catch {
             let refusal = Refusal(of: error)
             guard refusal.status.rawValue != 500 else { throw error }
+            request.exchange.denial = refusal.denial
             let page = SignInPage.alert(refusal.message) + "<p><a href=\"/ui/\">Go back</a></p>"
             await request.users.respond(request.exchange, page: page, refusal.status)
         }

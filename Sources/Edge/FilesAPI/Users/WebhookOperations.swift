@@ -142,7 +142,7 @@ enum WebhookOperations {
 
     private static func requireOn(_ request: FilesRequest) async throws {
         guard try await self.isOn(request) else {
-            throw Refusal(.setting("webhooks"), code: "webhooks-off", Self.turnedOff)
+            throw Refusal(.setting("webhooks enabled"), code: "webhooks-off", Self.turnedOff)
         }
     }
 }

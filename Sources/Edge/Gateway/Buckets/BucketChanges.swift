@@ -74,7 +74,7 @@ import Primitives
             let isAllowed = try await self.directory.config()[.objectLock].flag("allow")
             guard isAllowed || settings.objectLock != nil else {
                 throw Refusal(
-                    .setting("object-lock allow"), "Ask an administrator to allow object lock")
+                    .setting("object_lock allow"), "Ask an administrator to allow object lock")
             }
             try await self.checkRetention(lock.defaultRetention?.period ?? .zero)
         case .events(let rules):
@@ -121,7 +121,7 @@ import Primitives
         guard period - ObjectRetention.clockAllowance <= values.days("max_retention") ?? .zero
         else {
             throw Refusal(
-                .setting("object-lock max_retention"),
+                .setting("object_lock max_retention"),
                 "An administrator limits retention to \(values["max_retention"]) days")
         }
     }

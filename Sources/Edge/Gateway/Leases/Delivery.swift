@@ -136,6 +136,8 @@ extension APIExchange {
         // The URL may have been signed for the cluster's host.
         case .signature where refusal.s3Code == "SignatureDoesNotMatch":
             if self.isFromUntrustedNode { self.referToEdge() }
+        // The link itself works.
+        case .notOwn: break
         case _:
             guard self.requestClass.credential == .shareLink, refusal.status == .notFound else {
                 return

@@ -147,7 +147,10 @@ extension LeaseTable {
         guard case .chunks(let source) = lease.content, position < lease.response.head.size else {
             throw Self.outOfRange
         }
-        try await lease.access.validate()
+        do { try await lease.access.validate() } catch {
+            self.denials.recordRevocation(of: lease)
+            throw error
+        }
         if let run = lease.transfers.withLock({ $0.run }), run.range.contains(position) {
             return (source, run)
         }
@@ -276,7 +279,10 @@ extension LeaseTable {
                     $0.isValidating = false
                     $0.isRevoked = !isGranted
                 }
-                guard isGranted else { return self.update { $0.announce(id, to: node) } }
+                guard isGranted else {
+                    self.denials.recordRevocation(of: lease)
+                    return self.update { $0.announce(id, to: node) }
+                }
                 do { try await loop.sleep(for: Self.pollTick) } catch { return }
                 isActive = lease.transfers.withLock { transfers in
                     transfers.isMonitored = loop.now - transfers.lastActive < Self.pollTick * 4

@@ -49,6 +49,7 @@ package final class LeaseTable: Sendable {
 
     let access: ObjectAccess
     let headCache: HeadCache
+    let denials: DenialLog
     let state: Mutex<State>
     /// Hides the names of tenants from cache nodes.
     private let pseudonymKey: [UInt8]
@@ -57,11 +58,12 @@ package final class LeaseTable: Sendable {
     private let hits: Counter
 
     package init(
-        _ access: ObjectAccess, capacityBytes: Int,
+        _ access: ObjectAccess, capacityBytes: Int, denials: DenialLog,
         registry: MetricsRegistry
     ) {
         self.pseudonymKey = access.environment.randomBytes(16)
         self.access = access
+        self.denials = denials
         self.headCache = access.headCache
         let epoch = access.environment.randomNumber() | 1
         self.state = Mutex(State(index: LeaseIndex(capacityBytes: capacityBytes, epoch: epoch)))

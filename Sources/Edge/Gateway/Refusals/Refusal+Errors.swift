@@ -107,6 +107,7 @@ extension Refusal {
         self.init(
             status, code: code, reason.description, field: reason == .folderGone ? "path" : nil)
         if reason == .forbidden { self = self.because(.role) }
+        if reason == .noSuchUpload { self = self.because(.notOwn("upload")) }
     }
 
     package init(of error: AccountError) {
@@ -117,10 +118,10 @@ extension Refusal {
             switch error {
             case .forbidden: Refusal(.notAdministrator, code: "forbidden", error.description)
             case .noSuchUser: make(.notFound, "no-such-user")
-            case .noSuchKey: make(.notFound, "no-such-key")
-            case .noSuchWebhook: make(.notFound, "no-such-webhook")
+            case .noSuchKey: make(.notFound, "no-such-key").because(.notOwn("access key"))
+            case .noSuchWebhook: make(.notFound, "no-such-webhook").because(.notOwn("webhook"))
             case .tooManyWebhooks: make(.conflict, "too-many")
-            case .noSuchTeam: make(.notFound, "no-such-team")
+            case .noSuchTeam: make(.notFound, "no-such-team").because(.notOwn("team"))
             case .noSuchDrive: make(.notFound, "no-such-drive")
             case .nameTaken, .nameReserved: make(.conflict, "name-taken", field: "username")
             case .emailTaken: make(.conflict, "email-taken", field: "email")
@@ -132,8 +133,8 @@ extension Refusal {
             case .newOwnerIsSame: make(.badRequest, "invalid", field: "new_owner")
             case .badPassword: make(.badRequest, "invalid", field: "password")
             case .noPassword: make(.conflict, "sso-required")
-            case .invitationExpired: make(.gone, "invitation-expired")
-            case .linkExpired: make(.gone, "link-expired")
+            case .invitationExpired: make(.gone, "invitation-expired").because(.unknown(.link))
+            case .linkExpired: make(.gone, "link-expired").because(.unknown(.link))
             case .mailOff: make(.conflict, "mail-off")
             case .tooMuchMail: make(.conflict, "too-many")
             case .masterKeyRotating: Refusal(.unavailable, error.description)

@@ -128,6 +128,7 @@ struct LoginOperations {
         do { try await submit(signIn) } catch {
             let refusal = Refusal(of: error)
             guard refusal.status.rawValue < 500 else { throw error }
+            exchange.denial = refusal.denial
             if let wait = refusal.retryAfterSeconds {
                 exchange.extendHeaders { $0.add("Retry-After", number: wait) }
             }

@@ -54,6 +54,11 @@ enum OCSOperations {
                 return true
             }
             (status, message) = (problem.status, problem.message)
+            if isV2 {
+                request.exchange.denial = problem.refusal.denial
+            } else {
+                request.exchange.noteRefusedEntry(problem.refusal)
+            }
         }
         // OCS v1 always responds with HTTP 200, and has its own status codes.
         let code =

@@ -32,6 +32,7 @@ import WebDAV
     }
 
     private static let noSuchShare = DAVProblem(.notFound, "The share doesn't exist or has expired")
+        .because(.notOwn("share"))
 
     @Label("_") private let request: DAVRequest
 

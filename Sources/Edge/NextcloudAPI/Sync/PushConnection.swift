@@ -71,7 +71,7 @@ struct PushConnection {
                 messages = try await tree.next(until: loop.now + Self.checkInterval)
             } catch {
                 // The session has expired or metadata is unavailable. The client will reconnect.
-                return
+                return tree.exchange.noteCut(by: error)
             }
             if messages.contains(Self.inboxMessage) {
                 repeatTime = loop.now + Self.repeatDelay
@@ -95,7 +95,7 @@ struct PushConnection {
 @Memberwise private final class TreeWatch {
     private static let stepTimeout: Duration = .seconds(10)
 
-    private let exchange: APIExchange
+    let exchange: APIExchange
     private let dav: WebDAVAPI
     /// The client's credentials, which every step checks again.
     private let name: String

@@ -96,7 +96,7 @@ struct BulkUpload {
                     if [.unavailable, .tooManyRequests].contains(problem.status) {
                         outage = problem
                     }
-                    members.append(.init(path, Self.describe(problem)))
+                    members.append(.init(path, self.describe(problem)))
                 }
                 let batchBytes = batch.reduce(0) { $0 + $1.content.bytes.count }
                 if batch.count == CatalogLimits.filesPerCommand || batchBytes >= Self.maxBatchBytes
@@ -211,7 +211,7 @@ struct BulkUpload {
                     transferred.append(.transferred(state, ancestors: folders + [new.number]))
                     members.append(.init(file.path, self.describe(new, file)))
                 } catch {
-                    members.append(.init(file.path, Self.describe(await self.problem(error, file))))
+                    members.append(.init(file.path, self.describe(await self.problem(error, file))))
                 }
             }
             if !transferred.isEmpty, let device = self.request.device(in: drive) as? DesktopDevice {
@@ -251,7 +251,8 @@ struct BulkUpload {
 
     /// Returns the result for a failed file. The client retries it with `PUT` and gets the status
     /// then.
-    private static func describe(_ problem: DAVProblem) -> JSONValue {
-        ["error": true, "message": .text(problem.message)]
+    private func describe(_ problem: DAVProblem) -> JSONValue {
+        self.request.exchange.noteRefusedEntry(problem.refusal)
+        return ["error": true, "message": .text(problem.message)]
     }
 }

@@ -65,7 +65,8 @@ struct ChunkedUploads {
     }
 
     static let noFolder = DAVProblem(
-        .notFound, "The upload doesn't exist or has expired. Start it again")
+        .notFound, "The upload doesn't exist or has expired. Start it again"
+    ).because(.notOwn("upload"))
 
     // MARK: Folders
 

@@ -39,6 +39,7 @@ package final class Authorization: Sendable {
         var nextConfirmation: Instant
         var lastReceived: Instant
         var denial: Denial?
+        var refused: (any Sendable)?
         var hasWritten = false
     }
 
@@ -192,6 +193,11 @@ package final class Authorization: Sendable {
 
     /// Why access has ended, or `nil` if it hasn't.
     package var denial: Denial? { self.state.withLock { $0.denial } }
+
+    /// The target of the last query or command that a drive has refused to the request.
+    package var refusedTarget: Denial.Target? { self.state.withLock { $0.refused }.flatMap { Denial.Target(of: $0) } }
+
+    func noteRefusal(of request: any Sendable) { self.state.withLock { $0.refused = request } }
 
     // MARK: Clients that disconnect
 

@@ -54,6 +54,7 @@ package enum Denial: Error, Equatable, Sendable {
     case twoFactorRequired
     case reauthenticationRequired
     case notAdministrator
+    case operatorOnly
     /// The session, signed URL or signature is limited to other things.
     case outsideScope
     case bucket(BucketName, S3Action, BucketDenial)
@@ -63,6 +64,10 @@ package enum Denial: Error, Equatable, Sendable {
     case role
     /// The item doesn't exist, or the user has no role on it.
     case invisibleItem
+    /// An upload, a webhook or the like is looked up only among the user's own.
+    case notOwn(String)
+    /// The user was disabled or deleted while their request ran.
+    case userInactive
     /// An administrator's or operator's setting, by its name.
     case setting(String)
     /// Nobody may do this, and the protocol says so with 403.
@@ -75,8 +80,10 @@ package enum Denial: Error, Equatable, Sendable {
     case noCORSRule
     /// The cache node isn't trusted with more than downloads.
     case onlyDownloads
-    /// A cache node's edge has ended the lease, and has recorded the reason itself.
+    /// The cache node was removed, or the request now leads to other content than it was sending.
     case leaseEnded
+    /// A cache node's edge has ended the transfer, and has recorded the reason under this ID.
+    case endedByEdge(String)
 
     // The circumstances of another denial.
 
@@ -84,13 +91,15 @@ package enum Denial: Error, Equatable, Sendable {
     indirect case anonymous(Denial)
     /// The request had been allowed, and was checked again while it ran.
     indirect case revoked(Denial)
+    /// The response is a success that reports a refusal, such as that of one entry of a batch.
+    indirect case partial(Denial)
     /// The check failed with another final error, such as a missing bucket.
     case failed(String)
 
     /// The denial without its circumstances.
     package var rule: Denial {
         switch self {
-        case .anonymous(let denial), .revoked(let denial): denial.rule
+        case .anonymous(let denial), .revoked(let denial), .partial(let denial): denial.rule
         case _: self
         }
     }
@@ -114,17 +123,22 @@ extension Denial: CustomStringConvertible {
         case .twoFactorRequired: "the user must first set up two-factor authentication"
         case .reauthenticationRequired: "the user hasn't confirmed their password recently"
         case .notAdministrator: "the user is no administrator, or their session has ended"
+        case .operatorOnly: "only the operator may do this"
         case .outsideScope: "the credential's scope doesn't cover it"
         case .bucket(let name, let action, let rule): "\(action) in \(name): \(rule)"
         case .bucketSetting(let refusal): "the bucket's settings forbid it: \(refusal)"
         case .role: "the user's role on the item is too low"
         case .invisibleItem: "the item doesn't exist, or the user has no role on it"
+        case .notOwn(let kind): "the \(kind) doesn't exist, or isn't the user's"
+        case .userInactive: "the user was disabled or deleted"
         case .setting(let name): "the setting \(name) forbids it"
         case .unsupported: "nobody may do this"
         case .crossSite: "a page of another site may have sent the request"
         case .noCORSRule: "no CORS rule of the bucket allows the request"
         case .onlyDownloads: "the cache node may pass on only downloads"
-        case .leaseEnded: "the edge has ended the cache node's lease"
+        case .leaseEnded: "the cache node was removed, or the content has changed"
+        case .endedByEdge(let id): "the edge has ended the cache node's lease; see \(id)"
+        case .partial(let denial): "a part of the request was refused: \(denial)"
         case .anonymous(let denial): "the request is anonymous, and \(denial)"
         case .revoked(let denial): "access ended during the request: \(denial)"
         case .failed(let reason): "it failed before access was granted: \(reason)"

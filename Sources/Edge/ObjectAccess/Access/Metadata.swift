@@ -34,6 +34,9 @@ package struct Metadata: Sendable {
             if C.self != OpenUpload.self, C.self != PutPart.self, C.self != KeepParts.self {
                 authorization.noteWrite()
             }
+            if (command as? any ScopedCommand)?.isDenied(outcome) == true {
+                authorization.noteRefusal(of: command)
+            }
             return outcome
         } catch {
             if case .unavailable = error, let denial = self.authorization?.denial { throw denial }
@@ -59,7 +62,13 @@ package struct Metadata: Sendable {
     package func query<Q: Query>(
         _ query: Q, deadline: Instant
     ) async throws -> QueryResult<Q.Answer> {
-        try await self.cluster.query(query, deadline: deadline)
+        let result = try await self.cluster.query(query, deadline: deadline)
+        var isRefused = result.found == nil
+        if Q.self == UploadPreflightQuery.self {
+            isRefused = isRefused || (result.found as? UploadPreflight)?.refusal != nil
+        }
+        if isRefused, query is any SubjectQuery { self.authorization?.noteRefusal(of: query) }
+        return result
     }
 
     /// Runs a query that has an answer if its bucket exists, or else throws `.noSuchBucket`.

@@ -23,6 +23,9 @@ enum DeleteObjectsOperation {
             try DeleteDocument($0)
         }
         let outcomes = try await self.delete(document.items, in: bucket, request)
+        for case .refused(let refused) in outcomes {
+            request.exchange.noteRefusedEntry(refused.refusal)
+        }
         try await request.respond("DeleteResult", each: zip(document.items, outcomes)) {
             pair, xml in
             xml.outcome(pair.1, of: pair.0, isQuiet: document.isQuiet)

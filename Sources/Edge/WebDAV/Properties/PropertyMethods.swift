@@ -101,6 +101,7 @@ enum PropertyMethods {
         var status = Status.ok
         if !refused.isEmpty {
             status = .forbidden
+            request.exchange.denial = .partial(.unsupported)
         } else if !description.properties.fits(item) {
             status = .insufficientStorage
         } else if description != before {
