@@ -41,7 +41,8 @@ enum AccessCommand {
             run: Self.explain),
         Verb(
             "denial", "[ID]",
-            help: "show the rule that refused the request with this x-amz-request-id, or the latest "
+            help:
+                "show the rule that refused the request with this x-amz-request-id, or the latest "
                 + "refusals. Only for operators",
             run: Self.showDenials),
     ]

@@ -96,8 +96,8 @@ enum Revocation: CaseIterable, Sendable {
         if self == .expireCredentials, case .wait = probe.shape { return nil }
         // As in Amazon S3, a URL only has to be valid when its request begins.
         if self == .expireCredentials { return !Self.expiringURLs.contains(probe.credential) }
-        // A download may outlast its file, and an archive has the files that it began with.
-        if self == .deleteFiles || self == .moveFile && !probe.isFile { return nil }
+        // A download may outlast its file.
+        if self == .deleteFiles { return nil }
         // Only a link's visitor has lost access to the file in its new place.
         return (self == .deleteFolder || self == .moveFile) && !probe.credential.isLink ? nil : true
     }

@@ -12,6 +12,7 @@ package final class TarDownload {
     private let drives: DriveAccess
     private var walk: DriveWalk
     private var small: SmallFiles
+    private let permission: ArchivePermission
     /// The rest of the listed page, whose small files have not been read yet.
     private var listed: ArraySlice<DriveWalk.Entry> = []
     private var entries: ArraySlice<(entry: DriveWalk.Entry, content: [UInt8]?)> = []
@@ -26,6 +27,7 @@ package final class TarDownload {
     ) async throws {
         try await memory.reserve(SmallFiles.archiveBytes, for: .buffers)
         self.drives = drives
+        self.permission = ArchivePermission(in: drive, for: subject, drives)
         let subject = LiveSubject(subject, drives)
         self.walk = DriveWalk(
             folder.item.number, with: folder.item, named: name, in: drive, for: subject, drives)
@@ -60,6 +62,8 @@ package final class TarDownload {
                 self.piece += TarWriter.end
                 self.isOver = true
             } else {
+                try await self.permission.cover(
+                    entries.filter { !$0.item.isFolder }.map(\.item.number))
                 self.entries = try await self.small.reading(entries)[...]
             }
         }

@@ -19,7 +19,12 @@ import Wire
     private let layout: ZipLayout
     /// The files' sources, in layout order.
     private let sources: [Source]
+    /// The files' numbers in the same order, or `nil` for folders.
+    private let numbers: [ItemNumber?]
     private let files: SmallFiles
+    private let permission: ArchivePermission
+    /// The places of the files that `permission` covers.
+    private var covered: Range<Int> = 0..<0
     /// The range that remains to be sent.
     private var range: Range<UInt64> = 0..<0
     private var open: ObjectReader?
@@ -89,7 +94,9 @@ import Wire
     ) async throws -> ZipDownload? {
         var layout = ZipLayout()
         var sources: [Source] = []
+        var numbers: [ItemNumber?] = []
         var neededBytes = SmallFiles.archiveBytes
+        let permission = ArchivePermission(in: drive, for: subject, drives)
         let subject = LiveSubject(subject, drives)
         let files = SmallFiles(drives, drive, loop, for: subject)
         var walk = DriveWalk(
@@ -116,9 +123,12 @@ import Wire
                 if let object = entry.object { sum = try await Self.crc32(of: object, files) }
                 layout.append(header, crc32: sum)
                 sources.append(Source(entry))
+                numbers.append(entry.item.isFolder ? nil : entry.item.number)
             }
         }
-        return ZipDownload(layout: layout, sources: sources, files: files)
+        return ZipDownload(
+            layout: layout, sources: sources, numbers: numbers, files: files, permission: permission
+        )
     }
 
     private static func memoryBytes(of entry: DriveWalk.Entry) -> Int {
@@ -158,6 +168,11 @@ import Wire
         }
         let place = self.file(at: start)
         let file = self.layout.files[place]
+        if !self.covered.contains(place) {
+            let places = place..<min(place + SmallFiles.maxConcurrency, self.sources.count)
+            try await self.permission.cover(self.numbers[places].compactMap { $0 })
+            self.covered = places
+        }
         if start < file.content.lowerBound {
             return self.take(self.layout.header(of: file), from: file.start)
         }

@@ -195,7 +195,9 @@ package final class Authorization: Sendable {
     package var denial: Denial? { self.state.withLock { $0.denial } }
 
     /// The target of the last query or command that a drive has refused to the request.
-    package var refusedTarget: Denial.Target? { self.state.withLock { $0.refused }.flatMap { Denial.Target(of: $0) } }
+    package var refusedTarget: Denial.Target? {
+        self.state.withLock { $0.refused }.flatMap { Denial.Target(of: $0) }
+    }
 
     func noteRefusal(of request: any Sendable) { self.state.withLock { $0.refused = request } }
 

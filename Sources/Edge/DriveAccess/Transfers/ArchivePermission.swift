@@ -1,0 +1,54 @@
+import Catalog
+import IORuntime
+import ObjectAccess
+import Primitives
+
+/// Keeps an archive from sending a file that its reader may no longer read.
+///
+/// An archive lists its files long before it sends them, and a slow reader chooses how long. If Ada
+/// moves `passport.pdf` out of the shared folder meanwhile, the permission on that folder still
+/// holds. So the files that are about to be sent are checked too, now and while they are sent.
+final class ArchivePermission {
+    private let drives: DriveAccess
+    private let drive: BucketName
+    private let subject: Subject
+    private let live: LiveSubject
+    private let listed: Instant
+    private var requirement: Authorization.Requirement?
+
+    /// Create it before the first file is listed.
+    init(in drive: BucketName, for subject: Subject, _ drives: DriveAccess) {
+        (self.drives, self.drive, self.subject) = (drives, drive, subject)
+        (self.live, self.listed) = (LiveSubject(subject, drives), drives.environment.now)
+    }
+
+    /// Requires the permission to read these files, instead of the previous ones. Those in the
+    /// trash count as readable, as they do for a single download.
+    ///
+    /// - Throws: A `Denial` if one of them can't be read.
+    func cover(_ files: [ItemNumber]) async throws {
+        let (drive, authorization) = (self.drive, self.drives.objects.metadata.authorization)
+        // No file can leave the view of its owner.
+        if drive == self.subject.user.drive, self.subject.scope?.item == nil { return }
+        @Sendable func check(_ drives: DriveAccess, _ subject: Subject, _ end: Instant) async throws
+        {
+            let query = ContentsQuery(
+                files.map { .init($0) }, in: drive, for: subject, withManifests: false)
+            let found = try await drives.query(query, deadline: end).files
+            for (place, file) in files.enumerated()
+            where place >= found.count || found[place] == nil {
+                _ = try await drives.find(
+                    ItemPath(from: file), in: drive, for: subject, deadline: end)
+            }
+        }
+        authorization?.release(self.requirement.take())
+        guard !files.isEmpty else { return }
+        if self.drives.environment.now - self.listed >= Authorization.period {
+            let deadline = self.drives.stepDeadline
+            do {
+                try await check(self.drives, self.live.current(deadline: deadline), deadline)
+            } catch is DriveRefusal { throw Denial.revoked(.invisibleItem) }
+        }
+        self.requirement = self.drives.require(of: self.subject, check)
+    }
+}
