@@ -8,6 +8,7 @@ extension AccessCommand {
     /// `holdfast access denial [ID]`: prints what the edges remember about refused requests.
     static func showDenials(_ call: Invocation) async throws {
         let id = call.operands.first?.uppercased()
+        guard id != "" else { throw CommandError.usage("the request's ID is empty") }
         let (records, silent) = try await call.cluster().denials(of: id)
         Results.beginList()
         for record in records {

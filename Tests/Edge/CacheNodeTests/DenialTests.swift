@@ -119,6 +119,10 @@ extension OpenRequest.Received {
                 expectEqual(response.statusCode, status, line)
                 try await branch.expectRule(rule, of: response.id)
             }
+            // The secret as a file's name, and wrapped by a mail client.
+            try await ben.expect(404, "GET content/ada/\(link.dropFirst(3))")
+            try await anyone.expect(404, "GET \(link.dropLast(21))+\(link.suffix(21))")
+            try await branch.settle()
             for secret in [link.dropLast(4).suffix(16), ben.token.suffix(20), url.suffix(20)] {
                 expectEqual(branch.lines(with: String(secret)), [])
             }
@@ -132,11 +136,14 @@ extension OpenRequest.Received {
             try await ben.expect(404, "GET content/ben/missing")
             let grant: JSONValue = ["username": "ada", "role": "viewer"]
             try await ben.call("POST", "/v1/files/ben:\(ItemNumber.root)/grants", grant)
-            try await branch.ada.expect(404, "GET content/ben/missing")
+            for _ in 0..<70 { try await branch.ada.expect(404, "GET content/ben/missing") }
             let browser = ["Accept": "text/html", "User-Agent": "Mozilla/5.0 Firefox/130.0"]
             try await ben.anonymous.expect(200, "GET \(link)", headers: browser)
             try await branch.settle()
             expectEqual(branch.lines(with: "request denied"), [])
+            try await branch.expectRule(
+                "role on the item is too low", of: branch.ada.expect(403, "DELETE files/\(file)").id
+            )
         }
     }
 

@@ -34,7 +34,7 @@ struct RareEvent: Sendable, CustomTestStringConvertible {
     static let all: [RareEvent] = [
         .handoffWrite, .hedgedRead, .lateCommit, .duplicateCommand, .indexRebuilt,
         .certificateRefused, .frameRefused, .snapshotInstalled, .streamReset, .fillRefused,
-        .staleSlot, .clockHandover, .revokedURL, .lostChunks, .forbiddenCall,
+        .staleSlot, .clockHandover, .revokedURL, .lostChunks, .forbiddenCall, .denial,
     ]
 }
 

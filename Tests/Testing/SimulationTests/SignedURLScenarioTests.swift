@@ -89,6 +89,10 @@ import Testing
 }
 
 extension RareEvent {
+    static let denial = RareEvent(
+        "a request is denied", "holdfast_denials_total", on: { try Testbed(seed: 105) },
+        scenario: Self.revokedURL.scenario)
+
     static let revokedURL = RareEvent(
         "a revoked URL is refused", "holdfast_signed_urls_refused_revoked_total",
         on: { try Testbed(seed: 104) }

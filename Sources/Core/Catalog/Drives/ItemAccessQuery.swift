@@ -61,7 +61,9 @@ public enum DriveAction: UInt8, CaseIterable, WireMessage {
         switch self.action {
         case .read: _ = try drive.require(self.path, for: self.subject)
         case .share: _ = try drive.require(self.path, for: self.subject, as: .manager)
-        case .write: try drive.require(.editor, of: self.subject, on: found.items)
+        case .write:
+            try drive.require(.editor, of: self.subject, on: found.items)
+            if found.item == nil { try found.requireCreatable(createsParents: true) }
         case .upload:
             let query = UploadPreflightQuery(
                 for: 0, at: self.path, in: self.drive, by: self.subject)

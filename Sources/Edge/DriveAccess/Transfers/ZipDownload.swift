@@ -31,8 +31,8 @@ import Wire
     /// Prefetched small files, keyed by index.
     private var ready: [Int: [UInt8]] = [:]
 
-    /// Where a file's content comes from. It stays readable if the file is replaced or deleted
-    /// during the download.
+    /// Where a file's content comes from. It stays readable if the file is replaced or goes to
+    /// the trash during the download.
     enum Source {
         case none
         case object(FoundObject)

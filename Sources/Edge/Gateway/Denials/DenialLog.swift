@@ -12,34 +12,59 @@ import Telemetry
 ///
 /// Anyone can cause denials, so nothing here reaches a disk or a Raft group, and each *share* has a
 /// budget of lines and a fair part of the memory. A share is a tenant. Unauthenticated clients are
-/// spread over a few shares by their network, since most denials happen before authentication: with
-/// only one, a scanner would evict the record of every expired URL.
+/// spread over many shares by their network, since most denials happen before authentication: with
+/// only one, a scanner would evict the record of every expired URL. The hash is keyed, so that
+/// nobody can choose whose share they join.
 package final class DenialLog: Sendable {
     private struct State: Sendable {
         /// The records by their order of arrival. `shares` decides which of them stay.
         var records: [UInt64: DenialRecord] = [:]
         var shares = FairCache<UInt64, UInt64>(capacityBytes: DenialLog.capacityBytes)
         var count: UInt64 = 0
-        /// The lines of each share in the current window, which is open unless this is empty.
-        var lines: [String: Int] = [:]
-        var lineCount = 0
-        var suppressed = 0
+        var lines = Budget()
+        var queries = Budget()
+        /// Whether a task will renew the budgets.
+        var isWindowOpen = false
+    }
+
+    /// What the shares have used in the current window.
+    private struct Budget: Sendable {
+        private static let maxPerShare = 60
+        /// The limit for all tenants together, and once more for all unauthenticated clients.
+        private static let maxTotal = 1_000
+
+        private var shares: [String: Int] = [:]
+        private var totals = [0, 0]
+        private(set) var refused = 0
+
+        mutating func take(for share: String) -> Bool {
+            let pool = share.hasBytePrefix(DenialLog.networkPrefix) ? 1 : 0
+            guard self.totals[pool] < Self.maxTotal, self.shares[share] ?? 0 < Self.maxPerShare
+            else {
+                self.refused += 1
+                return false
+            }
+            self.shares[share, default: 0] += 1
+            self.totals[pool] += 1
+            return true
+        }
     }
 
     private static let capacityBytes = 4 << 20
     /// An allowance for a record's short fields and its entries in the indexes.
     private static let overheadBytes = 640
     private static let window: Duration = .seconds(60)
-    private static let maxLines = 2_000
-    private static let maxLinesPerShare = 60
-    /// Few enough that they can't use up `maxLines` together.
-    private static let networkShares: UInt64 = 16
+    /// Few enough that an eviction can compare them all.
+    private static let networkShares: UInt64 = 256
+    private static let sharesPerCacheNode: UInt64 = 16
+    private static let networkPrefix = "(network "
     private static let unauthenticated = Tenant.unauthenticated(from: "").name
 
     private let environment: any Environment
     private let node: NodeID
     private let logger: Logger
     private let counter: Counter
+    private let hashKey: UInt64
     /// The edge's drives, or `nil` on a cache node.
     private let drives: DriveAccess?
     private let state = Mutex(State())
@@ -48,7 +73,9 @@ package final class DenialLog: Sendable {
         _ environment: any Environment, node: NodeID,
         registry: MetricsRegistry, logger: Logger, drives: DriveAccess?
     ) {
-        (self.environment, self.node) = (environment, node)
+        (self.environment, self.node, self.hashKey) = (
+            environment, node, environment.randomNumber()
+        )
         (self.logger, self.drives) = (logger, drives)
         self.counter = registry.counter(
             "holdfast_denials_total",
@@ -69,7 +96,9 @@ package final class DenialLog: Sendable {
         }
         let (short, long) = (DenialRecord.maxTextBytes, DenialRecord.maxLongTextBytes)
         var record = self.makeRecord(
-            exchange.id.text, rule: "\(denial)" + (target.map { ", \($0)" } ?? ""))
+            exchange.id.text,
+            rule: "\(denial)"
+                + (target.map { ", " + RequestHead.redacting(Array("\($0)".utf8)[...]) } ?? ""))
         record.client = exchange.clientAddress.prefix(bytes: short)
         record.user = exchange.user?.prefix(bytes: short) ?? "-"
         record.method = exchange.head.method.description.prefix(bytes: short)
@@ -77,10 +106,17 @@ package final class DenialLog: Sendable {
             .prefix(bytes: long)
         record.status = status.rawValue
         if case .endedByEdge(let cause) = denial.rule { record.cause = cause.prefix(bytes: short) }
-        let share = Self.share(of: TenantContext.current.tenant)
-        let isLogged = self.admitLine(of: share, on: exchange.loop)
-        guard isLogged, let drives, let target, !target.paths.isEmpty else {
-            return self.add(record, to: share, isLogged: isLogged)
+        let tenant = TenantContext.current.tenant.name
+        let share =
+            tenant == Self.unauthenticated
+            ? "\(Self.networkPrefix)\(self.hash(ofClient: record) % Self.networkShares))" : tenant
+        guard let drives, let target, !target.paths.isEmpty else {
+            return self.add(record, to: share)
+        }
+        guard self.take(\.queries, for: share) else {
+            // Most 404s hide nothing. A client that probes for names mustn't use up its lines.
+            return denial == .invisibleItem
+                ? self.keep(record, in: share) : self.add(record, to: share)
         }
         exchange.loop.spawn { [record] in
             var record = record
@@ -90,12 +126,12 @@ package final class DenialLog: Sendable {
             } catch {
                 // The drive is gone or doesn't answer, so the rule stays as vague as it is.
             }
-            self.add(record, to: share, isLogged: true)
+            self.add(record, to: share)
         }
     }
 
     /// Asks a drive which role the subject has, or what it has hidden. It runs after the response,
-    /// so that its duration reveals nothing, and at most once per line of the log.
+    /// so that its duration reveals nothing.
     ///
     /// - Returns: `nil` if the item was simply missing, which is no denial.
     private static func explain(
@@ -119,18 +155,16 @@ package final class DenialLog: Sendable {
         guard case .token(let token, _) = lease.key, let denial = lease.access.denial else {
             return
         }
-        let share = Self.share(of: lease.tenant)
-        self.add(
-            self.makeRecord(token.id.recordName, rule: "\(denial)"), to: share,
-            isLogged: self.admitLine(of: share, on: self.environment.loops[0]))
+        self.add(self.makeRecord(token.id.recordName, rule: "\(denial)"), to: lease.tenant.name)
     }
 
     /// Keeps the records that a cache node has reported. It isn't trusted, so they get its name and
-    /// one share.
+    /// a few shares of its own.
     package func adopt(_ list: DenialList, of node: NodeID) {
         for var record in list.records {
             record.node = node
-            self.keep(record, in: "(node \(node))")
+            let part = self.hash(ofClient: record) % Self.sharesPerCacheNode
+            self.keep(record, in: "(node \(node), \(part))")
         }
     }
 
@@ -140,12 +174,12 @@ package final class DenialLog: Sendable {
             rule: rule.prefix(bytes: DenialRecord.maxLongTextBytes))
     }
 
-    private static func share(of tenant: Tenant) -> String {
-        guard tenant.name == Self.unauthenticated, tenant.path.count > 1 else { return tenant.name }
-        return "(network \(StableHash.of(tenant.path[1].utf8) % Self.networkShares))"
+    private func hash(ofClient record: DenialRecord) -> UInt64 {
+        StableHash.mix(StableHash.of(ClientNetwork(record.client).site.utf8) ^ self.hashKey)
     }
 
-    private func add(_ record: DenialRecord, to share: String, isLogged: Bool) {
+    private func add(_ record: DenialRecord, to share: String) {
+        let isLogged = self.take(\.lines, for: share)
         self.counter.add()
         // A cache node shields the cluster from floods, so it reports only what it has logged.
         if isLogged || self.drives != nil { self.keep(record, in: share) }
@@ -172,30 +206,28 @@ package final class DenialLog: Sendable {
         }
     }
 
-    /// Returns whether a share may write another line. The first one opens a window, at whose end
-    /// the others are logged as a count.
-    private func admitLine(of share: String, on loop: any EventLoop) -> Bool {
-        let count = self.state.withLock { state -> Int? in
-            guard state.lineCount < Self.maxLines,
-                state.lines[share, default: 0] < Self.maxLinesPerShare
-            else {
-                state.suppressed += 1
-                return nil
-            }
-            state.lines[share, default: 0] += 1
-            state.lineCount += 1
-            return state.lineCount
+    /// Returns whether a share may have another line or query. The first one opens a window, at
+    /// whose end the lines that were refused are logged as a count.
+    private func take(_ budget: any WritableKeyPath<State, Budget> & Sendable, for share: String)
+        -> Bool
+    {
+        let (isGranted, wasOpen) = self.state.withLock { state in
+            defer { state.isWindowOpen = true }
+            return (state[keyPath: budget].take(for: share), state.isWindowOpen)
         }
-        guard count == 1 else { return count != nil }
+        guard !wasOpen else { return isGranted }
+        let loop = self.environment.loopRoles.background
         loop.spawn {
             do { try await loop.sleep(for: Self.window) } catch { return }
-            let suppressed = self.state.withLock { state in
-                defer { (state.lines, state.lineCount, state.suppressed) = ([:], 0, 0) }
-                return state.suppressed
+            let refused = self.state.withLock { state in
+                defer {
+                    (state.lines, state.queries, state.isWindowOpen) = (Budget(), Budget(), false)
+                }
+                return state.lines.refused
             }
-            if suppressed > 0 { self.logger.warning("denials not logged", ["count": suppressed]) }
+            if refused > 0 { self.logger.warning("denials not logged", ["count": refused]) }
         }
-        return true
+        return isGranted
     }
 
     // MARK: Reading

@@ -90,6 +90,14 @@ package struct AccessExplainer: Sendable {
         return Subject(name, teams: user.teams)
     }
 
+    private func lacksTwoFactor(_ name: UserName, _ deadline: Instant) async throws -> Bool {
+        guard try await self.cluster.accountPolicy(deadline: deadline).requiresTwoFactor,
+            try await self.cluster.user(name.owner, deadline: deadline)?.mayHavePassword == true
+        else { return false }
+        return try await self.cluster.query(TwoFactorQuery(of: name), deadline: deadline).found
+            == nil
+    }
+
     private func principal(of id: AccessKeyID, _ deadline: Instant) async throws -> Principal {
         let key = try await self.cluster.query(AccessKeyQuery(id), deadline: deadline).found
         if let inquirer, key?.owner != inquirer.user.owner {
@@ -116,6 +124,9 @@ package struct AccessExplainer: Sendable {
         case .user(let name):
             let teams = try await self.subject(name, deadline).teams
             (principal, user) = (Principal(name.owner, teams: teams), name)
+        }
+        if permissions.bucket.isDrive, [.deleteBucket, .putBucketPolicy].contains(request.action) {
+            return self.document(false, "a drive can be neither deleted nor shared through S3")
         }
         request.client = AccessRequest.Client(
             address: question.address ?? "", isSecure: true, referer: nil, userAgent: nil)
@@ -151,7 +162,7 @@ package struct AccessExplainer: Sendable {
         }
         // This comes first, so that no other error tells a stranger that the drive exists.
         let manager = self.inquirer ?? Subject(owner)
-        let items = try await report(on: manager, to: self.inquirer).items
+        let place = try await report(on: manager, to: self.inquirer)
         switch (question.actor, question.action) {
         case (.key, _): return try await self.inBucket(question, permissions, deadline)
         case (.anonymous, _): throw Denial.noCredential
@@ -161,13 +172,21 @@ package struct AccessExplainer: Sendable {
             let found = try await report(on: self.subject(name, deadline), to: self.inquirer)
             var details = found.sources.dropFirst().map { $0.description(for: name) }
             if let refusal = found.refusal { details.append(action.requirement(after: refusal)) }
+            if self.inquirer == nil, try await self.lacksTwoFactor(name, deadline) {
+                details.append(
+                    "\(name) must set up two-factor authentication. Only app passwords work"
+                )
+            }
             return self.document(found.refusal == nil, "\(found)", details, about: name)
         case (.link(let id), _):
-            let opened = try await self.link(id, to: items, question.start.drive, manager, deadline)
+            let opened = try await self.link(
+                id, to: place.items, question.start.drive, manager, deadline)
             guard let opened else {
                 return Answer(
                     allowed: false, reason: "no such link leads to the item or a folder above it",
-                    details: [], complete: manager.manages(permissions.bucket.owner))
+                    details: place.state == .missing
+                        ? ["the path doesn't exist; for an item in the trash, use its ID"] : [],
+                    complete: manager.manages(permissions.bucket.owner))
             }
             // The report names the creator's teams, so only its verdict may be used.
             let found = try await report(on: opened.subject, to: nil)
@@ -218,7 +237,8 @@ extension DriveAction {
         case .upload: "uploading needs the uploader or editor role"
         case .write: "writing needs the editor role"
         case .delete: "deleting needs the editor role on the folder that contains the item"
-        case .share: "sharing needs the manager role"
+        case .share:
+            "sharing needs the manager role, except for links where a team lets its editors"
         }
     }
 }

@@ -44,7 +44,9 @@ package struct AccessQuestion: Sendable {
         let actors: [Actor?] = [
             try parse("user", "a username") { UserName($0).map(Actor.user) },
             try parse("access_key", "a key's ID") { AccessKeyID($0).map(Actor.key) },
-            try parse("link", "a link's ID") { Hex.decode($0)?.count == 12 ? Actor.link($0) : nil },
+            try parse("link", "a link's ID") {
+                Hex.decode($0)?.count == 12 ? Actor.link($0.lowercased()) : nil
+            },
             try parse("anonymous", "true") { $0 == "true" ? Actor.anonymous : nil },
         ]
         guard actors.count(where: { $0 != nil }) == 1, let actor = actors.compactMap(\.self).first
