@@ -190,7 +190,7 @@ private final class LargestAnswers {
         Session Slot Team Thumbnail TwoFactor Upload UploadPreflight UploadReceipt User UserSession
         Vacancy Version FormerLayout BatchPreflight Config Webhook ACMEState
         ItemRole MailToken Fingerprint ChunkIDs Derived AwaitedPackages
-        MediaDetails IdentityClaim ChunkSizes AnnouncedChunks EndedSession
+        MediaDetails IdentityClaim ChunkSizes AnnouncedChunks EndedSession ItemAccess
         """.split(whereSeparator: \.isWhitespace).map { "\($0)Query" }
 
     @Test(.ci) func `the largest answer to every query fits the transport`() throws {
