@@ -91,6 +91,10 @@ enum Revocation: CaseIterable, Sendable {
 
     /// Whether a request in progress must stop, or `nil` if it may also finish.
     func cuts(_ probe: RevocationProbe) -> Bool? {
+        // The archive has listed the folder's file, which has left the link. A new one omits it.
+        if self == .moveFolder, probe.credential.isLink, probe.line.hasSuffix("?archive") {
+            return true
+        }
         guard self.stops(probe) else { return false }
         // Expiry wakes no long poll, which is authenticated again before it reveals anything.
         if self == .expireCredentials, case .wait = probe.shape { return nil }
