@@ -12,8 +12,8 @@ import Testing
 /// Crosses one revocation with every credential of a new user.
 ///
 /// Every probe goes to an edge, and every download of a file also to a cache node. At each, it is
-/// in progress during the revocation, and is sent anew afterwards. If it leaves a lease, it is also
-/// in progress under that lease, and tries to hit it a second after the revocation.
+/// in progress during the revocation, and is sent again afterwards. If it leaves a lease, it is
+/// also in progress under that lease, and tries to hit it a second after the revocation.
 struct RevocationMatrix: Sendable {
     private struct Cell {
         let probe: RevocationProbe

@@ -23,7 +23,7 @@ public enum BucketDenial: Equatable, Sendable {
     case ownerInactive
     /// The request names another owner than the bucket has.
     case otherOwner
-    /// The object doesn't exist, which only those who may list the bucket are told.
+    /// The object doesn't exist. Without permission to list the bucket, that is 403, not 404.
     case missingAndUnlistable
 }
 

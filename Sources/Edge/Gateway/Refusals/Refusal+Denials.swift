@@ -5,7 +5,7 @@ import ObjectAccess
 import Primitives
 import Signing
 
-/// What a client is told about a `Denial`. It learns only what concerns a credential that it has
+/// The error responses for a `Denial`. A client learns only what concerns a credential that it has
 /// proved, so many rules share one message.
 extension Refusal {
     /// Creates a 403, which S3 calls `AccessDenied`.

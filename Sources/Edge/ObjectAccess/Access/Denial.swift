@@ -87,7 +87,7 @@ package enum Denial: Error, Equatable, Sendable {
 
     // The circumstances of another denial.
 
-    /// An anonymous S3 request is told nothing else, whatever is wrong with it.
+    /// An anonymous S3 request gets `AccessDenied`, whatever is wrong with it.
     indirect case anonymous(Denial)
     /// The request had been allowed, and was checked again while it ran.
     indirect case revoked(Denial)
