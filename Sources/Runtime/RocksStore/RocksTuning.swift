@@ -110,6 +110,9 @@ private func setMemory(_ rocksOptions: OpaquePointer, _ tuning: RocksTuning) {
     rocksdb_options_set_arena_block_size(rocksOptions, tuning.bufferBlockBytes)
     rocksdb_options_set_max_write_buffer_number(rocksOptions, tuning.familyBuffers)
     rocksdb_options_set_level_compaction_dynamic_level_bytes(rocksOptions, 1)
+    // A queue that has drained is a range of tombstones, which every poll of it would step over. So
+    // compact a file as soon as half of any 32,768 consecutive entries are deletions.
+    rocksdb_options_add_compact_on_deletion_collector_factory(rocksOptions, 32_768, 16_384)
 }
 
 private func setTables(_ rocksOptions: OpaquePointer, cache: OpaquePointer) {
