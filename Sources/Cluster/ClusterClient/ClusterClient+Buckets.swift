@@ -2,33 +2,16 @@ import Catalog
 import IORuntime
 import Primitives
 
-/// Account lookups, and listings across all data groups. They throw as `query` does.
+/// Account lookups, and queries to several groups. They throw as `query` does.
 ///
-/// A listing that is `skipping` groups lacks their rows, so it is only good for display.
+/// The listings here ask every group, which only an operator's report may do. Requests use
+/// `ClusterIndex`. A listing that is `skipping` groups lacks their rows, so it is only good for
+/// display.
 extension ClusterClient {
-    /// Returns an owner's buckets, sorted by name.
-    package func buckets(
-        of owner: OwnerID, deadline: Instant
-    ) async throws(ClusterError) -> [Bucket] {
-        let buckets = try await self.gather(deadline: deadline) {
-            BucketsQuery(owner: owner, after: $0)
-        }
-        return buckets.sorted { $0.name < $1.name }
-    }
-
-    /// Returns whether a new user or team of this name would get access to existing buckets: as
-    /// their owner, or by a policy that has outlived an owner of that name.
-    package func hasBucketRights(_ name: OwnerID, deadline: Instant) async throws(ClusterError)
-        -> Bool
-    {
-        let owned = try await self.buckets(of: name, deadline: deadline)
-        guard owned.allSatisfy(\.isDrive) else { return true }
-        guard try await self.hasReached(.secondRelease, by: deadline) else { return false }
-        let granting = try await self.gather(deadline: deadline) {
-            BucketsQuery(owner: nil, after: $0, grantee: name)
-        }
-        return !granting.isEmpty
-    }
+    /// The number of calls that one listing or batch has in flight.
+    static let maxGroupsAtOnce = 32
+    /// The size of the queries in a batch, which must fit into the head of a call.
+    private static let maxBatchBytes = 64 << 10
 
     /// Returns the drive whose quota covers an owner's buckets, or `nil` if there is none.
     package func ownDrive(
@@ -93,12 +76,10 @@ extension ClusterClient {
         return users.sorted { $0.user.name < $1.user.name }
     }
 
-    /// Returns a user's webhooks, or everybody's, oldest first.
-    package func webhooks(of user: UserName?, deadline: Instant) async throws(ClusterError)
-        -> [Webhook]
-    {
+    /// Returns all webhooks, oldest first.
+    package func webhooks(deadline: Instant) async throws(ClusterError) -> [Webhook] {
         let webhooks = try await self.gather(deadline: deadline) {
-            WebhooksQuery(of: user, after: $0)
+            WebhooksQuery(of: nil, after: $0)
         }
         return webhooks.sorted { ($0.created, $0.id.number) < ($1.created, $1.id.number) }
     }
@@ -116,27 +97,86 @@ extension ClusterClient {
         return rules
     }
 
-    /// Returns one page of the share links in all drives. `limit` must be positive.
-    package func shareLinks(
-        _ query: ClusterShareLinksQuery, deadline: Instant
-    ) async throws(ClusterError) -> Page<NamedShareLink, KeySuffix> {
-        let pages = try await self.gatherPages(deadline: deadline, onlyFirst: true) { _ in query }
-        return NamedShareLink.merge(pages, limit: query.limit)
+    // MARK: Batches
+
+    /// Runs queries with one call to each group that owns any of their slots, and more only if they
+    /// or their answers are large. Groups are asked concurrently. Searches aren't allowed.
+    ///
+    /// - Returns: A result for each query, in order. One group's failure affects only its own.
+    package func query<Q: Query>(all queries: [Q], deadline: Instant) async
+        -> [Result<QueryResult<Q.Answer>, ClusterError>]
+    {
+        let all = Array(queries.enumerated())
+        let batches =
+            self.isKnownToHaveReached(.thirdRelease)
+            ? self.split(all) { $0.element.slot ?? Slot(rawValue: 0) } : all.map { (nil, [$0]) }
+        let results = await batches.concurrentMap(limit: Self.maxGroupsAtOnce) { group, batch in
+            let results = await self.query(batch.map(\.element), in: group, deadline: deadline)
+            return Array(zip(batch.map(\.offset), results))
+        }
+        return results.joined().sorted { $0.0 < $1.0 }.map { $0.1 }
     }
+
+    private func query<Q: Query>(_ queries: [Q], in group: GroupID?, deadline: Instant) async
+        -> [Result<QueryResult<Q.Answer>, ClusterError>]
+    {
+        var results: [Result<QueryResult<Q.Answer>, ClusterError>] = []
+        do throws(ClusterError) {
+            while results.count < queries.count {
+                let rest = queries[results.count...].prefix(BatchQuery.maxQueries)
+                var answers = [CatalogAnswer.slotNotOwned(Epoch(0))]
+                if let group, rest.count > 1 {
+                    var sizeBytes = 0
+                    let parts = rest.prefix { query in
+                        defer { sizeBytes += query.encoded.count }
+                        return sizeBytes < Self.maxBatchBytes
+                    }.map { BatchQuery.Part($0) }
+                    answers =
+                        try await self.query(
+                            BatchQuery(parts), in: group, freshness: .linearizable,
+                            deadline: deadline
+                        ).found ?? []
+                    guard !answers.isEmpty else { throw .malformed("an empty batch") }
+                }
+                for (query, answer) in zip(rest, answers) {
+                    // A single query, or one whose slot has moved, finds its own way.
+                    let result =
+                        if let result = answer.result(of: Q.self) { result } else {
+                            try await self.query(query, deadline: deadline)
+                        }
+                    results.append(.success(result))
+                }
+            }
+        } catch {
+            results += repeatElement(.failure(error), count: queries.count - results.count)
+        }
+        return results
+    }
+
+    /// Sorts elements by the group that owns their slot, which is `nil` if none is known.
+    func split<Element>(_ elements: [Element], by slot: (Element) -> Slot) -> [(
+        GroupID?, [Element]
+    )] {
+        Dictionary(grouping: elements) { self.group(owning: slot($0)) }
+            .sorted { $0.key ?? .system < $1.key ?? .system }.map { ($0.key, $0.value) }
+    }
+
+    // MARK: All groups
 
     /// Collects all pages from every data group. `query` receives the cursor of a page.
     ///
     /// A slot that moves between two answers could be listed twice or not at all. So each group
     /// reports its slots, and the listing restarts unless they cover every slot exactly once.
-    private func gather<Q: Query, Row, Cursor>(
-        skipping: [GroupID] = [], deadline: Instant, _ query: (Cursor?) -> Q
+    package func gather<Q: Query, Row, Cursor>(
+        skipping: [GroupID] = [], deadline: Instant, _ query: @escaping @Sendable (Cursor?) -> Q
     ) async throws(ClusterError) -> [Row] where Q.Answer == GroupPage<Row, Cursor> {
         try await self.gatherPages(skipping: skipping, deadline: deadline, onlyFirst: false, query)
             .flatMap(\.items)
     }
 
-    private func gatherPages<Q: Query, Row, Cursor>(
-        skipping: [GroupID] = [], deadline: Instant, onlyFirst: Bool, _ query: (Cursor?) -> Q
+    func gatherPages<Q: Query, Row, Cursor>(
+        skipping: [GroupID] = [], deadline: Instant, onlyFirst: Bool,
+        _ query: @escaping @Sendable (Cursor?) -> Q
     ) async throws(ClusterError) -> [Page<Row, Cursor>] where Q.Answer == GroupPage<Row, Cursor> {
         while true {
             let pages = try await self.gatherOnce(
@@ -148,26 +188,31 @@ extension ClusterClient {
 
     /// Returns `nil` if slots moved during the listing.
     private func gatherOnce<Q: Query, Row, Cursor>(
-        skipping: [GroupID], deadline: Instant, onlyFirst: Bool, _ query: (Cursor?) -> Q
+        skipping: [GroupID], deadline: Instant, onlyFirst: Bool,
+        _ query: @escaping @Sendable (Cursor?) -> Q
     ) async throws(ClusterError) -> [Page<Row, Cursor>]? where Q.Answer == GroupPage<Row, Cursor> {
         let asked = self.allSlots
-        var found: [Page<Row, Cursor>] = []
-        var answered = SlotTally()
-        for group in self.dataGroups where !skipping.contains(group) {
-            var after: Cursor?
-            var owned: SlotTally?
+        let groups = self.dataGroups.filter { !skipping.contains($0) }
+        let results = await groups.concurrentResults(limit: Self.maxGroupsAtOnce) {
+            (group) async throws(ClusterError) -> [Q.Answer] in
+            var pages: [Q.Answer] = []
             repeat {
                 let answer = try await self.query(
-                    query(after), in: group, freshness: .linearizable, deadline: deadline)
+                    query(pages.last?.rows.next), in: group, freshness: .linearizable,
+                    deadline: deadline)
                 guard let page = answer.found else {
                     throw .malformed("no list from group \(group)")
                 }
-                guard page.slots == owned ?? page.slots else { return nil }
-                owned = page.slots
-                found.append(page.rows)
-                after = onlyFirst ? nil : page.rows.next
-            } while after != nil
-            answered = answered + (owned ?? SlotTally())
+                pages.append(page)
+            } while !onlyFirst && pages.last?.rows.hasMore == true
+            return pages
+        }
+        var (found, answered) = ([Page<Row, Cursor>](), SlotTally())
+        for result in results {
+            let pages = try result.get()
+            guard pages.allSatisfy({ $0.slots == pages[0].slots }) else { return nil }
+            found += pages.map(\.rows)
+            answered = answered + pages[0].slots
         }
         return answered == asked || !skipping.isEmpty ? found : nil
     }

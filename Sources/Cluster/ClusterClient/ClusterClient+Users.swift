@@ -161,8 +161,9 @@ extension ClusterClient {
     package func drives(reachableBy principal: UserName, deadline: Instant) async throws
         -> [BucketName]
     {
-        var drives = try await self.buckets(of: principal.owner, deadline: deadline)
-            .filter(\.isDrive).map(\.name)
+        var drives = try await self.index(deadline: deadline).buckets(
+            of: [principal.owner], in: [.drives]
+        ).map(\.name)
         var query = SharesQuery(with: principal)
         query.selection = .onePerDrive
         repeat {

@@ -85,7 +85,21 @@ package final class DriveAccess: Sendable {
     ///
     /// - Throws: `DriveRefusal.noSuchItem` or `DriveRefusal.noSuchDrive` if there is no result.
     package func query<Q: Query>(_ query: Q, deadline: Instant) async throws -> Q.Answer {
-        let result = try await self.objects.metadata.query(query, deadline: deadline)
+        try Self.answer(in: await self.objects.metadata.query(query, deadline: deadline))
+    }
+
+    /// Runs queries with one call to each of their groups. See `ClusterClient.query(all:)`.
+    ///
+    /// - Returns: For each query, its answer or the error that `query` would throw.
+    package func query<Q: Query>(all queries: [Q], deadline: Instant) async -> [Result<
+        Q.Answer, any Error
+    >] {
+        await self.objects.metadata.cluster.query(all: queries, deadline: deadline).map { result in
+            Result { try Self.answer(in: result.get()) }
+        }
+    }
+
+    private static func answer<Answer>(in result: QueryResult<Answer>) throws -> Answer {
         switch result {
         case .found(let answer): return answer
         case .absent: throw DriveRefusal.noSuchItem

@@ -117,6 +117,13 @@ extension DriveHandle {
             Array(secret.text.utf8), key: Self.key(of: token, in: drive),
             nonce: ShareLink.secretNonce)
         _ = try await self.change(create)
+        // In the creator's own drive, the command has written the entry too.
+        if self.name != self.subject.user.drive {
+            let entry = ShareLink.globalEntry(of: token, in: self.name, by: self.subject.user)
+            await self.access.objects.metadata.cluster.index(deadline: self.deadline()).expedite([
+                entry
+            ])
+        }
         return secret
     }
 

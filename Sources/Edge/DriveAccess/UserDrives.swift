@@ -131,13 +131,10 @@ package struct UserDrives: Sendable {
 
     /// Returns the drives of the user's teams.
     package func teamDrives() async throws -> [BucketName] {
-        var drives: [BucketName] = []
-        for team in self.subject.teams {
-            drives += try await self.access.objects.buckets.listBuckets(
-                of: team.team.owner, deadline: self.deadline
-            ).filter(\.isDrive).map(\.name)
-        }
-        return drives
+        let teams = self.subject.teams.map(\.team.owner)
+        let index = self.access.objects.metadata.cluster.index(deadline: self.deadline)
+        return try await index.buckets(of: teams, in: [.drives])
+            .sorted { ($0.owner, $0.name) < ($1.owner, $1.name) }.map(\.name)
     }
 
     /// Returns the user's own drive, their teams' drives, and those that are shared as a whole.

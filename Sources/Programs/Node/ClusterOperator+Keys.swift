@@ -56,6 +56,10 @@ extension ClusterOperator {
             brokenInvariant("\(name) is a valid access key ID")
         }
         let epoch = try await self.undeletedUser(owner)?.keyEpoch ?? 0
+        try await self.mappingErrors { () async throws(ClusterError) in
+            try await self.cluster.index(deadline: self.deadline)
+                .announce([GlobalEntry(id, in: .accessKeys, of: owner)])
+        }
         let made = try await self.addCredential(.accessKey(id)) {
             made async throws(OperatorError) in
             let key = AccessKey(

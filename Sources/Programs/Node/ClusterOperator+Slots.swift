@@ -73,6 +73,17 @@ extension ClusterOperator {
         guard try await self.groupTable().hasSameOwners(since: table) else {
             throw .busy("slots are being moved; run this again when that has finished")
         }
+        // The groups' snapshots may be from different moments.
+        try await self.rebuildIndex()
+    }
+
+    /// Makes all groups rebuild the global index in the background.
+    package func rebuildIndex() async throws(OperatorError) {
+        try await self.refreshTables()
+        guard self.cluster.isKnownToHaveReached(.thirdRelease) else { return }
+        try await self.mappingErrors { () async throws(ClusterError) in
+            try await self.cluster.index(deadline: self.deadline).rebuild()
+        }
     }
 
     package func groupTable() async throws(OperatorError) -> GroupTable {

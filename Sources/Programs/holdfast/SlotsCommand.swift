@@ -41,6 +41,14 @@ enum SlotsCommand {
             help: "move slots and their metadata to another group without downtime, and wait "
                 + "up to an hour. The move continues if you interrupt the command; run it "
                 + "again to keep waiting", run: Self.move),
+        Verb(
+            "reindex", "[--dir DIR]",
+            help: "rebuild the lists of users, and of each user's buckets, keys and links, in "
+                + "the background. Until then, requests for them ask every group"
+        ) { call in
+            try await call.cluster().rebuildIndex()
+            OutputLine.write("the groups are rebuilding the index")
+        },
     ]
 
     /// How long the command waits for a move. The move continues after that.

@@ -2,8 +2,9 @@
 // Start with `SimulatedCluster` and `SimulatedClient`, on which tests build their own scenarios.
 // `SimulationRun` runs a random workload under random faults for one seed, and `CrashRun` runs a
 // short `CrashScenario` with a crash at a chosen step. The checkers are `LinearizabilityChecker`,
-// `ReplicaChecker`, `DurabilityChecker`, `AnswerChecker`, `StoreChecker` and `HashChecker`. In
-// `Founding/`, `IdenticalNodes` start without identities, and form their cluster themselves.
+// `ReplicaChecker`, `DurabilityChecker`, `AnswerChecker`, `StoreChecker`, `HashChecker` and
+// `IndexChecker`. In `Founding/`, `IdenticalNodes` start without identities, and form their cluster
+// themselves.
 
 import Catalog
 import ClusterClient

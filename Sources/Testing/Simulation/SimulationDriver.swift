@@ -67,7 +67,7 @@ final class SimulationDriver: @unchecked Sendable {
             try await injector.run(FaultPlan([]))
             for machine in self.machines { self.simulator.network.setLoss(0, at: machine) }
             try await self.checkHealedCluster()
-            try await self.checkHashes()
+            try await self.checkHashesAndIndex()
             if let scenario = self.plan.scenario { await self.play(scenario) }
         } catch {
             self.record("the run was aborted: \(error)")
@@ -338,10 +338,11 @@ extension SimulationDriver {
         for finding in findings.leftover { self.record(finding) }
     }
 
-    private func checkHashes() async throws {
+    private func checkHashesAndIndex() async throws {
         let findings = try await HashChecker.violations(
             in: self.plan.buckets, of: self.cluster, through: self.majority)
-        for finding in findings { self.record(finding) }
+        let index = try await IndexChecker.violations(of: self.cluster, through: self.majority)
+        for finding in findings + index { self.record(finding) }
     }
 
     /// Checks that a node exited only if its disk failed or was full, and with the matching status.

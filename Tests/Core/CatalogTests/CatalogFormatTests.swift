@@ -72,7 +72,8 @@ import Wire
             SetACMEState(ACMEState(revision: 1, isEnabled: true, orderURL: "https://ca/1")),
         ]
         return commands.map(AnyCommand.init) + BackupTests.operations + EnrollmentTests.operations
-            + (OutboxTests.samples + EventQueueTests.samples).map(AnyCommand.init)
+            + (OutboxTests.samples + EventQueueTests.samples + GlobalIndexTests.commands).map(
+                AnyCommand.init)
             + WebhookTests.samples.map(AnyCommand.init) + DeletionFormatTests.operations
             + RepairTests.operations + RestoreTests.operations
             + SlotMoveFormatTests.operations + VersionSamples.operations + DriveSamples.operations
@@ -187,7 +188,7 @@ import Wire
     static let queries: [AnyQuery] =
         ownQueries.map(AnyQuery.init) + RestoreTests.queries + VersionSamples.queries
         + DriveSamples.queries + WebhookTests.queries.map(AnyQuery.init)
-        + OutboxTests.queries.map(AnyQuery.init)
+        + OutboxTests.queries.map(AnyQuery.init) + GlobalIndexTests.queries
 
     static func answers() throws -> [CatalogAnswer] {
         let bootstrap = try SystemTests.bootstrap()

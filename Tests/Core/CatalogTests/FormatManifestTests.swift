@@ -23,6 +23,10 @@ import Wire
         ],
         ClusterVersion.thirdRelease.rawValue: [
             "query 56 ", "query 57 ", "ended-session ", "query 249 ", "row 188", "hash-state ",
+            "command 122 ", "command 123 ", "command 124 ", "command 125 ", "query 58 ",
+            "query 59 ",
+            "query 60 ", "query 61 ", "query 62 ", "query 63 ", "row 53", "row 220", "row 221",
+            "global-index ",
         ],
     ]
 
@@ -70,6 +74,7 @@ import Wire
         formats += try Self.extendedFormats()
         formats += try DerivedTests.extendedSamples().map { Self.format("derived", $0) }
         formats += HashStateTests.extendedSamples().map { Self.format("hash-state", $0) }
+        formats += GlobalIndexTests.extendedSamples.map { Self.format("global-index", $0) }
         formats += results.map { Self.format("result", Array($0.bytes)) }
         formats += CatalogFormatTests.queries.map { Self.format("query", $0.encoded) }
         formats += try CatalogFormatTests.answers().map { Self.format("answer", $0.encoded) }

@@ -153,12 +153,27 @@ private final class LargestAnswers {
         }
     }
 
+    private func queryIndex() throws {
+        let (world, list) = (self.rows.world, IndexList(.buckets, of: ada.owner))
+        if try world.group.view.ownership(of: AccountPolicy.slot) == nil {
+            try world.group.own([AccountPolicy.slot])
+        }
+        try world.send(SetIndexBuild(.start(after: nil).advanced(to: .complete), replacing: nil))
+        try world.send(AnnounceEntries([GlobalEntry(Array(repeating: 1, count: 1_000), in: list)]))
+        try self.page(IndexQuery(list), hasMore: \.hasMore)
+        let everybody = DirectoryQuery("", kinds: [.user], limit: CatalogLimits.usersPage)
+        _ = try self.query(everybody, copies: CatalogLimits.itemPage)
+        let parts = Array(repeating: BatchQuery.Part(UsersQuery()), count: BatchQuery.maxQueries)
+        try self.page(BatchQuery(parts)) { $0.count < parts.count }
+    }
+
     func queryCluster() throws {
         let (limit, system) = (CatalogLimits.chunksPerSweep, self.rows.system)
         try self.page(UsersQuery(), hasMore: \.rows.hasMore)
         try self.rows.world.send(WebhookTests.create(7, on: .root))
         try self.page(WebhooksQuery(of: nil), hasMore: \.rows.hasMore)
         try self.page(TeamsQuery(), hasMore: \.rows.hasMore)
+        try self.queryIndex()
         try self.page(AccessKeysQuery(), hasMore: \.rows.hasMore)
         try self.list(UserSessionsQuery(of: ada), limit: CatalogLimits.sessionsPerUser) { $0.count }
         try self.list(JobsQuery(of: ada), limit: CatalogLimits.jobsPerUser) { $0.count }
@@ -191,6 +206,7 @@ private final class LargestAnswers {
         Vacancy Version FormerLayout BatchPreflight Config Webhook ACMEState
         ItemRole MailToken Fingerprint ChunkIDs Derived AwaitedPackages
         MediaDetails IdentityClaim ChunkSizes AnnouncedChunks EndedSession ItemAccess
+        ListedUser NamedShareLink IndexBuild
         """.split(whereSeparator: \.isWhitespace).map { "\($0)Query" }
 
     @Test(.ci) func `the largest answer to every query fits the transport`() throws {

@@ -68,6 +68,8 @@ import Testing
             try await ada.expect(204, "PUT teams/crew/members/ben", [:])
             try await ada.expect(200, "PATCH me", ["email": "secret@example.org"])
             try await ben.eventually { try await ben.drives().contains("crew editor") }
+            // The directory follows within a second.
+            try await ben.wait(.seconds(1))
             for text in ["schm", "MULL%20an", "anna@exa", "example"] {
                 expectEqual(try await Self.find(text, by: ben), ["anna.schmidt"])
             }

@@ -64,6 +64,24 @@ import Testing
         }
     }
 
+    @Test func `a restored cluster rebuilds its global index`() throws {
+        let store = BackupStore()
+        try Self.cluster(nodes: 1, seed: 1) { testbed in
+            _ = try await APIClient(testbed, "ben")
+            try await store.backUp(testbed)
+        }
+        try Self.cluster(nodes: 1, seed: 2) { testbed in
+            func violations() async throws -> [String] {
+                try await IndexChecker.violations(of: testbed.cluster, through: [testbed[0]])
+            }
+            expectEqual(try await violations(), [])
+            _ = try await store.restore(into: testbed).get()
+            let ben = try await APIClient(testbed, "ben", token: "").signIn()
+            expectEqual(try await ben.get("directory?q=be").rows("results", "name"), ["ben"])
+            expectEqual(try await violations(), [])
+        }
+    }
+
     @Test func `a restored cluster sends no old mail, and accepts no old link`() throws {
         let store = BackupStore()
         let token = try Self.cluster(nodes: 1, seed: 1) { testbed in

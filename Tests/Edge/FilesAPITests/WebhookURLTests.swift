@@ -16,7 +16,7 @@ import Wire
 
     private static func isStoredInPlainText(_ testbed: Testbed) async throws -> Bool? {
         let rows = await testbed.client.withAccess(on: testbed[0]) { access, _, deadline in
-            try await access.metadata.cluster.webhooks(of: nil, deadline: deadline)
+            try await access.metadata.cluster.webhooks(deadline: deadline)
         }
         return try rows?.get().first.map { String(repairing: $0.encoded).contains("hush") }
     }

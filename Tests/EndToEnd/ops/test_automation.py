@@ -101,6 +101,7 @@ export --from backups --to plain | files | failed
 cluster mark-restored | ok
 slots move --from 0 --to 1 --group 2 | ok
 slots show | slots
+slots reindex | ok
 coding plan | bytesSaved
 coding on 2+2 | code
 coding status | chunksCoded

@@ -265,7 +265,7 @@ extension Testbed {
     fileprivate func listBuckets(expecting count: Int) async throws {
         let owner = try #require(OwnerID(NewCluster.firstOwner))
         let listed = await self.client.withAccess(on: self[1]) { access, _, deadline in
-            try await access.metadata.cluster.buckets(of: owner, deadline: deadline).count
+            try await access.metadata.cluster.index(deadline: deadline).buckets(of: [owner]).count
         }
         try expectEqual(listed?.get(), count)
     }

@@ -13,9 +13,8 @@ extension ConfigTest {
         var (total, shortened, blocked) = (0, 0, [String: Int]())
         var after: KeySuffix?
         for _ in 0..<Self.maxLinkPages {
-            let page = try await cluster.shareLinks(
-                ClusterShareLinksQuery(by: nil, after: after, limit: CatalogLimits.listPage),
-                deadline: test.deadline)
+            let page = try await cluster.index(deadline: test.deadline).shareLinks(
+                ClusterShareLinksQuery(by: nil, after: after, limit: CatalogLimits.listPage))
             let now = cluster.clock.time
             for link in page.map(\.link) where link.expires.map({ $0 > now }) ?? true {
                 total += 1
@@ -40,7 +39,7 @@ extension ConfigTest {
     }
 
     static func webhooks(_ test: ConfigTest) async throws -> [ConfigFinding] {
-        let all = try await test.meta.cluster.webhooks(of: nil, deadline: test.deadline)
+        let all = try await test.meta.cluster.webhooks(deadline: test.deadline)
         let failing = all.filter { $0.disabled != nil || $0.failures > 0 }
         guard !failing.isEmpty else {
             return [.ok("No webhook is failing, of \(all.count) in all")]

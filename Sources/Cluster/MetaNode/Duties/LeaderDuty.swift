@@ -70,6 +70,7 @@ struct LeaderContext: Sendable {
         DeliveryLoop<WebhookDispatch>.self, DeliveryLoop<MailDelivery>.self,
         DeliveryLoop<EventDelivery>.self, HealthMail.self, GroupSizing.self,
         EventQuota.self, ClaimReview.self, PackageProbe.self,
+        IndexBuilder.self, DeliveryLoop<IndexDelivery>.self,
     ]
 
     /// The duties that the world outside the cluster would notice.

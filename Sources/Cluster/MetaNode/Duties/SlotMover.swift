@@ -253,13 +253,16 @@ struct SlotMover: LeaderDuty {
 
     private func adopt(_ move: SlotMove, above floor: UInt64) async throws {
         let found = try await self.lead.read { (view) throws(StoreError) in
-            (try view.clock(), try view.backupHold(), try view.repairLedger().holderRule)
+            (
+                try view.clock(), try view.backupHold(), try view.repairLedger().holderRule,
+                try view.indexBuild()
+            )
         }
-        guard let (clock, hold, holderRule) = found else { throw MoveError.over }
+        guard let (clock, hold, holderRule, indexBuild) = found else { throw MoveError.over }
         let result = try await self.propose(
             AdoptSlots(
                 slots: move.slots, epoch: move.adoption, versionFloor: floor, clock: clock,
-                hold: hold, holderRule: holderRule),
+                hold: hold, holderRule: holderRule, indexBuild: indexBuild),
             in: move.to, timeout: self.settings.gapTimeout)
         guard result == .slotsAdopted(move.adoption) else { throw MoveError.refused(result) }
     }

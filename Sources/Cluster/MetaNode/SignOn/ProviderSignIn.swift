@@ -171,17 +171,14 @@ struct ProviderSignIn {
     private func createAccount(replacing claimant: UserName?) async throws -> UserName {
         let settings = self.provider.settings
         guard settings.createsAccount(for: self.groups ?? []) else { throw SignOnError.noAccount }
-        // Such a key would have access to the new drive.
-        let owners = Set(try await self.cluster.accessKeys(deadline: self.deadline).map(\.owner))
         let suffixes = ["", "-2", "-3", "-4", "-" + Hex.encode(self.id.sha256.prefix(4))]
         let names = suffixes.map { self.claims.username + $0 } + ["user-\(self.record.nonce)"]
         let candidates: [UserName?] = [claimant] + names.map { UserName($0) }
         var previous = claimant
         for case let name? in candidates where !UserName.reserved.contains(name.text) {
-            // Users may choose their name at the provider, and must not get an owner's buckets.
-            let hasRights = try await self.cluster.hasBucketRights(
-                name.owner, deadline: self.deadline)
-            let isFree = !hasRights && !owners.contains(name.owner)
+            // Users may choose their name at the provider, and must not get an owner's access.
+            let isFree = try await !self.cluster.index(deadline: self.deadline).hasRights(
+                name.owner)
             // Read last, because those keys and buckets may belong to the identity's new account.
             let existing = try await self.find(UserQuery(name))
             guard existing.map({ $0.identity?.id == self.id }) ?? isFree else { continue }
@@ -303,8 +300,9 @@ struct ProviderSignIn {
         _ event: AuditEntry, in team: UserName, _ cluster: ClusterClient, _ deadline: Instant
     ) async throws {
         let notifies = try await cluster.hasReached(.secondRelease, by: deadline)
-        for drive in try await cluster.buckets(of: team.owner, deadline: deadline)
-        where drive.isDrive {
+        for drive in try await cluster.index(deadline: deadline).buckets(
+            of: [team.owner], in: [.drives])
+        {
             let record = RecordAudit([event], in: drive.name, notifiesManagers: notifies)
             _ = try await cluster.submit(record, deadline: deadline)
         }

@@ -7,11 +7,14 @@ import Wire
     public static let rules = QueryRules(tag: 3, mayAnswerFromMemory: true)
 
     @Label("_") public let name: BucketName
+    /// Whether to omit what listings don't show. It needs `ClusterVersion.thirdRelease`.
+    public private(set) var isForListing: Bool = false
 
     public var slot: Slot? { self.name.slot }
 
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Bucket> {
-        try view.bucket(self.name).map { .found($0) } ?? .noSuchBucket
+        try view.bucket(self.name).map { .found(self.isForListing ? $0.withoutRules : $0) }
+            ?? .noSuchBucket
     }
 
     public static func withoutSecrets(_ answer: Bucket) -> Bucket {

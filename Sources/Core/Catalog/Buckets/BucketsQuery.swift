@@ -17,26 +17,23 @@ import Wire
 
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<BucketPage> {
         var page = try view.buckets(self)
-        if let grantee {
-            page.items = page.items.filter { bucket in
-                let policy = bucket.settings.policy.flatMap {
-                    try? BucketPolicy($0, of: bucket.name)
-                }
-                return policy?.grantees.contains(grantee) == true
-            }
-        }
+        if let grantee { page.items = page.items.filter { $0.grantees.contains(grantee) } }
         return .found(BucketPage(page, of: try view.ownedSlots()))
     }
 
     public static func withoutSecrets(_ answer: BucketPage) -> BucketPage {
-        // Listings don't show rules and policies.
-        answer.map {
-            var bucket = $0.withoutKey
-            bucket.crossOrigin = []
-            bucket.settings.policy = nil
-            bucket.settings.lifecycle = nil
-            return bucket
-        }
+        answer.map(\.withoutKey.withoutRules)
+    }
+}
+
+extension Bucket {
+    /// The bucket without its rules and policy, which are large, and which listings don't show.
+    var withoutRules: Bucket {
+        var bucket = self
+        bucket.crossOrigin = []
+        bucket.settings.policy = nil
+        bucket.settings.lifecycle = nil
+        return bucket
     }
 }
 

@@ -68,7 +68,7 @@ import Wire
             self.owner ?? bucket.owner == bucket.owner
         else { return .noSuchBucket }
         guard !bucket.isDrive else { return .bucketRefused(.isDrive) }
-        let rules = bucket.settings.lifecycle
+        let (rules, policy) = (bucket.settings.lifecycle, bucket.settings.policy)
         if let basis = self.basis, basis != bucket.settings.digest {
             return .bucketRefused(.settingsChanged)
         }
@@ -79,6 +79,9 @@ import Wire
         }
         guard bucket.encoded.count <= Self.maxRowBytes else {
             return .bucketRefused(.settingsTooLarge)
+        }
+        if bucket.settings.policy != policy {
+            try entry.globalIndex.note(Tables.buckets[self.bucket].name, becoming: bucket.row)
         }
         entry.setBucket(self.bucket, bucket)
         entry.invalidateAccess(to: self.bucket)

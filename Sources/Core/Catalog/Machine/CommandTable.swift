@@ -88,6 +88,12 @@ public enum CommandTable {
         RemoveTeam.self,
         RecordJob.self,
 
+        // The global index.
+        AnnounceEntries.self,
+        RecordIndexNotices.self,
+        ConfirmIndexNotices.self,
+        SetIndexBuild.self,
+
         // Mail.
         QueueMail.self,
         RequestPasswordReset.self,

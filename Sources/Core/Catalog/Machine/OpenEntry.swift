@@ -92,6 +92,7 @@ public final class OpenEntry {
     // The per-domain writers. Each may call only those listed before it.
 
     var notifications: Notifications { Notifications(entry: self) }
+    var globalIndex: GlobalIndex { GlobalIndex(entry: self) }
     var auditQueue: AuditQueue { AuditQueue(entry: self) }
     var chunks: Chunks { Chunks(entry: self) }
     var quotas: Quotas { Quotas(entry: self) }
@@ -347,17 +348,24 @@ public final class OpenEntry {
 
     // Writes.
 
-    /// Writes a slot's row and updates its `IndexEntries`. A `nil` value deletes the row.
+    /// Writes a slot's row, and updates its `IndexEntries` and the `GlobalIndex`. A `nil` value
+    /// deletes the row.
     func set<Value: WireMessage>(_ key: RowKey<Value>, to value: Value?) throws(StoreError) {
         let row = ImportedRow(name: key.name, value: value?.row)
-        guard let bytes = row.value else { return try self.slotRows.replace(row, nil) }
-        try self.slotRows.replace(row, try self.slotRows.indexEntries(ofNew: row.name, bytes))
+        var indexes: IndexEntries?
+        if let bytes = row.value {
+            indexes = try self.slotRows.indexEntries(ofNew: row.name, bytes)
+        }
+        try self.globalIndex.note(row.name, becoming: row.value)
+        try self.slotRows.replace(row, indexes)
     }
 
     /// Does what `set` does for a key that isn't in use, which saves reading the old value.
     func add<Value: WireMessage>(_ key: RowKey<Value>, _ value: Value) throws(StoreError) {
         let (row, bytes) = (key.name, value.row)
-        try self.slotRows.write(row, bytes, try self.slotRows.indexEntries(ofNew: row, bytes))
+        let indexes = try self.slotRows.indexEntries(ofNew: row, bytes)
+        try self.globalIndex.note(row, becoming: bytes)
+        try self.slotRows.write(row, bytes, indexes)
     }
 
     /// Writes a row, or deletes it for `nil`. If it has `IndexEntries`, the caller updates them.

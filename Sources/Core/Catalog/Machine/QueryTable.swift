@@ -21,6 +21,7 @@ public enum QueryTable {
         // Users.
         UserQuery.self,
         UsersQuery.self,
+        ListedUserQuery.self,
         EmailClaimQuery.self,
         AccountPolicyQuery.self,
         BrandingQuery.self,
@@ -80,6 +81,7 @@ public enum QueryTable {
         AllShareLinksQuery.self,
         NestedShareLinksQuery.self,
         ClusterShareLinksQuery.self,
+        NamedShareLinkQuery.self,
         DriveRulesQuery.self,
         RetentionQuery.self,
 
@@ -103,7 +105,13 @@ public enum QueryTable {
         URLKeysQuery.self,
         MasterKeysQuery.self,
 
+        // The global index.
+        IndexQuery.self,
+        DirectoryQuery.self,
+        IndexBuildQuery.self,
+
         // The group itself.
+        BatchQuery.self,
         SlotQuery.self,
         AppliedQuery.self,
         ConfigurationQuery.self,

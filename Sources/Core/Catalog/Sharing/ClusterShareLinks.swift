@@ -15,30 +15,52 @@ import Wire
     public func answer(
         from view: CatalogView
     ) throws(StoreError) -> QueryResult<GroupPage<NamedShareLink, KeySuffix>> {
-        func named(_ link: ShareLink?) throws(StoreError) -> NamedShareLink? {
-            guard var link, try view.owns(link.item.drive.slot) else { return nil }
-            link.encryptedSecret = []
-            let blank = [UInt8](repeating: 0, count: TokenHash.bytes)
-            link.password = link.password.map {
-                PasswordRecord(salt: [], costBits: $0.costBits, sha256: blank)
-            }
-            let item = try view.drive(link.item.drive).item(link.item.number)
-            return NamedShareLink(link: link, name: item?.number == .root ? nil : item?.name)
-        }
         let (budget, after) = (PageBudget(max(1, self.limit), in: view), self.after?.bytes)
         let page: Page<NamedShareLink, KeySuffix>
         if let creator = self.creator {
             page = try budget.page(at: Tables.linksByCreator.prefix(creator), after: after) {
                 (row) throws(StoreError) in
                 let (_, slot, hash) = try row.fields()
-                return try named(view.get(Tables.links[slot, hash]))
+                return try view.named(view.get(Tables.links[slot, hash]))
             }
         } else {
             page = try budget.page(at: Tables.links.all, after: after) { (row) throws(StoreError) in
-                try named(row.value())
+                try view.named(row.value())
             }
         }
         return .found(GroupPage(page, of: try view.ownedSlots()))
+    }
+}
+
+/// Returns one link as `ClusterShareLinksQuery` lists it.
+@Wire public struct NamedShareLinkQuery: Query {
+    public static let rules = QueryRules(tag: 63, mayAnswerFromMemory: true)
+
+    /// The link's `ShareLink.position`: its slot, and the hash of its secret.
+    @Label("at") @Limit(34...34) public let position: [UInt8]
+
+    public var slot: Slot? {
+        Slot(rawValue: self.position.prefix(2).reduce(0) { $0 << 8 | UInt16($1) })
+    }
+
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<NamedShareLink> {
+        let key = RowKey<ShareLink>(
+            kind: Tables.links.kind, bytes: Tables.links.all.prefix + self.position)
+        return QueryResult(try view.named(view.get(key)))
+    }
+}
+
+extension CatalogView {
+    /// Returns a link without its secrets, or `nil` if the group doesn't own its slot.
+    fileprivate func named(_ link: ShareLink?) throws(StoreError) -> NamedShareLink? {
+        guard var link, try self.owns(link.item.drive.slot) else { return nil }
+        link.encryptedSecret = []
+        let blank = [UInt8](repeating: 0, count: TokenHash.bytes)
+        link.password = link.password.map {
+            PasswordRecord(salt: [], costBits: $0.costBits, sha256: blank)
+        }
+        let item = try self.drive(link.item.drive).item(link.item.number)
+        return NamedShareLink(link: link, name: item?.number == .root ? nil : item?.name)
     }
 }
 
@@ -48,10 +70,7 @@ import Wire
     /// It is `nil` for a whole drive.
     public let name: ItemName?
 
-    /// The link's place in the order of all links.
-    var position: [UInt8] {
-        Array(Tables.links[self.link.item.drive.slot, self.link.token.sha256].bytes.dropFirst())
-    }
+    var position: [UInt8] { ShareLink.position(of: self.link.token, in: self.link.item.drive) }
 
     /// Merges each group's page after one position. The result ends where the first of them does.
     public static func merge(_ pages: [Page<Self, KeySuffix>], limit: Int) -> Page<Self, KeySuffix>

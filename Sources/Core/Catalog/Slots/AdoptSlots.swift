@@ -19,6 +19,8 @@ import Wire
     public private(set) var hold: BackupHold?
     /// That group's rule, because a drain may have ended before this group existed.
     public private(set) var holderRule: HolderRule = HolderRule()
+    /// That group's build of the global index. It has none before `ClusterVersion.thirdRelease`.
+    public private(set) var indexBuild: IndexBuild?
 
     @Wire public enum Outcome: CommandOutcome {
         @Tag(7) case slotsAdopted(Epoch)
@@ -50,6 +52,7 @@ import Wire
             entry.put(Tables.backupHold.key, hold)
         }
         try entry.chunks.enforce(self.holderRule)
+        try IndexBuild.adopt(from: self.indexBuild, in: entry)
         if let source = self.clock {
             var clock = entry.clock
             clock.adopt(source)

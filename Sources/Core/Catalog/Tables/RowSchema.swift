@@ -15,6 +15,7 @@ public enum RowSchema {
         Tables.versionTable.kind, Tables.maxNodeID.kind, Tables.nodesVersion.kind,
         Tables.nodes.kind, Tables.enrollments.kind, Tables.urlKeys.kind, Tables.backupStatus.kind,
         Tables.restore.kind, Tables.formerLayout.kind, Tables.acme.kind,
+        Tables.indexBuild.kind, Tables.globalIndex.kind, Tables.indexNotices.kind,
         // Objects.
         Tables.buckets.kind, Tables.bucketsByOwner.kind, Tables.bucketTags.kind, Tables.usages.kind,
         Tables.charges.kind, Tables.revokedURLs.kind, Tables.lifecycleScans.kind,

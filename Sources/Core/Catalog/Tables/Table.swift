@@ -86,6 +86,7 @@ extension Table where Value: WireMessage {
     ///   - payer: What keeps a user from piling up rows.
     ///   - isRestored: Whether restoring a backup brings the rows back.
     ///   - matches: Whether a value may be stored under a key.
+    ///   - listed: The row's entries in the `GlobalIndex`. Commands that change them use `set`.
     ///   - secret: The row's wrapped secret, which is counted and rewrapped.
     ///   - lifespan: How long the row is kept, or `nil` if it never expires.
     ///   - expire: Expires a row instead of just deleting it, or does a bounded part of that work.
@@ -96,15 +97,20 @@ extension Table where Value: WireMessage {
         paidBy payer: RowPayer, isRestored: Bool = true,
         matches: (@Sendable (Key.Field, Value) -> Bool)? = nil,
         indexes: (@Sendable (Key.Field, Value) -> IndexEntries)? = nil,
+        listed: (@Sendable (Value) -> [GlobalEntry])? = nil,
         secret: (@Sendable (Key.Field, Value) -> StoredSecret?)? = nil,
         lifespan: (@Sendable (Value) -> Lifespan?)? = nil,
         expire: Action? = nil, restamp: Action? = nil
     ) {
+        var listing: RowKind.Listing?
+        if let listed {
+            listing = { (bytes) throws(FormatError) in listed(try Value(decoding: bytes)) }
+        }
         let needsKey = matches != nil || indexes != nil || secret != nil
         self.kind = RowKind(
             byte: byte, family: family, section: section, payer: payer, valueType: Value.self,
             isRestored: isRestored, isIndexed: needsKey || lifespan != nil,
-            hasSecrets: secret != nil,
+            hasSecrets: secret != nil, listed: listing,
             parseKey: { (key) throws(FormatError) in try Self.parse(key, after: byte) },
             derive: { (key, bytes) throws(FormatError) in
                 let value = try Value(decoding: bytes)
@@ -131,6 +137,7 @@ extension Table where Value: WireMessage {
 package final class RowKind: Sendable {
     typealias KeyParser = @Sendable ([UInt8]) throws(FormatError) -> Any
     typealias Derivation = @Sendable (_ key: [UInt8], [UInt8]) throws(FormatError) -> IndexEntries
+    typealias Listing = @Sendable (_ value: [UInt8]) throws(FormatError) -> [GlobalEntry]
     typealias Expiry =
         @Sendable (SlotRowName, [UInt8], _ isStampedAhead: Bool, OpenEntry) throws(StoreError) ->
         Void
@@ -144,6 +151,8 @@ package final class RowKind: Sendable {
     /// Whether the rows have `IndexEntries`. If not, a slot's rows can be erased as one range.
     let isIndexed: Bool
     let hasSecrets: Bool
+    /// Returns a row's entries in the `GlobalIndex`, if the table has any.
+    let listed: Listing?
     let parseKey: KeyParser
     let expire: Expiry?
     private let derive: Derivation?
@@ -151,12 +160,14 @@ package final class RowKind: Sendable {
     fileprivate init(
         byte: UInt8?, family: Family = CatalogFamilies.rows, section: UInt8?, payer: RowPayer,
         valueType: (any WireMessage.Type)? = nil, isRestored: Bool = true, isIndexed: Bool = false,
-        hasSecrets: Bool = false, parseKey: @escaping KeyParser, derive: Derivation? = nil,
+        hasSecrets: Bool = false, listed: Listing? = nil, parseKey: @escaping KeyParser,
+        derive: Derivation? = nil,
         expire: Expiry? = nil
     ) {
         (self.byte, self.family, self.section, self.valueType) = (byte, family, section, valueType)
         (self.isRestored, self.isIndexed, self.hasSecrets) = (isRestored, isIndexed, hasSecrets)
         (self.payer, self.parseKey, self.derive, self.expire) = (payer, parseKey, derive, expire)
+        self.listed = listed
     }
 
     func key(_ fields: (inout KeyWriter) -> Void) -> [UInt8] {

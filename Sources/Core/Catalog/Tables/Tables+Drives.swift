@@ -132,6 +132,7 @@ extension Tables {
         0xd8, section: 53, paidBy: .each(drives, Webhook.maxPerDrive),
         matches: { $0 == ($1.id.drive, $1.id.number) },
         indexes: { IndexEntries(keys: $1.indexKeys()) },
+        listed: { [$0.id.globalEntry(of: $0.creator)] },
         secret: { StoredSecret(place: .webhook($1.id), envelope: $1.wrappedSecret) },
         lifespan: { $0.rest }, expire: Webhook.resume)
     /// The message that each webhook has yet to deliver.
@@ -199,6 +200,7 @@ extension Tables {
                 Self.linksByCreator[$1.creator, $0.0, $0.1],
             ])
         },
+        listed: { [ShareLink.globalEntry(of: $0.token, in: $0.item.drive, by: $0.creator)] },
         lifespan: { link in link.expires.map { Lifespan(start: link.created, end: $0) } },
         expire: { (link, _, entry) throws(StoreError) in try ShareLink.delete([link], in: entry) })
     static let linksByItem: IndexTable<Key3<InBucket, ItemNumber, HashBytes>> = Table(

@@ -7,6 +7,7 @@ extension Tables {
     static let buckets = Table<ByName<BucketName>, Bucket>(
         0x40, section: 1, paidBy: [.perUser(1), .items], matches: { $0 == $1.name },
         indexes: { IndexEntries(keys: [Self.bucketsByOwner[$1.owner, $0]]) },
+        listed: { $0.globalEntries },
         secret: { StoredSecret(place: .bucket($0), envelope: $1.wrappedKey) })
     static let bucketsByOwner: IndexTable<Key2<Escaped<OwnerID>, Trailing<BucketName>>> = Table(
         0x41, paidBy: .each(buckets))

@@ -3,8 +3,10 @@ import Primitives
 
 /// The rows of users and teams. A key that begins with a bucket names their own drive.
 extension Tables {
-    static let users = Table<ByName<UserName>, User>(0x4e, section: 22, paidBy: .perUser(1))
-    static let teams = Table<ByName<UserName>, Team>(0x69, section: 31, paidBy: .perUser(1))
+    static let users = Table<ByName<UserName>, User>(
+        0x4e, section: 22, paidBy: .perUser(1), listed: { $0.globalEntries })
+    static let teams = Table<ByName<UserName>, Team>(
+        0x69, section: 31, paidBy: .perUser(1), listed: { $0.globalEntries })
     static let accountPolicy = Table<Slot, AccountPolicy>(0x84, section: 46, paidBy: .cluster)
     /// The one row is in `AccountPolicy.slot`.
     static let branding = Table<Slot, Branding>(0xb8, section: 51, paidBy: .cluster)
@@ -27,7 +29,7 @@ extension Tables {
 
     static let accessKeys = Table<ByName<AccessKeyID>, AccessKey>(
         0x42, section: 2, paidBy: .perUser(CatalogLimits.accessKeysPerUser),
-        matches: { $0 == $1.id },
+        matches: { $0 == $1.id }, listed: { [$0.globalEntry] },
         secret: { StoredSecret(place: .accessKey($0), envelope: $1.wrappedSecret) })
     static let twoFactors = Table<ByName<UserName>, TwoFactor>(
         0x6c, section: 30, paidBy: .perUser(1),

@@ -26,6 +26,18 @@ enum Tables {
     static let expiries = IndexTable<Key3<UInt8, Timestamp, SlotRowName>>(
         0x63, paidBy: .perAnyRow(2))
 
+    // MARK: The global index
+
+    static let indexBuild = Table<NoKey, IndexBuild>(0x35, paidBy: .cluster)
+    /// The slot, kind and owner of an `IndexList`, and the key of an entry.
+    typealias GlobalKey = Key3<Slot, Key2<UInt8, EscapedBytes>, TrailingBytes>
+    // A backup's groups may disagree, so a restore rebuilds the index.
+    static let globalIndex = Table<GlobalKey, IndexRow>(
+        0xdc, section: 67, paidBy: .perAnyRow(20), isRestored: false, lifespan: { $0.lifespan })
+    /// The undelivered notices, by the slot of their row and the key of their entry.
+    static let indexNotices = Table<Key2<Slot, TrailingBytes>, IndexNotice>(
+        0xdd, section: 68, paidBy: .perAnyRow(20), isRestored: false)
+
     // MARK: The system group
 
     static let cluster = Table<NoKey, Cluster>(

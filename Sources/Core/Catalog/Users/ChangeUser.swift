@@ -86,7 +86,7 @@ extension OpenEntry {
         self.invalidateAccess(to: user.name.drive)
     }
 
-    func set(_ team: Team) { self.put(Tables.teams[team.name], team) }
+    func set(_ team: Team) throws(StoreError) { try self.set(Tables.teams[team.name], to: team) }
 
     func set(_ factor: TwoFactor?, of user: UserName) throws(StoreError) {
         try self.set(Tables.twoFactors[user], to: factor)

@@ -32,7 +32,7 @@ import Wire
                 ? .teamCreated : .nameTaken
         }
         if let refusal: Outcome = try entry.secrets.refusal(of: self.wrappedKey) { return refusal }
-        entry.set(Team(name: self.name, created: entry.now))
+        try entry.set(Team(name: self.name, created: entry.now))
         try DriveTree.create(
             self.name.drive, of: self.name, wrappedKey: self.wrappedKey,
             quotaBytes: self.quotaBytes, in: entry)

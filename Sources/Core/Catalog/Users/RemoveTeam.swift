@@ -23,7 +23,7 @@ import Wire
         guard var team = try entry.view.users.team(self.name) else { return .noSuchTeam }
         team.isRemoved = true
         team.members = []
-        entry.set(team)
+        try entry.set(team)
         return .teamRemoved
     }
 }

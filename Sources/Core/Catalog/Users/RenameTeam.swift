@@ -26,7 +26,7 @@ import Wire
             return .noSuchTeam
         }
         team.displayName = self.displayName
-        entry.set(team)
+        try entry.set(team)
         return .teamRenamed
     }
 }

@@ -35,7 +35,7 @@ import Wire
             team.members.append(TeamMember(self.user, role))
             team.members.sort { $0.user < $1.user }
         }
-        entry.set(team)
+        try entry.set(team)
         return .teamMemberSet
     }
 }

@@ -14,22 +14,43 @@ import Wire
         let users = try PageBudget(self.limit, in: view).page(of: rows) {
             (pair) throws(StoreError) -> (ListedUser?, UserName) in
             let user = try pair.value()
-            guard try view.owns(user.name.slot) else { return (nil, user.name) }
-            let drive = view.drive(user.name.drive)
-            let row = try drive.row()
-            let listed = ListedUser(
-                user: user, hasTwoFactor: try view.users.twoFactor(of: user.name) != nil,
-                usedBytes: (try drive.item(.root)?.bytes ?? 0) &+ (row?.reservedBytes ?? 0),
-                quotaBytes: row?.quotaBytes,
-                isUninvited: user.password == nil && user.sessionEpoch == 0
-                    && user.invitation == nil && user.lastSignIn == nil)
-            return (listed, user.name)
+            return (try view.owns(user.name.slot) ? view.listed(user) : nil, user.name)
         }
         return .found(UsersPage(users, of: try view.ownedSlots()))
     }
 
     public static func withoutSecrets(_ answer: UsersPage) -> UsersPage {
-        answer.map { $0.with(\.user, $0.user.withoutSecrets) }
+        answer.map(ListedUserQuery.withoutSecrets)
+    }
+}
+
+/// Returns one user as `UsersQuery` lists them.
+@Wire public struct ListedUserQuery: Query {
+    public static let rules = QueryRules(tag: 62, mayAnswerFromMemory: true)
+
+    @Label("_") public let name: UserName
+
+    public var slot: Slot? { self.name.slot }
+
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<ListedUser> {
+        QueryResult(try view.users.user(self.name).map(view.listed))
+    }
+
+    public static func withoutSecrets(_ answer: ListedUser) -> ListedUser {
+        answer.with(\.user, answer.user.withoutSecrets)
+    }
+}
+
+extension CatalogView {
+    fileprivate func listed(_ user: User) throws(StoreError) -> ListedUser {
+        let drive = self.drive(user.name.drive)
+        let row = try drive.row()
+        return ListedUser(
+            user: user, hasTwoFactor: try self.users.twoFactor(of: user.name) != nil,
+            usedBytes: (try drive.item(.root)?.bytes ?? 0) &+ (row?.reservedBytes ?? 0),
+            quotaBytes: row?.quotaBytes,
+            isUninvited: user.password == nil && user.sessionEpoch == 0 && user.invitation == nil
+                && user.lastSignIn == nil)
     }
 }
 

@@ -15,9 +15,9 @@ extension Accounts {
 
     private func storedKeys(of owner: OwnerID) async throws -> (user: User?, keys: [AccessKey]) {
         // Read the keys first: a key that is newer than the user's row would look revoked.
-        let keys = try await self.cluster.accessKeys(deadline: self.deadline)
+        let keys = try await self.index.accessKeys(of: [owner])
         let user = try await self.cluster.user(owner, deadline: self.deadline)
-        return (user, keys.filter { $0.owner == owner })
+        return (user, keys)
     }
 
     /// Creates an access key. Its secret can't be retrieved later.
@@ -38,6 +38,7 @@ extension Accounts {
         guard let id = AccessKeyID(name) else {
             brokenInvariant("\(name) must be a valid access key ID")
         }
+        try await self.index.announce([GlobalEntry(id, in: .accessKeys, of: owner)])
         for _ in 0..<Self.wrappingAttempts {
             let made = try await self.cluster.generate(.accessKey(id), deadline: self.deadline)
             let key = AccessKey(

@@ -6,9 +6,9 @@ import Primitives
 
 /// Teams, their members and their drives.
 extension Accounts {
-    /// Returns all teams that weren't removed, sorted by name.
-    package func teams() async throws -> [Team] {
-        try await self.cluster.teams(deadline: self.deadline).filter { !$0.isRemoved }
+    /// Returns a page of the teams that weren't removed, by name. It may be short.
+    package func teams(after: UserName?, limit: Int) async throws -> Page<Team, UserName> {
+        try await self.index.teams(after: after, limit: limit)
     }
 
     /// Returns a team.
@@ -41,6 +41,7 @@ extension Accounts {
             case .wrongMasterKey: return false
             }
         }
+        await self.index.expedite([GlobalEntry(name, in: .teams)])
     }
 
     /// Sets a team's display name, or removes it if it is empty.
@@ -83,6 +84,7 @@ extension Accounts {
             throw AccountError.driveNameTaken(drive)
         }
         _ = try await self.team(team)
+        try await self.announce([drive], of: team)
         try await self.withNewKey(for: name.drive) { key in
             let create = CreateDrive(drive, of: team, wrappedKey: key, quotaBytes: quotaBytes)
             switch try await self.submit(create) {
@@ -213,6 +215,7 @@ extension Accounts {
         let drives = try await self.drives(of: name)
         if let newOwner {
             try await self.audit(.driveTransferred, name: newOwner.text, in: drives)
+            try await self.announce(drives, of: newOwner)
         }
         for drive in drives {
             let handOver = TransferDrive(drive, from: name, to: newOwner)

@@ -28,7 +28,7 @@ extension Accounts {
     package func createWebhook(
         on folder: DriveItem, url: String, by subject: Subject
     ) async throws -> (id: WebhookID, secret: String) {
-        let stored = try await self.cluster.webhooks(of: subject.user, deadline: self.deadline)
+        let stored = try await self.index.webhooks(of: subject.user)
         let epoch = try await self.find(UserQuery(subject.user))?.keyEpoch ?? 0
         for revoked in stored where revoked.epoch != epoch {
             _ = try await self.submit(ChangeWebhook(.delete, revoked.id, of: subject.user))
@@ -54,7 +54,9 @@ extension Accounts {
                 encryptedURL: encrypted)
             let events = self.events(.webhookCreated, of: id, to: url, by: subject.user)
             switch try await self.submit(create, recording: events, on: .webhookCreated) {
-            case .webhookCreated: return (id, "whsec_" + Base64.encode(secret))
+            case .webhookCreated:
+                await self.index.expedite([id.globalEntry(of: subject.user)])
+                return (id, "whsec_" + Base64.encode(secret))
             case .wrongMasterKey: continue
             case .noSuchFolder: throw DriveRefusal.noSuchItem
             case .tooManyWebhooks: throw AccountError.tooManyWebhooks

@@ -58,6 +58,8 @@ package struct Accounts: Sendable {
         self.authorization = drives.objects.metadata.authorization
     }
 
+    var index: ClusterIndex { self.cluster.index(deadline: self.deadline) }
+
     func find<Q: Query>(_ query: Q) async throws -> Q.Answer? {
         try await self.cluster.query(query, deadline: self.deadline).found
     }
@@ -80,8 +82,12 @@ package struct Accounts: Sendable {
 
     /// Returns the drives that a user or team owns, including transferred ones.
     func drives(of owner: UserName) async throws -> [BucketName] {
-        try await self.cluster.buckets(of: owner.owner, deadline: self.deadline).filter(\.isDrive)
-            .map(\.name)
+        try await self.index.buckets(of: [owner.owner], in: [.drives]).map(\.name)
+    }
+
+    /// Lists drives among those of the user or team who is about to own them.
+    func announce(_ drives: [BucketName], of owner: UserName) async throws {
+        try await self.index.announce(drives.map { GlobalEntry($0, in: .drives, of: owner.owner) })
     }
 
     // MARK: Users
@@ -91,6 +97,25 @@ package struct Accounts: Sendable {
         try await self.cluster.users(skipping: skipping, deadline: self.deadline).filter {
             !$0.user.isRemoved
         }
+    }
+
+    /// Returns a page of the users who weren't removed, by name. It may be short.
+    package func users(after: UserName?, limit: Int) async throws -> Page<ListedUser, UserName> {
+        try await self.index.users(after: after, limit: limit)
+    }
+
+    /// Returns users, also disabled ones, who have a word that begins with each word of a text.
+    package func users(matching text: String, limit: Int) async throws -> (
+        users: [ListedUser], isTruncated: Bool
+    ) {
+        let query = DirectoryQuery(
+            text.prefix(bytes: CatalogLimits.userLabelBytes), kinds: [.user, .disabledUser],
+            limit: limit)
+        let found =
+            if let found = try await self.index.search(query) { found } else {
+                try await self.index.everybody().matching(query)
+            }
+        return (found.users, found.isTruncated)
     }
 
     /// The parameters of a user to create.
@@ -134,21 +159,14 @@ package struct Accounts: Sendable {
             case .wrongMasterKey: return false
             }
         }
+        let lists: [IndexList.Kind] = user.isAdministrator ? [.users, .administrators] : [.users]
+        await self.index.expedite(lists.map { GlobalEntry(name, in: $0) })
         if user.changes != UserChanges() { try await self.change(name, user.changes, isNew: true) }
     }
 
-    /// Throws `.nameTaken` if the name has buckets, or access keys, which would open its new drive.
+    /// Throws `.nameTaken` if a new user or team of this name would get another owner's access.
     func requireNoOwner(_ name: UserName) async throws {
-        let keys = try await self.cluster.accessKeys(deadline: self.deadline)
-        if keys.contains(where: { $0.owner == name.owner }) { throw AccountError.nameTaken(name) }
-        try await self.requireNoBuckets(of: name)
-    }
-
-    /// Throws `.nameTaken` if a new user of this name would get another owner's access to buckets.
-    func requireNoBuckets(of name: UserName) async throws {
-        if try await self.cluster.hasBucketRights(name.owner, deadline: self.deadline) {
-            throw AccountError.nameTaken(name)
-        }
+        if try await self.index.hasRights(name.owner) { throw AccountError.nameTaken(name) }
     }
 
     /// Changes a user's profile, permissions or status.
@@ -173,6 +191,9 @@ package struct Accounts: Sendable {
         guard try await self.submit(change, recording: events, on: .userChanged) == .userChanged
         else {
             throw AccountError.noSuchUser(name)
+        }
+        if changes.isAdministrator == true {
+            await self.index.expedite([GlobalEntry(name, in: .administrators)])
         }
         if changes.isDisabled == true { await self.revokeClaims(of: name) }
     }
@@ -257,6 +278,7 @@ package struct Accounts: Sendable {
         let drives = try await self.drives(of: name)
         if let newOwner {
             try await self.audit(.driveTransferred, name: newOwner.text, in: drives)
+            try await self.announce(drives, of: newOwner)
         }
         for drive in drives where drive != name.drive {
             let handOver = TransferDrive(drive, from: name, to: newOwner)
@@ -285,9 +307,9 @@ package struct Accounts: Sendable {
         }
         let recipient = newOwner ?? administrator
         let logs = Set([name, recipient, self.user ?? name].map(\.drive)).sorted()
-        let buckets = try await self.cluster.buckets(of: name.owner, deadline: self.deadline)
+        let buckets = try await self.index.buckets(of: [name.owner], in: [.buckets])
         var transferred: [(BucketName, UserName)] = []
-        for bucket in buckets.filter({ !$0.isDrive }).map(\.name) {
+        for bucket in buckets.map(\.name) {
             if newOwner == nil {
                 let outcome = try await self.submit(
                     TransferBucket(bucket, from: name, to: nil),
@@ -297,6 +319,7 @@ package struct Accounts: Sendable {
             }
             try await self.audit(
                 .bucketTransferred, name: bucket.text, [.user: recipient.text], in: logs)
+            try await self.index.announce([GlobalEntry(bucket, in: .buckets, of: recipient.owner)])
             _ = try await self.submit(TransferBucket(bucket, from: name, to: recipient))
             transferred.append((bucket, recipient))
         }
@@ -310,11 +333,14 @@ package struct Accounts: Sendable {
     /// Throws if the user is the only enabled local administrator. The others depend on the
     /// identity provider.
     private func requireOtherAdministrator(_ name: UserName) async throws {
-        // The listing needs every group, and disabling an ordinary user must not.
-        guard try await self.find(UserQuery(name))?.isAdministrator == true else { return }
-        let administrators = try await self.users().map(\.user)
-            .filter { $0.isAdministrator && !$0.isDisabled && $0.mayHavePassword }.map(\.name)
-        guard administrators != [name] else { throw AccountError.lastAdministrator(name) }
+        func counts(_ user: User) -> Bool {
+            user.isAdministrator && !user.isDisabled && user.mayHavePassword
+        }
+        // The listing needs other groups, and disabling an ordinary user must not.
+        guard try await self.find(UserQuery(name)).map(counts) == true else { return }
+        guard
+            try await self.index.administrators().contains(where: { $0.name != name && counts($0) })
+        else { throw AccountError.lastAdministrator(name) }
     }
 
     /// Sets the profile of a user whose `create` was interrupted before that step.

@@ -10,16 +10,18 @@ extension UserImport {
 
     /// Compares the rows with the existing accounts, and changes nothing.
     package func checked(against accounts: Accounts) async throws -> UserImport {
-        let users = try await accounts.cluster.users(deadline: accounts.deadline)
-        let known = Dictionary(users.map { ($0.user.name, $0) }) { one, _ in one }
-        let emails = Dictionary(users.map { ($0.user.confirmedEmail, $0.user.name) }) { one, _ in
-            one
-        }
-        let owners = Set(
-            try await accounts.cluster.accessKeys(deadline: accounts.deadline).map(\.owner))
+        let names = self.rows.compactMap { $0.status == .ready ? $0.user?.name : nil }
+        let keys = try await accounts.index.accessKeys(of: names.map(\.owner), isOneEnough: true)
+        let owners = Set(keys.map(\.owner))
+        let known = try await accounts.listed(names)
         @Sendable func status(of user: Accounts.NewUser) async throws -> Status {
             let (name, email) = (user.name, user.changes.email.flatMap { EmailAddress($0) })
-            if let email, emails[email] ?? name != name { throw AccountError.emailTaken(email) }
+            if let email, let claimant = try await accounts.find(EmailClaimQuery(email)),
+                claimant != name,
+                try await accounts.find(UserQuery(claimant))?.confirmedEmail == email
+            {
+                throw AccountError.emailTaken(email)
+            }
             if let listed = known[name], !listed.user.isRemoved {
                 // With another address, the row probably means somebody else.
                 let other = listed.user.confirmedEmail
@@ -54,18 +56,15 @@ extension UserImport {
         let results = await self.rows.concurrentResults(limit: Self.maxConcurrentRows) {
             row -> Row in
             let now = accounts.environment.now
-            guard row.status == .ready, end.map({ now < $0 }) ?? true, var user = row.user else {
+            guard row.status == .ready, end.map({ now < $0 }) ?? true, let user = row.user else {
                 return row
             }
             var (row, accounts) = (row, accounts)
             accounts.deadline = now + Self.rowTimeout
-            // `checked` has looked for the keys of such an owner.
-            user.adoptsOwner = true
             do {
                 if row.isInterrupted {
                     try await accounts.change(user.name, user.changes, isNew: true)
                 } else {
-                    try await accounts.requireNoBuckets(of: user.name)
                     try await accounts.create(user)
                 }
                 let address = try await accounts.invitationAddress(of: user.name)
@@ -82,5 +81,21 @@ extension UserImport {
         var file = self
         for case (let index, .success(let row)) in results.enumerated() { file.rows[index] = row }
         return file
+    }
+}
+
+extension Accounts {
+    /// Returns those of the users who exist, including removed ones.
+    fileprivate func listed(_ names: [UserName]) async throws -> [UserName: ListedUser] {
+        let users: [ListedUser]
+        if self.cluster.isKnownToHaveReached(.thirdRelease) {
+            let queries = names.map { ListedUserQuery($0) }
+            users = try await self.cluster.query(all: queries, deadline: self.deadline).compactMap {
+                try $0.get().found
+            }
+        } else {
+            users = try await self.cluster.users(deadline: self.deadline)
+        }
+        return Dictionary(users.map { ($0.user.name, $0) }) { one, _ in one }
     }
 }

@@ -56,9 +56,8 @@ enum LinkListOperations {
             }
             return KeySuffix(bytes)
         }
-        return try await request.cluster.shareLinks(
-            ClusterShareLinksQuery(by: creator, after: after, limit: min(limit, Self.maxPage)),
-            deadline: request.deadline)
+        return try await request.cluster.index(deadline: request.deadline).shareLinks(
+            ClusterShareLinksQuery(by: creator, after: after, limit: min(limit, Self.maxPage)))
     }
 
     private static func respond(

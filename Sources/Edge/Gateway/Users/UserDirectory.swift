@@ -17,22 +17,18 @@ import Primitives
         package let displayName: String
         /// The confirmed email address, or empty if there is none or the caller may not see it.
         package fileprivate(set) var email = ""
-        /// The folded words of the names and the address.
-        fileprivate let words: [ArraySlice<UInt8>]
 
         fileprivate init(_ user: User) {
             self.name = user.name
             self.isTeam = false
             self.displayName = user.displayName
             self.email = user.confirmedEmail == nil ? "" : user.email
-            self.words = UserDirectory.words(of: "\(user.name) \(user.displayName) \(self.email)")
         }
 
         fileprivate init(_ team: Team) {
             self.name = team.name
             self.isTeam = true
             self.displayName = team.title
-            self.words = UserDirectory.words(of: "\(team.name) \(team.displayName)")
         }
     }
 
@@ -46,13 +42,12 @@ import Primitives
 
     private enum Key { case all }
 
-    /// How long a change to the policy, or to the suggestions, may take to reach every edge.
+    /// How long a change to the policy may take to reach every edge.
     private static let lifetime: Duration = .seconds(5)
     /// How long sessions outlast an outage of the group that holds the policy.
     private static let maxPolicyAge: Duration = .seconds(86_400)
     private static let listingTimeout: Duration = .seconds(3)
     private static let maxResults = 10
-    private static let maxWords = 8
 
     private let environment: any Environment
     private let cluster: ClusterClient
@@ -60,7 +55,8 @@ import Primitives
     private let policies = UserDirectory.settingCache(of: AccountPolicy.self)
     private let brands = UserDirectory.settingCache(of: PageBrand.self)
     private let configs = UserDirectory.settingCache(of: ClusterConfig.self)
-    private let entries = TTLCache<Key, [Entry]>(
+    /// All users and teams, for suggestions while the global index is incomplete.
+    private let everybody = TTLCache<Key, ClusterIndex.Matches>(
         lifetime: UserDirectory.lifetime, refreshAge: UserDirectory.lifetime, maxEntries: 1)
     private let displayNames = TTLCache<UserName, String>(
         lifetime: UserDirectory.lifetime, maxStaleAge: UserDirectory.maxPolicyAge,
@@ -126,19 +122,29 @@ import Primitives
         } catch { return name.text }
     }
 
-    /// Returns the first name that belongs to no user, team or owner of an access key.
-    package func firstUnknown(of owners: [OwnerID], deadline: Instant) async throws -> OwnerID? {
-        var keys: [AccessKey]?
-        for owner in owners {
-            if try await self.cluster.user(owner, deadline: deadline) != nil { continue }
-            if let name = UserName(owner.text),
-                try await self.find(TeamQuery(name), deadline: deadline)?.isRemoved == false
-            {
-                continue
-            }
-            if keys == nil { keys = try await self.cluster.accessKeys(deadline: deadline) }
-            guard keys?.contains(where: { $0.owner == owner }) == true else { return owner }
+    /// Prepares for a bucket's new policy, and returns the first of its grantees that is no user,
+    /// team or owner of an access key. Anybody could take such a name at single sign-on.
+    ///
+    /// An owner of keys loses the name with their last key. So the policy is announced under that
+    /// name, which keeps it from being taken.
+    package func admit(_ grantees: [OwnerID], to bucket: BucketName, deadline: Instant) async throws
+        -> OwnerID?
+    {
+        let names = grantees.compactMap { UserName($0.text) }.filter {
+            !UserName.reserved.contains($0.text)
         }
+        let users = try await self.find(all: names.map { UserQuery($0) }, deadline: deadline)
+        var known = Set(users.map(\.name.owner))
+        let others = names.filter { !known.contains($0.owner) }.map { TeamQuery($0) }
+        known.formUnion(
+            try await self.find(all: others, deadline: deadline).filter { !$0.isRemoved }.map(
+                \.name.owner))
+        let (owners, index) = (
+            grantees.filter { !known.contains($0) }, self.cluster.index(deadline: deadline)
+        )
+        known.formUnion(try await index.accessKeys(of: owners, isOneEnough: true).map(\.owner))
+        if let unknown = owners.first(where: { !known.contains($0) }) { return unknown }
+        try await index.announce(owners.map { GlobalEntry(bucket, in: .policies, of: $0) })
         return nil
     }
 
@@ -173,28 +179,43 @@ import Primitives
 
     /// Returns the user or team with exactly this name or address, followed by those with a word
     /// that begins with each word of the text. Without the directory, the latter are only the
-    /// caller's own teams.
+    /// caller's own teams. A changed name is found after about a second.
     package func search(
         _ text: String, by caller: SignedInUser, isExact: Bool = false
-    ) async throws -> (exact: Entry?, others: [Entry]) {
+    ) async throws -> (exact: Entry?, others: [Entry], isTruncated: Bool) {
         let policy = try await self.policy(deadline: self.deadline)
         let seesAll =
             policy.hasDirectory || caller.actsAsAdministrator(at: self.cluster.clock.time)
         var exact = try await self.entry(text, deadline: self.deadline)
         if !seesAll, EmailAddress(text) == nil { exact?.email = "" }
-        if isExact { return (exact, []) }
-        let words = Self.words(of: text).prefix(Self.maxWords)
-        let teams = Set(caller.user.teams.map(\.team))
-        var others: [Entry] = []
-        for entry in await self.allEntries(deadline: self.deadline)
-        where entry.name != exact?.name && (seesAll || teams.contains(entry.name)) {
-            guard others.count < Self.maxResults else { break }
-            let matches = words.allSatisfy { word in
-                entry.words.contains { $0.starts(with: word) }
-            }
-            if matches { others.append(entry) }
+        if isExact { return (exact, [], false) }
+        let query = DirectoryQuery(
+            text.prefix(bytes: CatalogLimits.userLabelBytes), kinds: [.user, .team],
+            limit: Self.maxResults)
+        let found = try await self.matches(query, amongTeams: seesAll ? nil : caller.user.teams)
+        let others = found.users.map { Entry($0.user) } + found.teams.map { Entry($0) }
+        return (
+            exact, others.filter { $0.name != exact?.name }.sorted { $0.name < $1.name },
+            found.isTruncated
+        )
+    }
+
+    /// - Parameter teams: The only teams to search, or `nil` to search all users and teams.
+    private func matches(_ query: DirectoryQuery, amongTeams teams: [Membership]?) async throws
+        -> ClusterIndex.Matches
+    {
+        // A short timeout, so that the user soon learns to type the whole name instead.
+        let deadline = min(self.deadline, self.environment.now + Self.listingTimeout)
+        if let teams {
+            let own = try await self.find(all: teams.map { TeamQuery($0.team) }, deadline: deadline)
+            return ClusterIndex.Matches(users: [], teams: own).matching(query)
         }
-        return (exact, others)
+        let index = self.cluster.index(deadline: deadline)
+        if let found = try await index.search(query) { return found }
+        let all = try await self.everybody.value(.all, in: self.environment, deadline: deadline) {
+            try await index.everybody()
+        }
+        return (all ?? ClusterIndex.Matches(users: [], teams: [])).matching(query)
     }
 
     /// Bypasses the cache, so that a new user can be found at once.
@@ -206,30 +227,13 @@ import Primitives
         return team.flatMap { $0.isRemoved ? nil : Entry($0) }
     }
 
-    /// Returns all teams and enabled users, sorted by name. Returns none while any group is
-    /// unavailable, so that sharing by a whole name still works.
-    private func allEntries(deadline: Instant) async -> [Entry] {
-        let deadline = min(deadline, self.environment.now + Self.listingTimeout)
-        do {
-            return try await self.entries.value(.all, in: self.environment, deadline: deadline) {
-                let users = try await self.cluster.users(deadline: deadline).map(\.user)
-                let teams = try await self.cluster.teams(deadline: deadline)
-                let entries: [Entry] =
-                    users.filter { !$0.isDisabled }.map { Entry($0) }
-                    + teams.filter { !$0.isRemoved }.map { Entry($0) }
-                return entries.sorted { $0.name < $1.name }
-            } ?? []
-        } catch { return [] }
-    }
-
     func find<Q: Query>(_ query: Q, deadline: Instant) async throws -> Q.Answer? {
         try await self.cluster.query(query, deadline: deadline).found
     }
 
-    /// Folds a text, and splits it at spaces and ASCII punctuation.
-    private static func words(of text: String) -> [ArraySlice<UInt8>] {
-        FoldedName.withoutAccents(text).split {
-            $0 < 0x80 && !(0x30...0x39).contains($0) && !(0x61...0x7a).contains($0)
+    private func find<Q: Query>(all queries: [Q], deadline: Instant) async throws -> [Q.Answer] {
+        try await self.cluster.query(all: queries, deadline: deadline).compactMap {
+            try $0.get().found
         }
     }
 }

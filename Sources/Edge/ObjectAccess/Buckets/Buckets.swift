@@ -149,6 +149,11 @@ package struct Buckets: Sendable {
         _ name: BucketName, owner: OwnerID, chargedTo drive: DriveUsage? = nil,
         settings: BucketSettings = BucketSettings(), audit: [AuditEntry] = [], deadline: Instant
     ) async throws -> BucketCreation {
+        // Otherwise one could pile up entries, by trying to create all buckets that exist.
+        if try await self.metadata.query(BucketQuery(name), deadline: deadline).found == nil {
+            try await self.metadata.cluster.index(deadline: deadline)
+                .announce([GlobalEntry(name, in: .buckets, of: owner)])
+        }
         for _ in 0..<Self.bucketKeyAttempts {
             let wrapped = try await self.metadata.cluster.generateBucketKey(
                 for: name, deadline: deadline)
@@ -187,16 +192,14 @@ package struct Buckets: Sendable {
     ///
     /// - Throws: `ClusterError` if metadata is unavailable.
     package func listBuckets(of owner: OwnerID, deadline: Instant) async throws -> [Bucket] {
-        try await self.metadata.cluster.buckets(of: owner, deadline: deadline)
+        try await self.listBuckets(ofAll: [owner], deadline: deadline)
     }
 
     /// Returns all buckets of several owners, sorted by name.
     ///
     /// - Throws: `ClusterError` if metadata is unavailable.
     package func listBuckets(ofAll owners: [OwnerID], deadline: Instant) async throws -> [Bucket] {
-        var all: [Bucket] = []
-        for owner in owners { all += try await self.listBuckets(of: owner, deadline: deadline) }
-        return all.sorted { $0.name < $1.name }
+        try await self.metadata.cluster.index(deadline: deadline).buckets(of: owners)
     }
 
     /// Returns a bucket's CORS rules, which are at most a second old unless metadata is

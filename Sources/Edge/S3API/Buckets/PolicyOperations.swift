@@ -24,9 +24,8 @@ enum PolicyOperations {
             }
             return (text, try BucketPolicy(text, of: name))
         }
-        // Anybody could take a free name at single sign-on.
-        let unknown = try await request.directory.firstUnknown(
-            of: policy.grantees, deadline: request.deadline)
+        let unknown = try await request.directory.admit(
+            policy.grantees, to: name, deadline: request.deadline)
         if let unknown { throw PolicyError("The principal \(unknown.text) doesn't exist") }
         try await request.configure(.policy(text, isPublic: policy.isPublic), .noContent)
     }

@@ -1,0 +1,87 @@
+import Catalog
+import IORuntime
+import Primitives
+
+/// Adding entries to the index, and building it.
+extension ClusterIndex {
+    /// How long a request waits for an announcement that only saves a delay.
+    private static let briefTimeout: Duration = .seconds(1)
+
+    /// Adds entries before their rows are written, so that no reader can miss those.
+    package func announce(_ entries: [GlobalEntry]) async throws(ClusterError) {
+        guard !entries.isEmpty, try await self.cluster.hasReached(.thirdRelease, by: self.deadline)
+        else { return }
+        try await self.send(entries, to: { $0.list.slot }) { AnnounceEntries($0) }
+    }
+
+    /// Adds entries after their rows were written, so that the client's next listing has them. It
+    /// doesn't fail, since the rows' notices follow anyway.
+    package func expedite(_ entries: [GlobalEntry]) async {
+        guard self.cluster.isKnownToHaveReached(.thirdRelease) else { return }
+        let end = min(self.deadline, self.cluster.environment.now + Self.briefTimeout)
+        do throws(ClusterError) {
+            try await self.cluster.index(deadline: end).announce(entries)
+        } catch {
+            // The entries appear once their notices are delivered.
+        }
+    }
+
+    /// Applies notices to their lists.
+    package func record(_ notices: [IndexNotice]) async throws(ClusterError) {
+        try await self.send(notices, to: { $0.entry.list.slot }) { RecordIndexNotices($0) }
+    }
+
+    /// Returns whether every group has given all its rows their entries.
+    package func isScanned() async throws(ClusterError) -> Bool {
+        try await self.cluster.gatherPages(deadline: self.deadline, onlyFirst: true) { _ in
+            IndexBuildQuery()
+        }
+        .allSatisfy { [.scanned, .complete].contains($0.first?.stage) }
+    }
+
+    /// Makes every group add the entries of its rows again. Until then, the index is incomplete.
+    package func rebuild() async throws(ClusterError) {
+        for group in self.cluster.dataGroups {
+            // A build that is under way may advance in between. The deadline bounds the attempts.
+            while let old = try await self.cluster.query(
+                IndexBuildQuery(), in: group, freshness: .linearizable, deadline: self.deadline
+            ).found?.rows.first {
+                let restart = SetIndexBuild(.start(after: old), replacing: old)
+                let result = try await self.cluster.propose(
+                    restart, in: group, deadline: self.deadline)
+                if result == .success(.indexBuildSet) { break }
+            }
+        }
+    }
+
+    /// Submits commands for elements to the groups that own their slots, following slot moves.
+    private func send<Element: Sendable, C: Command>(
+        _ elements: [Element], to slot: @escaping @Sendable (Element) -> Slot,
+        _ command: @escaping @Sendable ([Element]) -> C
+    ) async throws(ClusterError) where C.Outcome == IndexOutcome {
+        var rest = elements
+        while true {
+            // A simulated cluster may lack a slot. Its lists are then never read.
+            let batches = self.cluster.split(rest, by: slot).flatMap { group, own in
+                own.batches(of: IndexNotice.maxPerCommand).compactMap { batch in
+                    group.map { (group: $0, elements: batch) }
+                }
+            }
+            let results = await batches.concurrentResults(limit: ClusterClient.maxGroupsAtOnce) {
+                (batch) async throws(ClusterError) -> [Element] in
+                let command = command(batch.elements)
+                switch try await self.cluster.propose(
+                    command, in: batch.group, deadline: self.deadline)
+                {
+                case .success(.indexUpdated): return []
+                case .success(.slotsMoved): return batch.elements
+                case .failure(let refusal): throw ClusterError(refusal: refusal)
+                }
+            }
+            rest = []
+            for result in results { rest += try result.get() }
+            if rest.isEmpty { return }
+            try await self.cluster.slotMoved(deadline: self.deadline)
+        }
+    }
+}

@@ -1,0 +1,103 @@
+import Catalog
+import ClusterClient
+import IORuntime
+import OrderedStorage
+import Primitives
+
+/// Delivers this group's `IndexNotice`s, with one batch at a time for each receiving group.
+struct IndexDelivery: DeliveryQueue {
+    static let name = "index delivery"
+    static let policy = ShareDelivery.policy
+    private static let rowsPerPage = 1_024
+    fileprivate static let timeout: Duration = .seconds(5)
+
+    private let lead: LeaderContext
+    /// Where the next page begins, so that the notices for an unavailable group block no others.
+    private var last: IndexNotice?
+
+    init(_ lead: LeaderContext) { self.lead = lead }
+
+    mutating func nextPage(errors: [String: DeliveryError]) async throws(StoreError)
+        -> DeliveryPage<[IndexNotice]>
+    {
+        let last = self.last
+        let rows = try await self.lead.read { (view) throws(StoreError) in
+            try view.indexNotices(after: last, limit: Self.rowsPerPage)
+        }
+        guard let rows else { return DeliveryPage() }
+        self.last = rows.count == Self.rowsPerPage ? rows.last : nil
+        let batches = Dictionary(grouping: rows) { self.key(of: [$0]).id }.sorted {
+            $0.key < $1.key
+        }
+        return DeliveryPage(items: batches.map(\.value), hasMore: last != nil || self.last != nil)
+    }
+
+    func key(of batch: [IndexNotice]) -> (id: String, holder: String, target: String) {
+        let group = self.lead.cluster.group(owning: batch[0].entry.list.slot).map { "\($0)" } ?? ""
+        return (group, group, "")
+    }
+
+    func deliver(_ batch: [IndexNotice]) async throws {
+        try await self.lead.cluster.index(deadline: self.lead.now + Self.timeout).record(batch)
+        let confirmations = batch.batches(of: IndexNotice.maxPerCommand).map {
+            AnyCommand(ConfirmIndexNotices($0))
+        }
+        guard await self.lead.propose(confirmations, isUrgent: true) != nil else {
+            throw DeliveryError.rejected("the notices remain in the queue")
+        }
+    }
+}
+
+/// Advances the group's `IndexBuild`, by at most 10,000 rows a second.
+struct IndexBuilder: LeaderDuty {
+    static let name = "index build"
+    private static let rowsPerStep = 250
+    private static let shortPause: Duration = .milliseconds(25)
+    private static let longPause: Duration = .seconds(5)
+
+    private let lead: LeaderContext
+    /// Doubles while the build is complete, fails, or waits for the upgrade or for other groups.
+    private var pause = Self.shortPause
+
+    init(_ lead: LeaderContext) { self.lead = lead }
+
+    mutating func defaultPause() -> Duration {
+        self.pause = min(self.pause * 2, Self.longPause)
+        return self.pause
+    }
+
+    mutating func step() async throws(StoreError) -> Duration? {
+        guard self.lead.cluster.isKnownToHaveReached(.thirdRelease) else { return nil }
+        // One snapshot, so that whatever the scan misses was written with a notice.
+        let found = try await self.lead.read { (view) throws(StoreError) -> Progress in
+            let build = try view.indexBuild()
+            guard case .scanning(let next) = build?.stage else { return (build, nil) }
+            return (build, try IndexBuild.scan(from: next, rows: Self.rowsPerStep, in: view))
+        }
+        guard let found else { return nil }
+        do throws(ClusterError) {
+            guard let new = try await self.advance(found),
+                await self.lead.propose([AnyCommand(SetIndexBuild(new, replacing: found.build))])
+                    != nil
+            else { return nil }
+        } catch { return nil }
+        self.pause = Self.shortPause
+        return self.pause
+    }
+
+    private typealias Progress = (
+        build: IndexBuild?, scan: (notices: [IndexNotice], stage: IndexBuild.Stage)?
+    )
+
+    /// Does the next step's work, and returns the build after it, or `nil` if there is none to do.
+    private func advance(_ progress: Progress) async throws(ClusterError) -> IndexBuild? {
+        guard let build = progress.build else { return .start(after: nil) }
+        let index = self.lead.cluster.index(deadline: self.lead.now + IndexDelivery.timeout)
+        if let scan = progress.scan {
+            try await index.record(scan.notices)
+            return build.advanced(to: scan.stage)
+        }
+        guard build.stage == .scanned, try await index.isScanned() else { return nil }
+        return build.advanced(to: .complete)
+    }
+}

@@ -1,0 +1,63 @@
+import Catalog
+import ClusterClient
+import IORuntime
+import ObjectAccess
+import Primitives
+import SimulatedRuntime
+
+/// Checks that the global index becomes complete, and then lists what asking all groups finds.
+package enum IndexChecker {
+    private static let maxAttempts = 60
+
+    /// Describes each list that is still wrong after a minute. Call it after the cluster has healed.
+    ///
+    /// - Throws: `CancellationError` if the task is canceled.
+    package static func violations(of cluster: SimulatedCluster, through machines: [SimulatedNode])
+        async throws -> [String]
+    {
+        let client = SimulatedClient(cluster, bucket: cluster.settings.buckets[0])
+        var violations: [String] = []
+        for attempt in 0..<Self.maxAttempts {
+            let reply = await client.withAccess(on: machines[attempt % machines.count]) {
+                access, _, deadline in
+                try await Self.check(access.metadata.cluster, deadline: deadline)
+            }
+            violations =
+                (try? reply?.get()) ?? ["the index can't be read: \(String(describing: reply))"]
+            if violations.isEmpty { break }
+            try await cluster.simulator.loop.sleep(for: .seconds(1))
+        }
+        return violations
+    }
+
+    private static func check(_ cluster: ClusterClient, deadline: Instant) async throws -> [String]
+    {
+        guard cluster.isKnownToHaveReached(.thirdRelease) else { return [] }
+        let index = cluster.index(deadline: deadline)
+        var violations: [String] = []
+        for user in try await cluster.users(deadline: deadline).map(\.user) where !user.isRemoved {
+            let query = DirectoryQuery(
+                user.name.text, kinds: [.user, .disabledUser], limit: CatalogLimits.usersPage)
+            guard let found = try await index.search(query) else {
+                return ["the index is incomplete"]
+            }
+            if !found.users.contains(where: { $0.user.name == user.name }) {
+                violations.append("the directory lacks \(user.name)")
+            }
+        }
+        let buckets = try await cluster.gather(deadline: deadline) {
+            BucketsQuery(owner: nil, after: $0)
+        }
+        let keys = try await cluster.accessKeys(deadline: deadline)
+        for owner in Set(buckets.map(\.owner) + keys.map(\.owner)).sorted() {
+            let listed = try await index.buckets(of: [owner]).map(\.name)
+            if listed != buckets.filter({ $0.owner == owner }).map(\.name).sorted() {
+                violations.append("the index lists only the buckets \(listed) of \(owner)")
+            }
+            if try await index.accessKeys(of: [owner]) != keys.filter({ $0.owner == owner }) {
+                violations.append("the index lacks an access key of \(owner)")
+            }
+        }
+        return violations
+    }
+}
