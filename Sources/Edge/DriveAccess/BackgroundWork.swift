@@ -14,9 +14,14 @@ package final class BackgroundWork: Sendable {
     private static let maxSmallTexts = 8
 
     private let drives: DriveAccess
-    /// A file can outlast its turn. The reserve lets a second tenant work meanwhile.
+    /// A file can outlast its turn. The reserve lets other tenants work meanwhile. Work that needs
+    /// a decoder has only two turns, which leaves the other decoders to requests.
     private let turns = Dictionary(
-        uniqueKeysWithValues: WorkKind.allCases.map { ($0, FairBudget(capacity: 1, reserve: 1)) })
+        uniqueKeysWithValues: WorkKind.allCases.map {
+            ($0, FairBudget(capacity: 1, reserve: $0 == .fingerprints ? 3 : 1))
+        })
+    /// Small texts mostly wait for their commits, so more tenants have a turn at once.
+    private let smallTextTurns = FairBudget(capacity: 1, reserve: 7)
     private let accepted = Mutex<Set<DriveWork>>([])
 
     package init(_ drives: DriveAccess) { self.drives = drives }
@@ -30,28 +35,31 @@ package final class BackgroundWork: Sendable {
             guard let owner = UserName(bucket.owner.text) else { return }
             TenantContext.current.identify(as: .user(owner.text))
             let namesPackages = try await self.drives.canStoreDerivations()
-            guard let turns = self.turns[work.kind],
-                let turn = await turns.take(1, on: loop, by: deadline)
-            else { return }
-            let began = loop.now
-            let end = began + Self.timeSlice
-            let done = await self.indexSmallTexts(of: assignment, owner, until: end, on: loop)
+            let done = await self.indexSmallTexts(of: assignment, owner, on: loop)
             var attempts = done.map { WorkAttempt($0, .done) }
-            // The leader recognizes the report by the first task.
-            for task in assignment.tasks
-            where !done.contains(task) && (loop.now < end || task == assignment.tasks.first) {
-                do {
-                    let verdict = try await self.attempt(task, work, owner, until: end, on: loop)
-                    attempts.append(WorkAttempt(task, verdict))
-                } catch {
-                    let reason = error as? DecodeError
-                    attempts.append(
-                        WorkAttempt(
-                            task, reason?.verdict ?? .interrupted,
-                            awaits: namesPackages ? reason?.awaits : nil))
+            let rest = assignment.tasks.filter { !done.contains($0) }
+            if !rest.isEmpty, let turns = self.turns[work.kind],
+                let turn = await turns.take(1, on: loop, by: deadline)
+            {
+                let began = loop.now
+                let end = began + Self.timeSlice
+                // The leader recognizes the report by the first task.
+                for task in rest where loop.now < end || task == rest.first {
+                    do {
+                        let verdict = try await self.attempt(
+                            task, work, owner, until: end, on: loop)
+                        attempts.append(WorkAttempt(task, verdict))
+                    } catch {
+                        let reason = error as? DecodeError
+                        attempts.append(
+                            WorkAttempt(
+                                task, reason?.verdict ?? .interrupted,
+                                awaits: namesPackages ? reason?.awaits : nil))
+                    }
                 }
+                turns.release(turn, charging: Int((loop.now - began) / .milliseconds(1)))
             }
-            turns.release(turn, charging: Int((loop.now - began) / .milliseconds(1)))
+            guard !attempts.isEmpty else { return }
             _ = try await self.drives.submit(
                 ReportWork(attempts, of: work), deadline: self.drives.stepDeadline)
         } catch {
@@ -61,9 +69,16 @@ package final class BackgroundWork: Sendable {
 
     /// Does the tasks that need no decoder and little memory, and returns those that succeeded.
     private func indexSmallTexts(
-        of assignment: WorkAssignment, _ owner: UserName, until end: Instant, on loop: any EventLoop
+        of assignment: WorkAssignment, _ owner: UserName, on loop: any EventLoop
     ) async -> [WorkTask] {
-        guard assignment.work.kind == .text else { return [] }
+        guard assignment.work.kind == .text,
+            let turn = await self.smallTextTurns.take(1, on: loop, by: self.drives.stepDeadline)
+        else { return [] }
+        let began = loop.now
+        let end = began + Self.timeSlice
+        defer {
+            self.smallTextTurns.release(turn, charging: Int((loop.now - began) / .milliseconds(1)))
+        }
         let done = await assignment.tasks.concurrentMap(limit: Self.maxSmallTexts) {
             task -> WorkTask? in
             guard task.awaits == nil, loop.now < end else { return nil }

@@ -40,7 +40,7 @@ struct ShareDelivery: DeliveryQueue {
 struct NotificationDelivery: DeliveryQueue {
     static let name = "notification delivery"
     static let policy = DeliveryPolicy(
-        capacity: 2, reserve: 0, maxPerHolder: 1, retryPauses: ShareDelivery.policy.retryPauses,
+        capacity: 16, reserve: 0, maxPerHolder: 1, retryPauses: ShareDelivery.policy.retryPauses,
         rotates: true)
     /// The number of a team's members that are notified at once. A turn ends after as many.
     private static let maxConcurrency = 64

@@ -10,12 +10,15 @@ import Wire
 struct WorkDispatch: LeaderDuty {
     static let name = "background work"
     private static let busyPause: Duration = .milliseconds(100)
-    private static let drivesPerStep = 64
-    private static let scansPerStep = 4
+    private static let drivesPerStep = 128
+    /// The assignments of one kind that an edge has at a time. They wait there for their turns, so
+    /// that the edge has work until the next step.
+    private static let assignmentsPerEdge = 16
     private static let resendInterval: Duration = .seconds(2)
     /// How long an edge has its tasks to itself. A later report still counts.
     private static let assignmentLifetime: Duration = .seconds(30)
-    /// After this long, an assignment is stuck on a slow file, and its edge may get another.
+    /// After this long, an assignment is stuck on a slow file. If all of an edge's are, it gets
+    /// another, whose owner may be entitled to the reserve.
     private static let maxTurn: Duration = .seconds(3)
     private static let countInterval: Duration = .seconds(10)
     private static let maxCountedDrives = 10_000
@@ -59,16 +62,11 @@ struct WorkDispatch: LeaderDuty {
     func end() async { self.lead.reports.noteWork([], of: self.lead.group) }
 
     private mutating func scan(_ view: CatalogView) throws(StoreError) -> [AnyCommand] {
-        var scans: [AnyCommand] = []
-        for work in try DriveWork.active(
+        let works = try DriveWork.active(
             after: self.lastScanned, limit: Self.drivesPerStep, in: view)
-        where scans.count < Self.scansPerStep {
-            self.lastScanned = work
-            if let next = try AdvanceWork.next(of: work, in: view) {
-                scans.append(AnyCommand(next))
-            }
-        }
-        return scans
+        let (scans, last) = try AdvanceWork.next(ofFirst: works, in: view)
+        self.lastScanned = last
+        return scans.map { AnyCommand($0) }
     }
 
     private mutating func assign(
@@ -87,24 +85,32 @@ struct WorkDispatch: LeaderDuty {
     private mutating func assign(
         _ kind: WorkKind, to edges: [NodeID], in view: CatalogView, at now: Instant
     ) throws(StoreError) {
-        let busy = self.assigned.filter {
-            $0.message.work.kind == kind && now < $0.began + Self.maxTurn
+        let current = self.assigned.filter { $0.message.work.kind == kind }
+        let byWork = Dictionary(grouping: current, by: \.message.work)
+        var loads = Dictionary(current.map { ($0.edge, 1) }, uniquingKeysWith: +)
+        let moving = Set(current.filter { now < $0.began + Self.maxTurn }.map(\.edge))
+        var open = edges.filter {
+            loads[$0, default: 0] < Self.assignmentsPerEdge || !moving.contains($0)
         }
-        var idle = edges.filter { edge in !busy.contains { $0.edge == edge } }
         for work in try DriveWork.active(
-            after: self.lastAssigned[kind], limit: Self.drivesPerStep, in: view) where !idle.isEmpty
+            after: self.lastAssigned[kind], limit: Self.drivesPerStep, in: view) where !open.isEmpty
         {
             self.lastAssigned[kind] = work
-            let running = self.assigned.filter { $0.message.work == work }
-            let free = idle.filter { edge in !running.contains { $0.edge == edge } }
-            guard work.kind == kind, !free.isEmpty, try !work.mustYield(in: view) else { continue }
+            guard work.kind == kind else { continue }
+            let running = byWork[work] ?? []
+            let free = open.filter { edge in !running.contains { $0.edge == edge } }
+            guard let lowest = free.map({ loads[$0, default: 0] }).min(),
+                try !work.mustYield(in: view)
+            else { continue }
             let taken = Set(running.flatMap(\.message.tasks).map(\.item))
             let tasks = try work.readyTasks(limit: taken.count + ReportWork.maxTasks, in: view)
                 .filter { !taken.contains($0.item) }.prefix(ReportWork.maxTasks)
             guard !tasks.isEmpty else { continue }
             // At random, since one edge may have a tool that another lacks.
-            let edge = free[Int(self.lead.environment.randomBytes(1)[0]) % free.count]
-            idle.removeAll { $0 == edge }
+            let idlest = free.filter { loads[$0, default: 0] == lowest }
+            let edge = idlest[Int(self.lead.environment.randomBytes(1)[0]) % idlest.count]
+            loads[edge] = lowest + 1
+            if lowest + 1 >= Self.assignmentsPerEdge { open.removeAll { $0 == edge } }
             self.assigned.append(
                 Assigned(
                     edge: edge, message: WorkAssignment(work: work, tasks: Array(tasks)),

@@ -8,6 +8,8 @@ import Wire
         tag: 217, scope: .dataGroups, proposer: .leader, isIdempotent: true, grows: true)
     private static let maxTasks = 128
     private static let maxRowsRead = 4_096
+    /// How many full commands one log entry is worth.
+    private static let maxBatchSize = 4
 
     let work: DriveWork
     /// The cursor in the snapshot that was read.
@@ -20,6 +22,28 @@ import Wire
     }
 
     public var slot: Slot? { self.work.drive.slot }
+
+    /// Reads the next changes of as many of `works` as suit one log entry: all of them if each has
+    /// a few changes, but only some if they have many.
+    ///
+    /// - Returns: Also the last work that was read.
+    public static func next(
+        ofFirst works: [DriveWork], in snapshot: CatalogView
+    ) throws(StoreError) -> (commands: [AdvanceWork], last: DriveWork?) {
+        let view = snapshot.metered
+        var (commands, taskCount) = ([AdvanceWork](), 0)
+        for work in works {
+            guard let command = try Self.next(of: work, in: view) else { continue }
+            commands.append(command)
+            taskCount += command.tasks.count
+            if taskCount >= Self.maxBatchSize * Self.maxTasks
+                || view.rowsRead >= Self.maxBatchSize * Self.maxRowsRead
+            {
+                return (commands, work)
+            }
+        }
+        return (commands, works.last)
+    }
 
     /// Reads the next changes, or returns `nil` if the cursor has none.
     public static func next(
