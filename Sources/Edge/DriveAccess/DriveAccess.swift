@@ -30,6 +30,8 @@ package final class DriveAccess: Sendable {
     let logger: Logger
     /// The hashes of uploads whose completion had to read them, in case it is repeated.
     let uploadHashes: TTLCache<[UInt8], UploadParts.Hashes>
+    /// The inbox of `UserName.everyone`, whose group would otherwise be asked for every user.
+    let announcements: TTLCache<UserName, Inbox>
     /// The process-wide instance, if this one belongs to a request.
     private let shared: DriveAccess?
     package var environment: any Environment { self.objects.environment }
@@ -48,6 +50,7 @@ package final class DriveAccess: Sendable {
             objects.bodies.settings, objects.environment, logger: logger)
         self.uploadHashes = TTLCache(
             lifetime: .seconds(3_600), maxEntries: 64)
+        self.announcements = TTLCache(lifetime: .seconds(1), maxEntries: 1)
         self.watchers = DriveWatchers(objects)
         self.logger = logger
         self.shared = nil
@@ -62,6 +65,7 @@ package final class DriveAccess: Sendable {
         self.reads = drives.reads
         self.thumbnails = drives.thumbnails
         self.uploadHashes = drives.uploadHashes
+        self.announcements = drives.announcements
         self.watchers = drives.watchers
         self.logger = drives.logger
         self.shared = drives.asSystem

@@ -54,8 +54,7 @@ package struct UserDrives: Sendable {
 
     /// Returns the user's notifications, newest first. That of a share ends with the share.
     package func notifications(unreadOnly: Bool = false) async throws -> [InboxItem] {
-        let inbox = try await self.access.query(
-            InboxQuery(of: self.subject.user), deadline: self.deadline)
+        let inbox = try await self.inbox()
         let entries = inbox.entries.filter { !unreadOnly || !$0.isRead }
         var states: [DriveItem: ShareState] = [:]
         if entries.contains(where: { $0.notification.kind == .shared }) {

@@ -22,6 +22,7 @@ import Wire
             "derived ",
         ],
         ClusterVersion.thirdRelease.rawValue: [
+            "announcement ",
             "query 56 ", "query 57 ", "ended-session ", "query 249 ", "row 188", "hash-state ",
             "command 122 ", "command 123 ", "command 124 ", "command 125 ", "query 58 ",
             "query 59 ",
@@ -61,6 +62,7 @@ import Wire
             Self.format("named-claims", RevokeClaims.Outcome.claimsSpared([7]).encoded),
             Self.format("settings-changed", Array(refusal.bytes)),
             Self.format("awaited-job", AnyCommand(job).encoded),
+            Self.format("announcement", try InboxTests.markWithAnnouncement().encoded),
             Self.format("owner-only-item", folder.encoded),
             Self.format("ended-session", CatalogAnswer.found(ended).encoded),
         ]

@@ -29,6 +29,14 @@ import Testing
             ]
         }())
 
+    /// A command that carries an entry, for the format tests.
+    static func markWithAnnouncement() throws -> AnyCommand {
+        let tests = try InboxTests()
+        try tests.upload(1)
+        try tests.deliver()
+        return AnyCommand(MarkNotificationsRead([], of: ada, announcements: try tests.entries()))
+    }
+
     /// Stores files as a file request does.
     private func upload(_ count: Int, to name: String = "in") throws {
         let folder = unwrap(try self.world.item(path(name))).number

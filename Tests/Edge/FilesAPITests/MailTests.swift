@@ -69,9 +69,7 @@ import Testing
             try await world.askForReset("ada")
             try await world.mail(Self.reset, to: Self.adas)
             try await world.ada.wait(.seconds(2))
-            expectEqual(
-                world.subjects(to: Self.bens),
-                ["The server's settings for “\(ConfigSection.signOn.title)” were changed"])
+            expectEqual(world.subjects(to: Self.bens), [])
             // An invitation also works with the provider.
             try await world.ada.expect(
                 201, "POST users", ["username": "cleo", "email": .text(MailFixture.unused)])
@@ -299,9 +297,7 @@ import Testing
             let server = try #require(world.server.received.last).server
             expectEqual([server.address, server.password.secret], ["93.184.216.99", "sesame"])
             try await ada.expect(200, "PATCH config/mail", ["host": "other.example"])
-            for address in [Self.adas, Self.bens] {
-                try await world.mail("The server's settings for “Email” were changed", to: address)
-            }
+            try await world.mail("The server's settings for “Email” were changed", to: Self.adas)
             expectEqual(world.server.received.last?.server.password.secret, "")
             expectEqual(
                 try await world.ben.get("me/notifications").rows("notifications", "kind"),

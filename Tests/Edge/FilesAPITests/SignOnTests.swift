@@ -296,7 +296,8 @@ import Testing
             let token = try await world.mail("Reset your password").token
             let body: JSONValue = ["username": "ben", "token": token, "password": "brand new"]
             let provider = try await ForgingProvider(ada, ["passwords": "off"])
-            try await world.mail("The server's settings for “Single sign-on” were changed")
+            try await world.mail(
+                "The server's settings for “Single sign-on” were changed", to: MailFixture.adas)
             try await ben.anonymous.expect(409, "PUT password-reset", body)
             try await ada.expect(200, "PATCH config/sso", ["passwords": "on"])
             try await provider.attempt(["sub": "b"], as: ben)

@@ -101,7 +101,13 @@ struct NotificationDelivery: DeliveryQueue {
     {
         let cluster = self.lead.cluster
         guard notification.kind != .configChanged else {
-            return try await cluster.users(deadline: self.deadline).map(\.user.name)
+            // An edge of the previous release doesn't show announcements.
+            guard cluster.isKnownToHaveReached(.thirdRelease) else {
+                return try await cluster.users(deadline: self.deadline).map(\.user.name)
+            }
+            // Administrators can undo the change, so they get their own copy, which is mailed.
+            let administrators = try await cluster.administrators(deadline: self.deadline)
+            return [UserName.everyone] + administrators.map(\.name)
         }
         let query = TeamQuery(notification.recipient)
         let team = try await cluster.query(query, deadline: self.deadline).found

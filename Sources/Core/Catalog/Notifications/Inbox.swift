@@ -3,11 +3,17 @@ import Primitives
 import Wire
 
 /// A user's notifications.
+///
+/// The inbox of `UserName.everyone` holds the *announcements*, which readers merge into each user's
+/// own. A user gets a copy only by marking one as read. See ops/design/share.md.
 @Wire public struct Inbox: WireMessage, Equatable {
     /// Beyond this, an entry is dropped for each new one.
     public static let maxEntries = 100
     /// In a full inbox, whoever has caused more entries than this loses one first.
     private static let entriesPerSender = 10
+
+    /// More than the number of sections of the configuration, each of which has at most one.
+    public static let maxAnnouncements = 16
 
     /// The entries, newest first.
     @Limit(Self.maxEntries) public fileprivate(set) var entries: [Entry] = []
@@ -19,6 +25,17 @@ import Wire
         /// The number of events that the user hadn't read when the last one arrived.
         public let count: UInt32
         public fileprivate(set) var isRead = false
+    }
+
+    /// Returns the inbox with those of the announcements that it lacks, unread and placed by time.
+    public func merging(_ announcements: [Entry]) -> Inbox {
+        var inbox = self
+        for new in announcements where inbox.add(new.notification, as: new.id) {
+            let entry = inbox.entries.removeFirst()
+            let index = inbox.entries.firstIndex { $0.notification.time <= new.notification.time }
+            inbox.entries.insert(entry, at: index ?? inbox.entries.endIndex)
+        }
+        return inbox
     }
 
     /// Adds the events that the inbox doesn't have yet. Returns whether there were any.
@@ -47,7 +64,8 @@ import Wire
     }
 
     /// A flood from one sender or of one kind must not push out the others, such as a password
-    /// reset. Without such a sender, read entries go first.
+    /// reset. Without such a sender, read entries go first. Announcements go last, since they
+    /// would return as unread.
     private mutating func evict() {
         let events = self.entries.map(\.notification)
         // The visitors of file requests choose their names, so they count as one sender.
@@ -57,10 +75,12 @@ import Wire
         }
         let bySender = Dictionary(grouping: senders) { $0 }
         let byKind = Dictionary(grouping: events, by: \.kind)
-        func rank(_ index: Int) -> (Int, Int, Int, Int) {
+        func rank(_ index: Int) -> (Int, Int, Int, Int, Int) {
             let sent = max(bySender[senders[index]]?.count ?? 0, Self.entriesPerSender)
             let isRead = self.entries[index].isRead
-            return (sent, isRead ? 1 : 0, byKind[events[index].kind]?.count ?? 0, index)
+            let kind = events[index].kind
+            let tier = kind == .configChanged ? 0 : 1
+            return (tier, sent, isRead ? 1 : 0, byKind[kind]?.count ?? 0, index)
         }
         if let index = events.indices.max(by: { rank($0) < rank($1) }) {
             self.entries.remove(at: index)
@@ -108,13 +128,15 @@ extension Inbox {
     public var slot: Slot? { self.user.slot }
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        guard let user = try entry.view.users.user(self.user), !user.isRemoved else {
-            return .noSuchUser
-        }
-        var inbox = try Inbox(of: self.user, in: entry.view)
         let event = self.notification
+        let user = try entry.view.users.user(self.user)
+        // Even if somebody has taken that name, nothing else may get in among the announcements.
+        guard self.user == .everyone ? event.kind == .configChanged : user?.isRemoved == false
+        else { return .noSuchUser }
+        var inbox = try Inbox(of: self.user, in: entry.view)
         guard inbox.add(event, as: entry.version) else { return .inboxUpdated }
         inbox.write(of: self.user, in: entry)
+        guard let user else { return .inboxUpdated }
         // A restore resets this date, and may bring back notifications that were mailed long ago.
         let restored = try entry.anyBucket(self.user.drive)?.created ?? event.time
         let isFromWrongClock = restored - entry.now > .days(1)
@@ -134,6 +156,8 @@ extension Inbox {
 
     @Label("_") @Limit(Inbox.maxEntries) public let ids: [VersionID]
     @Label("of") public let user: UserName
+    /// The announcements among `ids`. It needs `ClusterVersion.thirdRelease`.
+    @Limit(Inbox.maxAnnouncements) public var announcements: [Inbox.Entry] = []
 
     public enum Outcome: UInt8, CommandOutcome {
         case inboxUpdated = 110
@@ -143,7 +167,7 @@ extension Inbox {
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let before = try Inbox(of: self.user, in: entry.view)
-        var inbox = before
+        var inbox = before.merging(self.announcements)
         for index in inbox.entries.indices where self.ids.contains(inbox.entries[index].id) {
             inbox.entries[index].isRead = true
         }

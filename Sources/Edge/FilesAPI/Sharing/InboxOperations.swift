@@ -35,9 +35,7 @@ enum InboxOperations {
         guard ids.count == body.ids.count else {
             throw Refusal.invalid("ids", "ids must be a list of notification IDs")
         }
-        let mark = MarkNotificationsRead(
-            ids.map { VersionID(rawValue: $0) }, of: try request.subject.user)
-        _ = try await request.submit(mark)
+        try await request.userDrives.markNotificationsRead(ids.map { VersionID(rawValue: $0) })
         await request.respond(.noContent)
     }
 }

@@ -60,7 +60,7 @@ import WebDAV
     func dismiss(_ entries: [Inbox.Entry]) async throws {
         let ids = entries.filter { Self.dismissible.contains($0.notification.kind) }.map(\.id)
         guard !ids.isEmpty else { return }
-        _ = try await self.request.submit(MarkNotificationsRead(ids, of: self.request.user))
+        try await self.request.userDrives.markNotificationsRead(ids)
     }
 
     /// Throws `problem`, except for a desktop client. That counts a failed action as finished
