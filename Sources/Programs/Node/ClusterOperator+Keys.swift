@@ -16,14 +16,21 @@ extension ClusterOperator {
     package func keys(skipping: [GroupID] = []) async throws(OperatorError) -> Keys {
         try await self.mappingErrors { () async throws(ClusterError) in
             try await self.cluster.refreshTables(by: self.deadline)
-            let users = try await self.cluster.users(skipping: skipping, deadline: self.deadline)
-                .map(\.user)
-            let owners = Dictionary(users.map { ($0.name.owner, $0) }) { first, _ in first }
+            let keys = try await self.cluster.accessKeys(
+                skipping: skipping, deadline: self.deadline)
+            let names = Set(keys.compactMap { UserName($0.owner.text) }).sorted().filter { name in
+                !UserName.reserved.contains(name.text)
+                    && !skipping.contains { $0 == self.cluster.group(owning: name.slot) }
+            }
+            var owners: [OwnerID: User] = [:]
+            for batch in names.batches(of: CatalogLimits.usersPage) {
+                let queries = batch.map { UserQuery($0) }
+                for result in await self.cluster.query(all: queries, deadline: self.deadline) {
+                    if let user = try result.get().found { owners[user.name.owner] = user }
+                }
+            }
             return Keys(
-                accessKeys: try await self.cluster.accessKeys(
-                    skipping: skipping, deadline: self.deadline
-                )
-                .filter { !$0.isRevoked(by: owners[$0.owner]) },
+                accessKeys: keys.filter { !$0.isRevoked(by: owners[$0.owner]) },
                 urlKeys: try await self.cluster.urlKeys(deadline: self.deadline))
         }
     }

@@ -50,6 +50,17 @@ import Wire
         return due.count
     }
 
+    @Test(arguments: [false, true])
+    func `a new drive needs no command once the upgrade is confirmed`(isConfirmed: Bool) throws {
+        let coverage = Coverage(revision: 1, indexesText: true, checksHashes: isConfirmed)
+        try self.world.group.apply(operation: AnyCommand(CoverDrive(ada.drive, with: coverage)))
+        let create = CreateDrive(
+            user("more").drive, of: ada, wrappedKey: [1, 2, 3], quotaBytes: nil)
+        try expectEqual(self.world.send(create), .driveCreated)
+        let due = try CoverDrive.due(for: coverage, after: nil, in: self.world.group.view).commands
+        expectEqual(due.contains { $0.drive == create.drive }, !isConfirmed)
+    }
+
     private func report(
         _ verdict: WorkVerdict, _ kind: WorkKind = .thumbnails, awaits: DecoderPackage? = nil
     ) throws {

@@ -22,7 +22,7 @@ import Wire
             "derived ",
         ],
         ClusterVersion.thirdRelease.rawValue: [
-            "announcement ",
+            "announcement ", "row 53",
             "query 56 ", "query 57 ", "ended-session ", "query 249 ", "row 188", "hash-state ",
             "command 122 ", "command 123 ", "command 124 ", "command 125 ", "query 58 ",
             "query 59 ",

@@ -39,12 +39,21 @@ extension ConfigTest {
     }
 
     static func webhooks(_ test: ConfigTest) async throws -> [ConfigFinding] {
-        let all = try await test.meta.cluster.webhooks(deadline: test.deadline)
-        let failing = all.filter { $0.disabled != nil || $0.failures > 0 }
-        guard !failing.isEmpty else {
-            return [.ok("No webhook is failing, of \(all.count) in all")]
+        let cluster = test.meta.cluster
+        var (all, hasMore) = ([Webhook](), false)
+        for group in cluster.dataGroups {
+            let page = try await cluster.query(
+                WebhooksQuery(of: nil), in: group, freshness: .linearizable, deadline: test.deadline
+            ).found?.rows
+            all += page?.items ?? []
+            hasMore = hasMore || page?.hasMore == true
         }
-        return [.problem("Failing or disabled: \(failing.count) of \(all.count) webhooks")]
+        let failing = all.filter { $0.disabled != nil || $0.failures > 0 }
+        let count = (hasMore ? "the first " : "") + "\(all.count)"
+        guard !failing.isEmpty else {
+            return [.ok("No webhook is failing, of \(count)" + (hasMore ? "" : " in all"))]
+        }
+        return [.problem("Failing or disabled: \(failing.count) of \(count) webhooks")]
             + failing.prefix(Self.maxListedWebhooks).map { webhook in
                 let last = webhook.deliveries.first { !$0.succeeded }
                 let reason = last?.problem ?? last?.status.map { "status \($0)" } ?? "disabled"

@@ -8,17 +8,26 @@ import Telemetry
 /// Charges the group's buckets to their owners' drives, and updates their limits from the owners'
 /// quotas. It proposes nothing unless something changed. See `BucketUsage`.
 ///
-/// Each owner has a task, and the next round doesn't wait for one who has many buckets.
+/// Each owner has a task, and the next round doesn't wait for one who has many buckets. A round
+/// covers one page of the buckets, so a group that has more takes several.
 struct BucketAccounting: LeaderDuty {
     static let name = "bucket accounting"
     private let lead: LeaderContext
-    private let slots = DeliverySlots<OwnerID, OwnerID>(capacity: 16, reserve: 0, maxPerHolder: 1)
+    private let slots = DeliverySlots<Turn, OwnerID>(capacity: 16, reserve: 0, maxPerHolder: 1)
     /// The buckets of each owner who still waits for a slot in this round.
     private var waiting: [[BucketUsage]] = []
+    /// The number of this round's page, and its last row unless it ends the pass.
+    private var page: (number: Int, last: BucketUsage?) = (0, nil)
+
+    /// An owner's buckets on one page.
+    private struct Turn: Hashable {
+        let owner: OwnerID
+        let page: Int
+    }
 
     private static let period: Duration = .seconds(5)
     private static let stepPause: Duration = .milliseconds(20)
-    private static let bucketsPerPage = 500
+    private static let bucketsPerPage = 4_000
     private static let timeout: Duration = .seconds(2)
 
     init(_ lead: LeaderContext) { self.lead = lead }
@@ -27,33 +36,33 @@ struct BucketAccounting: LeaderDuty {
 
     mutating func step() async throws(StoreError) -> Duration? {
         if self.waiting.isEmpty { self.waiting = try await self.bucketsByOwner() }
-        let started = self.slots.take(self.waiting) { ($0[0].owner, $0[0].owner) }
-        let slots = self.slots
+        let (slots, page) = (self.slots, self.page.number)
+        let started = slots.take(self.waiting) {
+            (Turn(owner: $0[0].owner, page: page), $0[0].owner)
+        }
         let running = slots.running
-        self.waiting.removeAll { running.contains($0[0].owner) }
+        self.waiting.removeAll { running.contains(Turn(owner: $0[0].owner, page: page)) }
         for usages in started {
             self.lead.spawn { [duty = self] in
                 do { try await duty.settle(usages) } catch {
                     // Keep the limits; the next round retries.
                 }
-                slots.release(usages[0].owner)
+                slots.release(Turn(owner: usages[0].owner, page: page))
             }
         }
         return self.waiting.isEmpty ? nil : Self.stepPause
     }
 
-    private func bucketsByOwner() async throws(StoreError) -> [[BucketUsage]] {
-        var owned: [OwnerID: [BucketUsage]] = [:]
-        var page: [BucketUsage] = []
-        repeat {
-            let last = page.last
-            page =
-                try await self.lead.read { (view) throws(StoreError) in
-                    try view.usages(after: last, limit: Self.bucketsPerPage)
-                } ?? []
-            for usage in page { owned[usage.owner, default: []].append(usage) }
-        } while page.count == Self.bucketsPerPage
-        return owned.values.sorted { $0[0].owner < $1[0].owner }
+    /// Reads the next page.
+    private mutating func bucketsByOwner() async throws(StoreError) -> [[BucketUsage]] {
+        let last = self.page.last
+        let rows =
+            try await self.lead.read { (view) throws(StoreError) in
+                try view.usages(after: last, limit: Self.bucketsPerPage)
+            } ?? []
+        self.page.number = last == nil ? 0 : self.page.number + 1
+        self.page.last = rows.count == Self.bucketsPerPage ? rows.last : nil
+        return Dictionary(grouping: rows, by: \.owner).values.sorted { $0[0].owner < $1[0].owner }
     }
 
     private func settle(_ usages: [BucketUsage]) async throws {

@@ -9,12 +9,22 @@ import Primitives
 struct DriveRulesSync: LeaderDuty {
     static let name = "drive rules sync"
     private let lead: LeaderContext
-    /// Where the pass over the drives is, which also finds new and restored ones.
+    /// Where the pass over the drives is.
     private var lastDrive: BucketName?
     /// How the latest pass began, unless it has found a drive. Until that changes, none is due.
-    private var cleanPass: (applied: AppliedPosition?, coverage: Coverage)?
+    private var cleanPass: Pass?
+
+    /// What may leave a drive without its coverage.
+    private struct Pass: Equatable {
+        let coverage: Coverage
+        let slots: SlotTally
+        /// Set only while new drives begin with another coverage, so that any entry may add one.
+        let applied: AppliedPosition?
+    }
 
     private static let period: Duration = .seconds(2)
+    /// The pause within a pass that finds drives to cover.
+    private static let busyPause: Duration = .milliseconds(250)
 
     init(_ lead: LeaderContext) { self.lead = lead }
 
@@ -35,33 +45,35 @@ struct DriveRulesSync: LeaderDuty {
         let coverage = Coverage(
             revision: Coverage.currentRevision, indexesText: rules.searchesContents,
             checksHashes: self.lead.cluster.isKnownToHaveReached(.thirdRelease))
-        try await self.coverDrives(with: coverage)
-        return nil
+        return try await self.coverDrives(with: coverage) ? Self.busyPause : nil
     }
 
-    private mutating func coverDrives(with coverage: Coverage) async throws(StoreError) {
+    /// Returns whether it has covered some drives, and the pass continues.
+    private mutating func coverDrives(with coverage: Coverage) async throws(StoreError) -> Bool {
         let (lead, last) = (self.lead, self.lastDrive)
         do {
             guard try await lead.cluster.hasReached(.secondRelease, by: lead.now + Self.period)
-            else { return }
-        } catch { return }
+            else { return false }
+        } catch { return false }
         if last == nil {
-            let applied = try await lead.read { (view) throws(StoreError) in try view.applied() }
-            guard let applied else { return }
-            if let clean = self.cleanPass, clean == (applied, coverage) { return }
-            self.cleanPass = (applied, coverage)
+            let start = try await lead.read { (view) throws(StoreError) -> Pass in
+                let applied = try view.coverageOfNewDrives() == coverage ? nil : view.applied()
+                return Pass(coverage: coverage, slots: try view.ownedSlots(), applied: applied)
+            }
+            guard let start, start != self.cleanPass else { return false }
+            self.cleanPass = start
         }
         // A read that fails leaves the pass unclean.
         let pass = self.cleanPass.take()
         let due = try await lead.read { (view) throws(StoreError) in
             try CoverDrive.due(for: coverage, after: last, in: view)
         }
-        guard let due else { return }
+        guard let due else { return false }
         self.lastDrive = due.last
-        if due.commands.isEmpty {
+        guard !due.commands.isEmpty else {
             self.cleanPass = pass
-        } else {
-            _ = await lead.propose(due.commands.map { AnyCommand($0) })
+            return false
         }
+        return await lead.propose(due.commands.map { AnyCommand($0) }) != nil && due.last != nil
     }
 }

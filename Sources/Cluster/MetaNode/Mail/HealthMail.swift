@@ -12,6 +12,7 @@ struct HealthMail: LeaderDuty {
     private var next: [HealthCheck: Instant] = [:]
 
     private static let pause: Duration = .seconds(10)
+    private static let pausePerPage: Duration = .milliseconds(200)
     /// Longer than a node's restart.
     private static let gracePeriod: Duration = .seconds(300)
     private static let repeatPeriod: Duration = .seconds(3_600)
@@ -27,21 +28,23 @@ struct HealthMail: LeaderDuty {
             failing.map { ($0, self.next[$0] ?? now + Self.gracePeriod) }, uniquingKeysWith: min)
         let due = failing.filter { self.next[$0].map { $0 <= now } == true }
         guard !due.isEmpty else { return nil }
-        var query: UsersQuery? = UsersQuery()
-        while let current = query {
-            let page = try await self.lead.read { (view) throws(StoreError) in
-                try current.answer(from: view).found
+        // The group's own rows, since an index may be in the very group that has failed.
+        var last: UserName?
+        repeat {
+            let page = try await self.lead.read { [last] (view) throws(StoreError) in
+                try view.users.page(after: last)
             }
-            guard let rows = page??.rows else { return nil }
-            for user in rows.map(\.user) where user.isAdministrator {
+            guard let page else { return nil }
+            for user in page.items where user.isAdministrator {
                 guard let address = user.confirmedEmail else { continue }
                 let commands = due.map {
                     AnyCommand(QueueMail(.healthCheck($0.rawValue), for: user.name, to: [address]))
                 }
                 guard await self.lead.propose(commands) != nil else { return nil }
             }
-            query = rows.next.map { UsersQuery(after: $0) }
-        }
+            last = page.next
+            if last != nil, await !self.lead.isLeading(after: Self.pausePerPage) { return nil }
+        } while last != nil
         for check in due { self.next[check] = now + Self.repeatPeriod }
         return nil
     }

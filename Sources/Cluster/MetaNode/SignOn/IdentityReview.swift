@@ -13,13 +13,15 @@ struct IdentityReview: LeaderDuty {
     private let lead: LeaderContext
     /// The user after whom the next step continues, or `nil` to start over.
     private var last: UserName?
-    private var hasFoundUsers = false
+    /// Whether the latest pass has found a user to review, or `nil` before the first.
+    private var hasFoundUsers: Bool?
     private var probed: (time: Timestamp, problem: String?)?
     /// The first warning about a user since the review last started over.
     private var warning: String?
 
     private static let pause: Duration = .seconds(30)
-    private static let busyPause: Duration = .milliseconds(50)
+    /// The pause between pages. A pass over 250,000 users takes eight minutes.
+    private static let busyPause: Duration = .seconds(2)
     /// The pause between probes of a provider that works. Each is a refused code in its log.
     private static let probePause: Duration = .seconds(900)
     private static let timeout: Duration = .seconds(20)
@@ -30,6 +32,7 @@ struct IdentityReview: LeaderDuty {
     mutating func defaultPause() -> Duration { Self.pause }
 
     mutating func step() async throws(StoreError) -> Duration? {
+        if self.last == nil, self.hasFoundUsers == false, await self.isSignOnOff() { return nil }
         guard let reading = await self.lead.reading else { return nil }
         let found = try await self.lead.read { [last] (view) throws(StoreError) in
             (try view.users.page(after: last), try view.clock(at: reading))
@@ -41,12 +44,12 @@ struct IdentityReview: LeaderDuty {
             self.warning = nil
         }
         self.last = page.next
-        self.hasFoundUsers = self.hasFoundUsers || !users.isEmpty
+        if !users.isEmpty { self.hasFoundUsers = true }
         do {
             if !users.isEmpty { try await self.review(users, by: clock) }
             if page.next == nil {
                 // A group without such users no longer probes.
-                self.report(self.hasFoundUsers ? self.probed?.problem ?? self.warning : nil)
+                self.report(self.hasFoundUsers == true ? self.probed?.problem ?? self.warning : nil)
             }
         } catch SignOnError.notConfigured {
             self.report(nil)
@@ -54,6 +57,14 @@ struct IdentityReview: LeaderDuty {
             self.lead.logger.warning("cannot review linked identities", ["reason": "\(error)"])
         }
         return page.next == nil ? nil : Self.busyPause
+    }
+
+    /// Returns whether it is known that nobody can link an identity.
+    private func isSignOnOff() async -> Bool {
+        do {
+            let config = try await self.lead.cluster.config(deadline: self.lead.now + Self.timeout)
+            return SignOnSettings(config[.signOn]) == nil
+        } catch { return false }
     }
 
     private mutating func review(_ users: [User], by clock: GroupClock) async throws {

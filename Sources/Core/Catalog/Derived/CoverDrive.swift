@@ -64,6 +64,7 @@ import Wire
         let old = tree.drive.derived.coverage
         let isNewer = self.coverage.revision > old.revision
         tree.drive.derived.coverage = old.updated(to: self.coverage)
+        if self.coverage.checksHashes { entry.put(Tables.coverage.key, self.coverage) }
         var kinds: [WorkKind] = isNewer ? [.thumbnails] : []
         if self.coverage.indexesText, isNewer || !old.indexesText { kinds.append(.text) }
         if self.coverage.checksHashes, !old.checksHashes { kinds.append(.fingerprints) }
@@ -76,6 +77,13 @@ import Wire
             }
         }
         return .workRecorded
+    }
+}
+
+extension CatalogView {
+    /// Returns the coverage that the group last gave to a drive, once that includes `checksHashes`.
+    public func coverageOfNewDrives() throws(StoreError) -> Coverage {
+        try self.get(Tables.coverage.key) ?? Coverage()
     }
 }
 

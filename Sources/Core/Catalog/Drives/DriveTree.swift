@@ -58,7 +58,9 @@ public final class DriveTree {
             wrappedKey: wrappedKey, isDrive: true)
         try entry.add(Tables.buckets[name], bucket)
         entry.invalidate(.bucket(name))
-        entry.put(Tables.drives[name], Drive(quotaBytes: quotaBytes))
+        var drive = Drive(quotaBytes: quotaBytes)
+        drive.derived.coverage = try entry.view.coverageOfNewDrives()
+        entry.put(Tables.drives[name], drive)
         try entry.tree(of: name)?.write(
             Item(
                 .root, in: .none, .root, at: entry.now, by: user, entry.version,

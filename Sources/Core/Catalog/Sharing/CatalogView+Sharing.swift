@@ -56,19 +56,21 @@ extension CatalogView {
     }
 
     /// Returns up to `limit` users with a running job that has recorded no progress since `time`,
-    /// which means that its edge has failed.
+    /// which means that its edge has failed. It reads one page of the jobs.
     public func usersWithStalledJobs(
-        since time: Timestamp, limit: Int
-    ) throws(StoreError) -> [UserName] {
-        let cursor = self.scan(Tables.jobs.all)
-        var users: [UserName] = []
-        while users.count < limit, let job = try cursor.next()?.value() {
-            guard job.state == .running, job.updated < time, users.last != job.user,
+        since time: Timestamp, after last: DriveJob?, limit: Int
+    ) throws(StoreError) -> Page<UserName, DriveJob> {
+        let cursor = self.scan(Tables.jobs.all.after(last.map { ($0.user.drive, $0.id) }))
+        var page = Page<UserName, DriveJob>()
+        for _ in 0..<CatalogLimits.listPage where page.count < limit {
+            page.next = try cursor.next()?.value()
+            guard let job = page.next else { break }
+            guard job.state == .running, job.updated < time, page.last != job.user,
                 try self.owns(job.user.slot)
             else { continue }
-            users.append(job.user)
+            page.items.append(job.user)
         }
-        return users
+        return page
     }
 
     func jobs(of user: UserName) throws(StoreError) -> [DriveJob] {

@@ -14,7 +14,7 @@ public enum RowSchema {
         Tables.expiries.kind, Tables.cluster.kind, Tables.layout.kind, Tables.groupTable.kind,
         Tables.versionTable.kind, Tables.maxNodeID.kind, Tables.nodesVersion.kind,
         Tables.nodes.kind, Tables.enrollments.kind, Tables.urlKeys.kind, Tables.backupStatus.kind,
-        Tables.restore.kind, Tables.formerLayout.kind, Tables.acme.kind,
+        Tables.restore.kind, Tables.formerLayout.kind, Tables.acme.kind, Tables.coverage.kind,
         Tables.indexBuild.kind, Tables.globalIndex.kind, Tables.indexNotices.kind,
         // Objects.
         Tables.buckets.kind, Tables.bucketsByOwner.kind, Tables.bucketTags.kind, Tables.usages.kind,

@@ -10,6 +10,8 @@ enum Tables {
     static let masterKeys = Table<NoKey, MasterKeys>(0x08, paidBy: .cluster)
     static let repairLedger = Table<NoKey, RepairLedger>(0x0b, paidBy: .cluster)
     static let backupHold = Table<NoKey, BackupHold>(0x16, paidBy: .cluster)
+    /// The coverage with which new drives begin. It needs `ClusterVersion.thirdRelease`.
+    static let coverage = Table<NoKey, Coverage>(0x36, paidBy: .cluster)
 
     static let streamCount = Table<NoKey, StoredCount>(0x02, paidBy: .cluster)
     static let streams = Table<CommandStreamID, CommandStream>(0x20, paidBy: .cluster)
