@@ -164,6 +164,35 @@ import Testing
         try expectEqual(query.answer(from: CatalogView(meter)).found?.count, count)
     }
 
+    @Test func `a share is looked up without reading the others`() throws {
+        try self.share(10..<310, from: self.bob)
+        let items = [200, 400, 0].map { DriveItem(ItemNumber(rawValue: $0), in: self.bob.drive) }
+        let meter = MeteredReader(over: self.world.group.store)
+        meter.remainingRows = 4
+        let query = ItemSharesQuery(of: items, with: ada, for: ada)
+        let found = unwrap(try query.answer(from: CatalogView(meter)).found)
+        expectEqual(found.shares.map(\.notice.item.number.rawValue), [200, 10])
+    }
+
+    @Test(arguments: [(99, false), (100, true)])
+    func `a current share is found behind revoked ones, or the answer says that it may be missed`(
+        revoked: Int, isTruncated: Bool
+    ) throws {
+        try self.share(10..<111, from: self.bob)
+        let notices = (10..<10 + UInt64(revoked)).map {
+            ShareNotice(
+                item: DriveItem(ItemNumber(rawValue: $0), in: self.bob.drive), recipient: ada,
+                role: nil, name: "a", isFolder: true, sharedBy: self.bob,
+                change: VersionID(rawValue: 2))
+        }
+        try self.world.group.apply(notices.map { CatalogCommand(RecordShare($0)) })
+        let whole = DriveItem(ItemNumber.none, in: self.bob.drive)
+        let found = unwrap(
+            try self.world.query(ItemSharesQuery(of: [whole], with: ada, for: ada)).found)
+        expectEqual(found.shares.map { $0.revoked != nil }, [isTruncated])
+        expectEqual(found.truncated, isTruncated ? [self.bob.drive] : [])
+    }
+
     @Test func `a flood of shares doesn't push out another sender's notification`() throws {
         try self.share(10..<11, from: self.bob)
         try self.share(10..<112, from: self.eve)

@@ -381,6 +381,7 @@ enum DriveSamples {
         AnyQuery(GrantsQuery(on: deep, in: drive, for: ada)),
         AnyQuery(GrantsQuery(on: nil, in: drive, for: ada)),
         AnyQuery(SharesQuery(with: ada, after: KeySuffix([1]))),
+        AnyQuery(ItemSharesQuery(of: [mount.item], with: ada, for: ada)),
         AnyQuery(ShareLinkQuery(UsersTests.token(3), in: ada.slot)),
         AnyQuery(ShareLinksQuery(to: deep, in: drive, for: ada)),
         AnyQuery(AllShareLinksQuery(in: drive, for: ada)),

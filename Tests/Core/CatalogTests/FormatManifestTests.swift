@@ -22,12 +22,13 @@ import Wire
             "derived ",
         ],
         ClusterVersion.thirdRelease.rawValue: [
-            "announcement ", "row 53",
+            "announcement ", "row 54",
             "query 56 ", "query 57 ", "ended-session ", "query 249 ", "row 188", "hash-state ",
             "command 122 ", "command 123 ", "command 124 ", "command 125 ", "query 58 ",
             "query 59 ",
             "query 60 ", "query 61 ", "query 62 ", "query 63 ", "row 53", "row 220", "row 221",
             "global-index ",
+            "query 184 ",
         ],
     ]
 

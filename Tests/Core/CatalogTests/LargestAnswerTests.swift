@@ -122,6 +122,11 @@ private final class LargestAnswers {
         try self.page(AuditQuery(of: drive, for: ada), hasMore: \.hasMore)
         try self.page(GrantsQuery(on: file, in: drive, for: ada), hasMore: \.hasMore)
         try self.page(SharesQuery(with: self.rows.team), hasMore: \.hasMore)
+        let shared = [DriveItem](
+            repeating: DriveItem(self.rows.files[0], in: drive), count: ItemSharesQuery.maxItems)
+        try self.list(
+            ItemSharesQuery(of: shared, with: self.rows.team, for: user("eve")), limit: shared.count
+        ) { $0.shares.count }
         try self.page(AllShareLinksQuery(in: drive, for: ada), hasMore: \.hasMore)
         try self.page(
             ClusterShareLinksQuery(by: nil, after: nil, limit: CatalogLimits.listPage),

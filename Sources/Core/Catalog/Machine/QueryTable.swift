@@ -74,6 +74,7 @@ public enum QueryTable {
         // Sharing.
         GrantsQuery.self,
         SharesQuery.self,
+        ItemSharesQuery.self,
         InboxQuery.self,
         MountsQuery.self,
         ShareLinkQuery.self,

@@ -41,6 +41,12 @@ import Wire
         return Page(page.items)
     }
 
+    /// Returns the position after a grant, in the listing of a whole drive.
+    public static func position(of recipient: UserName, on item: DriveItem) -> KeySuffix {
+        let key = Tables.grants[item.drive, item.number, recipient].bytes
+        return KeySuffix([0] + key[Tables.grants.prefix(item.drive).prefix.count...])
+    }
+
     private static func grant(
         _ row: ScannedRow<Tables.GrantKey, Grant>, in drive: DriveView, for access: ItemAccess
     ) throws(StoreError) -> ItemGrant? {

@@ -39,7 +39,7 @@ import Wire
     }
 
     /// Returns the share with one user's answer as its state.
-    fileprivate func resolved(for user: UserName) -> Share {
+    func resolved(for user: UserName) -> Share {
         var share = self
         if let answer = self.answers.last(where: { $0.member == user }) {
             share.state = answer.isDeclined ? .declined : .accepted
@@ -77,7 +77,7 @@ public enum ShareState: UInt8, CaseIterable, WireMessage {
         case answered = 1
         /// Also each sender's newest unanswered ones. See `unansweredSharesPerSender`.
         case listed = 2
-        /// Any one share from each drive.
+        /// Any one share from each drive. Only 0.2.0 asks for this.
         case onePerDrive = 3
     }
 

@@ -59,4 +59,11 @@ import Wire
             return root.controls(link) ? link : nil
         }
     }
+
+    /// Returns the position after a link.
+    public static func position(of link: ShareLink) -> KeySuffix {
+        let drive = link.item.drive
+        let key = Tables.linksByItem[drive, link.item.number, link.token.sha256].bytes
+        return KeySuffix(Array(key[Tables.linksByItem.prefix(drive).prefix.count...]))
+    }
 }
