@@ -1324,12 +1324,14 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/drives:
     get:
-      summary: List the user's own drive, their teams' drives, and drives that are shared with them as a whole
+      summary: List the user's own drive, their teams' drives, those that were transferred to them, and those that they have accepted as a whole
       parameters:
         - name: owner
           in: query
           schema: {type: string}
           description: List the drives of this user or team instead. Administrators only
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}}
+        - {$ref: "#/components/parameters/cursor"}
       responses:
         "200":
           description: The drives
@@ -1337,8 +1339,9 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [drives]
+                required: [drives, next_cursor]
                 properties:
+                  next_cursor: {type: string, nullable: true}
                   drives:
                     type: array
                     items: {$ref: "#/components/schemas/Drive"}
@@ -2306,10 +2309,10 @@ paths:
   /v1/shares/with-me:
     get:
       summary: List the items that are shared with the user
-      description: The first page has all answered shares, and each sender's newest 100 pending ones. Later pages have the rest.
+      description: The first page has the answered shares and each sender's newest 100 pending ones, as far as they fit. Later pages have the rest.
       parameters:
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}}
         - {$ref: "#/components/parameters/cursor"}
-        - {name: limit, in: query, deprecated: true, schema: {type: integer}, description: Accepted because released clients send it. The server chooses the size of a page}
       responses:
         "200":
           description: The files and folders
@@ -2425,6 +2428,9 @@ paths:
   /v1/shares/by-me:
     get:
       summary: List what the user shares from their drive, and their links in team drives
+      parameters:
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}}
+        - {$ref: "#/components/parameters/cursor"}
       responses:
         "200":
           description: The grants and links, except those on deleted items
@@ -2432,8 +2438,9 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [grants, links]
+                required: [grants, links, next_cursor]
                 properties:
+                  next_cursor: {type: string, nullable: true}
                   grants: {type: array, items: {$ref: "#/components/schemas/Grant"}}
                   links:
                     type: array
@@ -2790,12 +2797,14 @@ paths:
         default: {description: "An error, without a body"}
   /v1/uploads:
     get:
-      summary: List the user's unfinished uploads
+      summary: List the user's unfinished uploads in their own drive, their teams' drives, and those of their accepted shares
       parameters:
         - name: drive
           in: query
           schema: {type: string}
           description: List all users' uploads to this drive instead. Drive managers only, who can also cancel them
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}}
+        - {$ref: "#/components/parameters/cursor"}
       responses:
         "200":
           description: The uploads, without their chunks
@@ -2803,8 +2812,9 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [uploads]
+                required: [uploads, next_cursor]
                 properties:
+                  next_cursor: {type: string, nullable: true}
                   uploads: {type: array, items: {$ref: "#/components/schemas/Upload"}}
         default: {$ref: "#/components/responses/Problem"}
     post:
@@ -3168,7 +3178,14 @@ paths:
   /v1/mounts:
     get:
       summary: List the shares and team drives that the user can sync
-      description: The lists are complete, or the request fails. It needs a session without a scope.
+      description: >
+        The lists are complete for the shares that the user has answered, or the request fails. An unanswered share
+        appears only where a client needs it to judge a revocation. It needs a session without a scope.
+      parameters:
+        - name: folder
+          in: query
+          schema: {type: string}
+          description: The ID of a synced folder that has gone missing. Its share is then listed even if it was never answered
       responses:
         "200":
           description: The mounts, under the names that they have over WebDAV
@@ -3191,7 +3208,7 @@ paths:
                   hidden:
                     type: array
                     items: {type: string}
-                    description: The IDs of shares without a mount, such as those that the user hasn't accepted
+                    description: The IDs of shares without a mount, such as declined ones. A drive's root stands for shares in it that may have been missed
                   revoked:
                     type: array
                     items: {type: string}

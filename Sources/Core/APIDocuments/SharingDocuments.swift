@@ -13,7 +13,8 @@ import Primitives
 }
 
 /// A file or folder that is shared with the user, or with one of their teams.
-@Memberwise public struct ShareDocument: APIDocument {
+@Memberwise public struct ShareDocument: ListedDocument {
+    public static let listName = "shares"
     public let file: FileDocument
     public let sharedBy: String
     public let team: String?
@@ -27,10 +28,11 @@ import Primitives
     public let nextCursor: String?
 }
 
-/// The grants and links in the user's drives.
-@Memberwise public struct SharedByMeDocument: APIDocument {
+/// A page of the grants and links in the user's drives.
+@Memberwise public struct SharedByMeDocument: PagedDocument {
     public let grants: [GrantDocument]
     public let links: [FileShareLinkDocument]
+    public let nextCursor: String?
 }
 
 /// The settings of a share link.

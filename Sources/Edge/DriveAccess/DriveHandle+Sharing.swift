@@ -12,12 +12,6 @@ extension DriveHandle {
         try await self.all(GrantsQuery(on: path, in: self.name, for: self.subject))
     }
 
-    /// Returns the links to all items of the drive.
-    package func allLinks() async throws -> [ShareLink] {
-        let links = try await self.all(AllShareLinksQuery(in: self.name, for: self.subject))
-        return links.map(try await self.linkRules().limiting)
-    }
-
     /// Returns the rules for links, bypassing the cache.
     package func linkRules() async throws -> LinkRules {
         try await self.access.query(DriveRulesQuery(), deadline: self.deadline()).links

@@ -4,8 +4,8 @@ import ObjectAccess
 import Primitives
 
 /// A grant or a link, with its item as the user who may change it sees it.
-package struct ItemShare {
-    package enum Access {
+package struct ItemShare: Sendable {
+    package enum Access: Sendable {
         case grant(Grant, to: UserName, on: DriveItem)
         case link(ShareLink)
 
@@ -35,6 +35,35 @@ package struct ItemShare {
             case .grant(let grant, _, _): grant.expires
             case .link(let link): link.expires
             }
+        }
+    }
+
+    /// The position after a grant or link, in a listing of several drives.
+    package struct Cursor: Sendable {
+        let drive: BucketName
+        let isLink: Bool
+        let key: KeySuffix
+
+        init(after access: Access) {
+            self.drive = access.item.drive
+            switch access {
+            case .grant(_, let recipient, let item):
+                (self.isLink, self.key) = (false, GrantsQuery.position(of: recipient, on: item))
+            case .link(let link):
+                (self.isLink, self.key) = (true, AllShareLinksQuery.position(of: link))
+            }
+        }
+
+        /// The form that clients pass back.
+        package var text: String {
+            "\(self.drive):\(Hex.encode(self.key.bytes)):\(self.isLink ? "link" : "grant")"
+        }
+
+        package init?(_ text: String) {
+            guard let parts = KeySuffix.parse(cursor: text), let drive = BucketName(parts.name),
+                let key = parts.key
+            else { return nil }
+            (self.drive, self.isLink, self.key) = (drive, parts.rest == "link", key)
         }
     }
 
@@ -68,61 +97,5 @@ extension DriveHandle {
             // The subject may have no links here. A refused query doesn't say why.
         }
         return shares
-    }
-
-    /// Returns the drive's grants and links that meet a condition, and that the subject may change.
-    /// Only the first `CatalogLimits.listPage` that meet it count.
-    package func shares(where isWanted: (ItemShare.Access) -> Bool) async throws -> [ItemShare] {
-        let found: [ItemShare.Access]
-        do { found = try await self.ownersShares(where: isWanted) } catch DriveRefusal.noSuchDrive {
-            return []
-        }
-        guard !found.isEmpty else { return [] }
-        let items = try await UserDrives(of: self.subject, self.access, deadline: self.deadline())
-            .locatedItems(of: found.map(\.item))
-        let rules = try await self.linkRules()
-        var shares: [ItemShare] = []
-        for var access in found {
-            guard let located = items[access.item] else { continue }
-            if located.role == .manager {
-                if case .link(let link) = access { access = .link(rules.limiting(link)) }
-                shares.append(ItemShare(access: access, located: located))
-            } else if case .link(let link) = access, link.creator == self.subject.user {
-                // The drive decides whether a team's editors control their own links.
-                for share in try await self.shares(of: located) {
-                    if case .link(let own) = share.access, own.token == link.token {
-                        shares.append(share)
-                    }
-                }
-            }
-        }
-        return shares
-    }
-
-    /// Asks as the owner, because the manager of a folder can't list the grants below it. So the
-    /// caller must check the subject's role on each item.
-    private func ownersShares(
-        where isWanted: (ItemShare.Access) -> Bool
-    ) async throws -> [ItemShare.Access] {
-        guard let owner = UserName(try await self.open().bucket.owner.text) else { return [] }
-        let (limit, deadline) = (CatalogLimits.listPage, self.deadline())
-        var found: [ItemShare.Access] = []
-        var links = AllShareLinksQuery(in: self.name, for: owner)
-        repeat {
-            let page = try await self.access.query(links, deadline: deadline)
-            found += page.items.map { ItemShare.Access.link($0) }.filter(isWanted)
-            links.after = page.next
-        } while links.after != nil && found.count < limit
-        var grants = GrantsQuery(on: nil, in: self.name, for: owner)
-        repeat {
-            let page = try await self.access.query(grants, deadline: deadline)
-            for row in page.items {
-                let item = DriveItem(row.located.item.number, in: self.name)
-                let access = ItemShare.Access.grant(row.grant, to: row.recipient, on: item)
-                if isWanted(access) { found.append(access) }
-            }
-            grants.after = page.next
-        } while grants.after != nil && found.count < limit
-        return Array(found.prefix(limit))
     }
 }

@@ -13,16 +13,15 @@ extension BucketName {
 extension UserDrives {
     /// Finds the item that any user's sync client knows by a numeric file ID.
     ///
-    /// The owner's ID names no drive. But item numbers are random, so every drive can be tried.
+    /// The owner's ID names no drive. But item numbers are random, so each of `joinedDrives` can
+    /// be tried.
     ///
     /// - Throws: `DriveRefusal.noSuchItem` unless the subject can see the item.
     package func item(withFileID id: UInt64) async throws -> DriveItem {
         let offset = (id >> ItemNumber.bits) << ItemNumber.bits
         let number = ItemNumber(rawValue: id - offset)
         guard number.rawValue > 0 else { throw DriveRefusal.noSuchItem }
-        var drives = [self.subject.user.drive]
-        drives += try await self.teamDrives()
-        drives += Set(try await self.shares().map(\.notice.item.drive)).sorted()
+        let drives = try await self.joinedDrives()
         let items = drives.filter { offset == 0 || $0.fileIDOffset == offset }
             .map { DriveItem(number, in: $0) }
         let answers = await self.find(items)

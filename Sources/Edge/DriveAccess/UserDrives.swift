@@ -6,7 +6,8 @@ import Primitives
 
 /// One user's shares and team drives, and lookups across them.
 ///
-/// A value serves one operation, all of whose calls share its deadline.
+/// A value serves one operation, all of whose calls share its deadline. It asks several drives with
+/// one call for each group that has any of them.
 ///
 /// Methods throw the errors of `DriveAccess`.
 package struct UserDrives: Sendable {
@@ -22,52 +23,61 @@ package struct UserDrives: Sendable {
         self.deadline = deadline
     }
 
-    /// Returns the current shares with the user and their teams, including declined ones. All
-    /// current shares of one item have the same state.
-    ///
-    /// - Parameter includesRevoked: Whether to add those that were revoked in the last 90 days.
-    package func shares(
-        _ selection: SharesQuery.Selection = .listed, includesRevoked: Bool = false
-    ) async throws -> [Share] {
-        var shares: [Share] = []
-        for recipient in [self.subject.user] + self.subject.teams.map(\.team) {
-            var query = SharesQuery(with: recipient, for: self.subject.user)
-            query.selection = selection
-            // Skip what the user has shared with their own teams.
-            let all = try await self.access.all(query, limit: .max, deadline: self.deadline)
-            shares += all.filter {
-                ($0.revoked == nil || includesRevoked) && $0.notice.sharedBy != self.subject.user
-            }.sorted {
-                let (a, b) = ($0.notice.item, $1.notice.item)
-                return (a.drive, a.number) < (b.drive, b.number)
+    /// Whether all nodes have the queries and indexes of `ClusterVersion.thirdRelease`.
+    var isUpgraded: Bool {
+        self.access.objects.metadata.cluster.isKnownToHaveReached(.thirdRelease)
+    }
+
+    /// Returns the answer to each query, or `nil` where a drive has refused it.
+    package func answers<Q: Query>(to queries: [Q]) async throws -> [Q.Answer?] {
+        try await self.access.query(all: queries, deadline: self.deadline).map {
+            try $0.unlessRefused()
+        }
+    }
+
+    /// Returns all elements of each listing, or none where a drive has refused it.
+    package func elements<Q: PagedQuery, Element>(of queries: [Q]) async throws -> [[Element]]
+    where Q.Answer == Page<Element, KeySuffix> {
+        try await self.elements(of: queries, limit: .max) { (_: Q, row: Element) in row }
+    }
+
+    /// Follows the pages of several listings together, until each has yielded `limit` elements.
+    func elements<Q: PagedQuery, Row, Element>(
+        of queries: [Q], limit: Int, _ transform: (Q, Row) -> Element?
+    ) async throws -> [[Element]] where Q.Answer == Page<Row, KeySuffix> {
+        var (queries, unfinished) = (queries, Array(queries.indices))
+        var lists = [[Element]](repeating: [], count: queries.count)
+        while !unfinished.isEmpty {
+            let pages = try await self.answers(to: unfinished.map { queries[$0] })
+            for (index, page) in zip(unfinished, pages) {
+                let query = queries[index]
+                let elements: [Element] = (page?.items ?? []).compactMap { transform(query, $0) }
+                let missing = limit - lists[index].count
+                lists[index] += elements.prefix(missing)
+                queries[index].after = page?.next
             }
+            unfinished.removeAll { queries[$0].after == nil || lists[$0].count >= limit }
         }
-        var answers: [DriveItem: ShareState] = [:]
-        for share in shares where share.revoked == nil && share.state != .pending {
-            if answers[share.notice.item] != .declined { answers[share.notice.item] = share.state }
-        }
-        for index in shares.indices {
-            shares[index].state = answers[shares[index].notice.item] ?? shares[index].state
-        }
-        return shares
+        return lists
     }
 
     /// Returns the user's notifications, newest first. That of a share ends with the share.
     package func notifications(unreadOnly: Bool = false) async throws -> [InboxItem] {
         let inbox = try await self.inbox()
         let entries = inbox.entries.filter { !unreadOnly || !$0.isRead }
+        let shared = entries.map(\.notification).filter { $0.kind == .shared }.map(\.item)
         var states: [DriveItem: ShareState] = [:]
-        if entries.contains(where: { $0.notification.kind == .shared }) {
-            for share in try await self.shares() { states[share.notice.item] = share.state }
+        for share in try await self.shares(of: shared).shares where share.revoked == nil {
+            states[share.notice.item] = share.state
         }
         // An item in the trash can't be accepted, so it isn't offered. If its group doesn't
         // respond, the notification stays.
-        let offered = entries.map(\.notification.item).filter { states[$0] == .pending }
+        let offered = shared.filter { states[$0] == .pending }
         let deadline = min(self.deadline, self.access.environment.now + Self.offerTimeout)
-        let results = await offered.concurrentResults(limit: DriveAccess.maxCalls) { item in
-            try await self.isGone(item, deadline: deadline)
+        let roles = await self.access.query(all: offered.map(self.roleQuery), deadline: deadline)
+        for (item, role) in zip(offered, roles) {
+            if case .failure(is DriveRefusal) = role { states[item] = nil }
         }
-        for case (let item, .success(true)) in zip(offered, results) { states[item] = nil }
         return entries.compactMap { entry -> InboxItem? in
             guard entry.notification.kind == .shared else {
                 return InboxItem(entry: entry, shareState: nil)
@@ -76,56 +86,49 @@ package struct UserDrives: Sendable {
         }.filter { !unreadOnly || !$0.isRead }
     }
 
-    /// Returns whether a share is upload-only, is still in effect, and its item isn't deleted.
+    /// Returns the items of those shares that are upload-only, still in effect, and not deleted.
     ///
     /// The list of shares lags behind the grants, so only the drive's group can confirm a share.
     /// Other roles need no separate check, because reading the item requires a valid grant.
-    package func confirmsUploader(_ share: Share) async throws -> Bool {
-        guard share.notice.role == .uploader else { return false }
-        let item = share.notice.item
-        var query = UploadPreflightQuery(
-            for: 0, at: ItemPath(from: item.number), in: item.drive, by: self.subject)
-        query.precondition = .present
-        do {
-            return try await self.access.query(query, deadline: self.deadline).refusal == nil
-        } catch is DriveRefusal {
-            return false
+    package func confirmedUploadOnly(among shares: [Share]) async throws -> Set<DriveItem> {
+        let items = shares.filter { $0.notice.role == .uploader }.map(\.notice.item)
+        let queries = items.map { item -> UploadPreflightQuery in
+            var query = UploadPreflightQuery(
+                for: 0, at: ItemPath(from: item.number), in: item.drive, by: self.subject)
+            query.precondition = .present
+            return query
         }
+        var confirmed: Set<DriveItem> = []
+        for (item, answer) in zip(items, try await self.answers(to: queries)) {
+            if let answer, answer.refusal == nil { confirmed.insert(item) }
+        }
+        return confirmed
     }
 
     /// Accepts or declines an item that is shared with the user or with their teams.
     ///
     /// - Throws: `DriveRefusal.noSuchItem` if it isn't, or if an item in the trash is accepted.
     package func answerShare(of item: DriveItem, isDeclined: Bool) async throws {
-        let listed = try await self.shares()
-        let recipients =
-            listed.filter { $0.notice.item == item }.map(\.notice.recipient)
-            + Self.truncatedRecipients(in: listed)
+        let recipients = try await self.currentShares(of: item).map(\.notice.recipient)
         guard !recipients.isEmpty else { throw DriveRefusal.noSuchItem }
-        if !isDeclined, try await self.isGone(item, deadline: self.deadline) {
+        if !isDeclined, try await self.answers(to: [self.roleQuery(item)]) == [nil] {
             throw DriveRefusal.noSuchItem
         }
-        var isShared = false
-        for recipient in Set(recipients).sorted() {
+        let outcomes = try await recipients.concurrentResults(limit: DriveAccess.maxCalls) {
+            (recipient: UserName) async throws -> AnswerShare.Outcome in
             let answer = AnswerShare(
                 item, by: self.subject, in: recipient == self.subject.user ? nil : recipient,
                 isDeclined: isDeclined)
-            let outcome = try await self.access.submit(answer, deadline: self.deadline)
-            if outcome == .forbidden { throw DriveRefusal.forbidden }
-            if outcome == .shareRecorded { isShared = true }
-        }
-        guard isShared else { throw DriveRefusal.noSuchItem }
+            return try await self.access.submit(answer, deadline: self.deadline)
+        }.map { try $0.get() }
+        if outcomes.contains(.forbidden) { throw DriveRefusal.forbidden }
+        guard outcomes.contains(.shareRecorded) else { throw DriveRefusal.noSuchItem }
     }
 
-    /// Returns whether an item or an ancestor is deleted, or the user has no role on it.
-    private func isGone(_ item: DriveItem, deadline: Instant) async throws -> Bool {
-        let query = ItemRoleQuery(item, for: Subject(self.subject.user, teams: self.subject.teams))
-        do {
-            _ = try await self.access.query(query, deadline: deadline)
-            return false
-        } catch is DriveRefusal {
-            return true
-        }
+    /// Returns a query that is refused if an item or an ancestor is deleted, or the user has no
+    /// role on it.
+    private func roleQuery(_ item: DriveItem) -> ItemRoleQuery {
+        ItemRoleQuery(item, for: Subject(self.subject.user, teams: self.subject.teams))
     }
 
     /// Returns the drives of the user's teams.
@@ -136,15 +139,31 @@ package struct UserDrives: Sendable {
             .sorted { ($0.owner, $0.name) < ($1.owner, $1.name) }.map(\.name)
     }
 
-    /// Returns the user's own drive, their teams' drives, and those that are shared as a whole.
+    /// Returns the user's own drive, and then by name their teams' drives, those that were
+    /// transferred to them, and those that they have accepted as a whole.
     package func wholeDrives() async throws -> [BucketName] {
-        var drives = try await self.teamDrives()
-        drives.insert(self.subject.user.drive, at: 0)
-        for share in try await self.shares()
-        where share.notice.item.number == .root && !drives.contains(share.notice.item.drive) {
-            drives.append(share.notice.item.drive)
+        let user = self.subject.user
+        var drives = try await [user.drive] + self.teamDrives()
+        let shares: [Share]
+        if self.isUpgraded {
+            let index = self.access.objects.metadata.cluster.index(deadline: self.deadline)
+            drives += try await index.buckets(of: [user.owner], in: [.drives]).map(\.name)
+            shares = try await self.acceptedShares()
+        } else {
+            // Listing the user's buckets would need every group. A transferred drive is also a
+            // share, although it may be unanswered.
+            shares = try await self.shares(.listed)
         }
-        return drives
+        drives += shares.map(\.notice.item).filter { $0.number == .root }.map(\.drive)
+        return drives.inPageOrder(own: user.drive)
+    }
+
+    /// Returns the user's own drive, and then by name those of their teams and accepted shares.
+    package func joinedDrives() async throws -> [BucketName] {
+        let own = self.subject.user.drive
+        var drives = try await [own] + self.teamDrives()
+        drives += try await self.acceptedShares().map(\.notice.item.drive)
+        return drives.inPageOrder(own: own)
     }
 
     /// Looks up items, omitting those that are deleted or that the subject can't see.
@@ -165,11 +184,31 @@ package struct UserDrives: Sendable {
 
     /// Looks up items, including deleted ones. Returns a result for each, in the given order.
     package func find(_ items: [DriveItem]) async -> [Result<LocatedItem, any Error>] {
-        await items.concurrentResults(limit: DriveAccess.maxCalls) { item in
-            try await self.access.find(
-                ItemPath(from: item.number), in: item.drive, for: self.subject,
-                deadline: self.deadline
-            ).located
+        let queries = items.map {
+            ItemQuery(ItemPath(from: $0.number), in: $0.drive, for: self.subject)
+        }
+        return await self.access.query(all: queries, deadline: self.deadline).map { result in
+            result.map(\.located)
+        }
+    }
+}
+
+extension [BucketName] {
+    /// Returns each drive once: the user's own first, and the others by name.
+    ///
+    /// - Parameter start: The drive at which a page begins. Earlier ones are left out.
+    package func inPageOrder(own: BucketName?, from start: BucketName? = nil) -> [BucketName] {
+        func precedes(_ a: BucketName, _ b: BucketName) -> Bool { b != own && (a == own || a < b) }
+        return Set(self).filter { !precedes($0, start ?? $0) }.sorted(by: precedes)
+    }
+}
+
+extension Result {
+    /// Returns the value, or `nil` if a drive has refused. Throws any other error.
+    package func unlessRefused() throws -> Success? {
+        do { return try self.get() } catch {
+            guard error is DriveRefusal else { throw error }
+            return nil
         }
     }
 }

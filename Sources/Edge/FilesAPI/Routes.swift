@@ -86,7 +86,7 @@ extension FilesRoute {
         .init(.patch, "cluster/setup", for: .administrators, ClusterOperations.changeSetup),
         .init(.get, "edges", ClusterOperations.listEdges),
 
-        .init(.get, "drives", query: "owner", DriveOperations.list),
+        .init(.get, "drives", query: "owner limit cursor", DriveOperations.list),
         .init(.patch, "drives/{}", for: .administrators, DriveOperations.change),
         .init(.get, "drives/{}/backlog", DriveOperations.backlog),
         .init(.get, "files", query: "path children cursor fields", FileOperations.find),
@@ -136,7 +136,7 @@ extension FilesRoute {
         .init(
             .put, "content/{*}", query: "parents modified_at executable owner_only compression",
             conditional: true, readsBody: true, compressed: true, ContentOperations.put),
-        .init(.get, "uploads", query: "drive", UploadOperations.list),
+        .init(.get, "uploads", query: "drive limit cursor", UploadOperations.list),
         .init(
             .post, "uploads", conditional: true, maxBytes: UploadOperations.maxBodyBytes,
             UploadOperations.create),
@@ -199,10 +199,10 @@ extension FilesRoute {
             .get, "links", for: .administrators, query: "user limit cursor",
             LinkListOperations.listAll),
         .init(.delete, "links/{}/{}", for: .administrators, LinkListOperations.revokeAny),
-        .init(.get, "mounts", for: .allFiles, MountOperations.list),
+        .init(.get, "mounts", for: .allFiles, query: "folder", MountOperations.list),
         .init(.get, "shares/with-me", query: "limit cursor", ShareOperations.withMe),
         .init(.patch, "shares/with-me/{}", for: .allFiles, ShareOperations.answer),
-        .init(.get, "shares/by-me", for: .allFiles, ShareOperations.byMe),
+        .init(.get, "shares/by-me", for: .allFiles, query: "limit cursor", ShareOperations.byMe),
         .init(.get, "me/notifications", for: .users, InboxOperations.list),
         .init(.post, "me/notifications/read", for: .users, InboxOperations.markRead),
     ]

@@ -70,6 +70,7 @@ import Testing
 
             try await ada.expect(404, "GET /files/\(hash)")
             try await ben.grant("viewer", on: id, to: "ada")
+            try await ada.accept(id)
             try await ada.eventually {
                 try await ada.request("GET content/\(hash)").body == Self.film
             }

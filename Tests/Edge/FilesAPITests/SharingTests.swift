@@ -58,11 +58,11 @@ import Testing
                 }
             }
             try await ada.wait(.seconds(1))
-            let listed = try await ben.get("mounts").list("hidden").map(\.text)
+            let listed = try await ben.get("shares/with-me").list("shares")
             expectEqual(listed.count, 100)
             // A share that arrived later would displace one of these.
             try await ada.wait(.seconds(30))
-            expectEqual(try await ben.get("mounts").list("hidden").map(\.text), listed)
+            expectEqual(try await ben.get("shares/with-me").list("shares"), listed)
         }
     }
 
@@ -72,7 +72,7 @@ import Testing
         try Self.run { ada, ben, plans in
             try await ada.grant("editor", on: plans, to: "ben")
             try await ben.eventually { try await ben.get("shares/with-me").list("shares") != [] }
-            try await ben.get("mounts").has(["mounts": [], "hidden": ["\(plans)"]])
+            try await ben.get("mounts").has(["mounts": [], "hidden": []])
             for (state, count) in [("accepted", 1), ("declined", 0), ("accepted", 1)] {
                 try await ben.expect(204, "PATCH shares/with-me/\(plans)", ["state": "\(state)"])
                 expectEqual(try await ben.get("mounts").list("mounts").count, count)
@@ -103,7 +103,7 @@ import Testing
             try await ada.wait(.seconds(15))
             try await ben.expect(404, "GET files/\(plans)")
             try await ben.expect(404, "GET \(link)")
-            try await ben.get("mounts").has(["revoked": ["\(plans)"]])
+            try await ben.get("mounts?folder=\(plans)").has(["revoked": ["\(plans)"]])
         }
     }
 
@@ -178,6 +178,7 @@ import Testing
             try await ben.expect(201, "POST files/\(plans)/copy", ["path": "ben/plans"])
                 .has(["path": "ben/plans"])
             expectEqual(try await ben.content("ben/plans/a.txt"), "plan a")
+            try await ben.accept("ada:1")
             try await ben.eventually { try await ben.drives() == ["ben manager", "ada viewer"] }
             try await ben.expect(403, "PATCH files/\(plans)", ["path": "ben/taken"])
             try await ben.expect(404, "GET files?path=ben/taken")

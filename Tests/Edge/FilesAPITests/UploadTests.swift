@@ -224,6 +224,7 @@ struct Upload: Sendable {
             var uploads: [Upload] = []
             for user in [ben, try await ada.addUser("cleo")] {
                 try await ada.grant("editor", on: folder, to: user.name)
+                try await user.accept(folder)
                 let upload = try await Upload(
                     user, Self.twoChunks, ["parent_id": "\(folder)", "name": "by \(user.name)"])
                 try await upload.put(0)

@@ -182,10 +182,11 @@ package struct Mounts: Sendable {
         of mounts: [Mount], _ user: UserName, _ taken: inout Set<[UInt8]>, _ deadline: Instant
     ) async throws -> Bool {
         let count = taken.count
-        for mount in mounts {
+        let queries = mounts.map { ItemQuery(ItemPath([$0.name]), in: user.drive, for: user) }
+        let results = await self.drives.query(all: queries, deadline: deadline)
+        for (mount, result) in zip(mounts, results) {
             do {
-                _ = try await self.drives.find(
-                    ItemPath([mount.name]), in: user.drive, for: user, deadline: deadline)
+                _ = try result.get()
                 taken.insert(mount.name.key)
             } catch DriveRefusal.noSuchItem {
                 // The name is free.

@@ -42,7 +42,7 @@ package struct Fingerprints: Sendable {
 
     // MARK: Looking up
 
-    /// Returns the best match in the user's drive, their teams' drives and their shares.
+    /// Returns the best match in the user's drive, their teams' drives and their accepted shares.
     ///
     /// - Parameter drive: The only drive to search, if any.
     /// - Throws: An `AccessError` if there is no match, and some drive couldn't be searched.
@@ -53,12 +53,11 @@ package struct Fingerprints: Sendable {
         else { return nil }
         let only = drive ?? self.subject.scope?.item?.drive
         let first = only ?? self.subject.user.drive
-        var found = try await self.matches(sha256, in: first, deadline: deadline)
+        var found = try await self.matches(sha256, in: [first], deadline: deadline)[0].get()
         if only == nil, !found.contains(where: { self.rank($0, purpose) == 0 }) {
-            let others = try await self.otherDrives(deadline: deadline)
-            let results = await others.concurrentResults(limit: DriveAccess.maxCalls) { drive in
-                try await self.matches(sha256, in: drive, deadline: deadline)
-            }
+            let others = try await UserDrives(of: self.subject, self.drives, deadline: deadline)
+                .joinedDrives().filter { $0 != first }
+            let results = await self.matches(sha256, in: others, deadline: deadline)
             for case .success(let matches) in results { found += matches }
             for case .failure(let error) in results where found.isEmpty { throw error }
         }
@@ -69,24 +68,21 @@ package struct Fingerprints: Sendable {
         return found.min { self.rank($0, purpose) < self.rank($1, purpose) }
     }
 
-    private func otherDrives(deadline: Instant) async throws -> [BucketName] {
-        let user = UserDrives(of: self.subject, self.drives, deadline: deadline)
-        var names = try await user.teamDrives()
-        names += try await user.shares().map(\.notice.item.drive)
-        var seen: Set<BucketName> = [self.subject.user.drive]
-        return names.filter { seen.insert($0).inserted }
-    }
-
     private func matches(
-        _ sha256: [UInt8], in drive: BucketName, deadline: Instant
-    ) async throws -> [Match] {
-        let query = FingerprintQuery(sha256, in: drive, for: self.subject)
-        let found = try await self.drives.objects.metadata.query(query, deadline: deadline).found
-        var matches: [Match] = []
-        if let file = found?.verified { matches.append(.file(file, in: drive)) }
-        if let file = found?.unverified { matches.append(.file(file, in: drive)) }
-        if let upload = found?.upload { matches.append(.upload(upload, in: drive)) }
-        return matches
+        _ sha256: [UInt8], in drives: [BucketName], deadline: Instant
+    ) async -> [Result<[Match], any Error>] {
+        let queries = drives.map { FingerprintQuery(sha256, in: $0, for: self.subject) }
+        let results = await self.drives.query(all: queries, deadline: deadline)
+        return zip(drives, results).map { drive, result in
+            Result<[Match], any Error> {
+                let found = try result.unlessRefused()
+                var matches: [Match] = []
+                if let file = found?.verified { matches.append(.file(file, in: drive)) }
+                if let file = found?.unverified { matches.append(.file(file, in: drive)) }
+                if let upload = found?.upload { matches.append(.upload(upload, in: drive)) }
+                return matches
+            }
+        }
     }
 
     /// Returns 0 for the best kind of match.

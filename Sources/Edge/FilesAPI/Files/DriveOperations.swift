@@ -27,37 +27,36 @@ enum DriveOperations {
     }
 
     static func list(_ request: FilesRequest) async throws {
-        if let owner = request.parameter("owner") {
-            return try await self.list(ofOwner: owner, request)
+        guard let text = request.parameter("owner") else {
+            let drives = try await request.userDrives.wholeDrives()
+            return try await self.list(drives, for: request.subject, request)
         }
-        var documents: [DriveDocument] = []
-        for drive in try await request.userDrives.wholeDrives() {
-            do {
-                let handle = try request.drive(drive)
-                documents.append(self.describe(try await handle.usage(), drive))
-            } catch is DriveRefusal {
-                // The user may have just lost access, or may see only part of the drive.
-            }
-        }
-        await request.respond(.ok, DocumentList(documents))
-    }
-
-    /// Lists the usage and quotas of a user's or team's drives for administrators, without
-    /// revealing any files.
-    private static func list(ofOwner text: String, _ request: FilesRequest) async throws {
+        // Administrators see the usage and quotas of a user's or team's drives, but no files.
         try await request.require(.administrators)
         guard let owner = UserName(text) else {
             throw Refusal.invalid("owner", "owner must be the name of a user or team")
         }
-        let deadline = request.deadline
         let buckets = try await request.drives.objects.buckets.listBuckets(
-            of: owner.owner, deadline: deadline)
+            of: owner.owner, deadline: request.deadline)
+        try await self.list(buckets.filter(\.isDrive).map(\.name), for: Subject(owner), request)
+    }
+
+    private static func list(
+        _ all: [BucketName], for subject: Subject, _ request: FilesRequest
+    ) async throws {
+        let limit = try request.listLimit
+        let start = try request.cursor(parsedBy: { BucketName($0) })
+        let drives = all.inPageOrder(own: subject.user.drive, from: start)
+        let usages = await request.drives.query(
+            all: drives.prefix(limit).map { DriveQuery($0, for: subject) },
+            deadline: request.deadline)
         var documents: [DriveDocument] = []
-        for drive in buckets where drive.isDrive {
-            let use = try await request.query(DriveQuery(drive.name, for: Subject(owner)))
-            documents.append(self.describe(use, drive.name))
+        for (drive, usage) in zip(drives, usages) {
+            // The user may have just lost access, or may see only part of the drive.
+            if let use = try usage.unlessRefused() { documents.append(self.describe(use, drive)) }
         }
-        await request.respond(.ok, DocumentList(documents))
+        await request.respond(
+            .ok, DocumentPage(documents, nextCursor: drives.dropFirst(limit).first?.text))
     }
 
     /// Sets a drive's quota.

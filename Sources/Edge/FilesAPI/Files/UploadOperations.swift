@@ -59,56 +59,56 @@ enum UploadOperations {
     // MARK: Continuing
 
     static func list(_ request: FilesRequest) async throws {
-        let subject = try request.subject
-        if request.parameter("drive") != nil {
+        let (subject, limit) = (try request.subject, try request.listLimit)
+        let last = try request.parameter("cursor").map { try UploadName(cursor: $0) }
+        let isOwn = request.parameter("drive") == nil
+        var listed: [Listed] = []
+        if isOwn {
+            let user = try request.userDrives
+            let drives = try await user.joinedDrives()
+                .inPageOrder(own: subject.user.drive, from: last?.bucket)
+            let lists: [[FileUpload]] = try await user.elements(
+                of: drives.map { FileUploadsQuery(of: subject.user, in: $0) })
+            for (drive, uploads) in zip(drives, lists) {
+                listed += self.listed(uploads.filter { !$0.plan.isOpenEnded }, in: drive)
+            }
+            // The senders of a file request upload in the name of its creator.
+            listed.removeAll { $0.upload.plan.details.sender != nil }
+        } else {
             let drive = try DriveOperations.drive(request)
             let uploads = try await request.uploads.all(
                 in: drive, for: subject, deadline: request.deadline)
-            let documents = uploads.map { self.describe($0, UploadName(bucket: drive, id: $0.id)) }
-            return await request.respond(.ok, DocumentList(documents))
+            listed = self.listed(uploads, in: drive)
         }
-        var drives = try await request.userDrives.wholeDrives()
-        for drive in try await request.userDrives.shares().map(\.notice.item.drive)
-        where !drives.contains(drive) {
-            drives.append(drive)
-        }
-        var documents: [UploadDocument] = []
-        for drive in drives {
-            for upload in try await self.uploads(of: subject, in: drive, request) {
-                let name = UploadName(bucket: drive, id: upload.id)
-                documents.append(self.describe(upload, name))
-            }
-        }
-        await request.respond(.ok, DocumentList(documents))
+        if let last { listed.removeAll { $0.name.bucket == last.bucket && $0.name.id <= last.id } }
+        let next = listed.count > limit ? listed[limit - 1].name.cursorText : nil
+        listed = Array(listed.prefix(limit))
+        if isOwn { listed = try await self.resumable(among: listed, request) }
+        let documents = listed.map { self.describe($0.upload, $0.name) }
+        await request.respond(.ok, DocumentPage(documents, nextCursor: next))
     }
 
-    /// Returns the user's uploads that their session may resume.
-    private static func uploads(
-        of subject: Subject, in drive: BucketName, _ request: FilesRequest,
-        where isWanted: (FileUpload) -> Bool = { !$0.plan.isOpenEnded }
-    ) async throws -> [FileUpload] {
-        let deadline = request.deadline
-        func unlessRefused<Value>(_ work: () async throws -> Value) async throws -> Value? {
-            do { return try await work() } catch is DriveRefusal {
-                return nil
-            }
+    private typealias Listed = (name: UploadName, upload: FileUpload)
+
+    /// Returns a drive's uploads with their names, oldest first.
+    private static func listed(_ uploads: [FileUpload], in drive: BucketName) -> [Listed] {
+        uploads.sorted { $0.id < $1.id }.map { (UploadName(bucket: drive, id: $0.id), $0) }
+    }
+
+    /// Returns those of the user's uploads that their session may resume. Access to a folder may
+    /// have been revoked, or be outside the session's scope.
+    private static func resumable(
+        among listed: [Listed], _ request: FilesRequest
+    ) async throws -> [Listed] {
+        let (subject, uploads, deadline) = (try request.subject, request.uploads, request.deadline)
+        let results = await listed.concurrentResults(limit: DriveAccess.maxCalls) {
+            (entry: Listed) async throws -> Listed in
+            if entry.name.bucket == subject.user.drive, subject.scope == nil { return entry }
+            return (
+                entry.name, try await uploads.upload(entry.name, of: subject, deadline: deadline)
+            )
         }
-        let known = try await unlessRefused {
-            try await request.drive(drive).uploads()
-                // The senders of a file request upload in the name of its creator.
-                .filter { $0.plan.details.sender == nil && isWanted($0) }
-        }
-        guard drive != subject.user.drive || subject.scope != nil else { return known ?? [] }
-        var uploads: [FileUpload] = []
-        for upload in known ?? [] {
-            // Access to the folder may have been revoked, or be outside the session's scope.
-            let found = try await unlessRefused {
-                try await request.uploads.upload(
-                    UploadName(bucket: drive, id: upload.id), of: subject, deadline: deadline)
-            }
-            if let found { uploads.append(found) }
-        }
-        return uploads
+        return try results.compactMap { try $0.unlessRefused() }
     }
 
     /// Returns the user's latest unfinished upload of a file, or the one that a fingerprint names.
@@ -134,16 +134,18 @@ enum UploadOperations {
     static func unfinishedUploads(
         of file: FileReference, _ request: FilesRequest
     ) async throws -> [FileUpload] {
-        var uploads = try await self.uploads(of: request.subject, in: file.drive, request) {
-            $0.item == file.path.start
-        }
+        let query = FileUploadsQuery(of: try request.subject.user, in: file.drive)
+        let lists: [[FileUpload]] = try await request.userDrives.elements(of: [query])
+        let own = lists[0].filter { $0.plan.details.sender == nil && $0.item == file.path.start }
+        var uploads = try await self.resumable(among: self.listed(own, in: file.drive), request)
+            .map { $0.upload }
         // An open-ended upload names the file that it replaces, or else a folder.
         if uploads.contains(where: \.plan.isOpenEnded),
             try await request.drive(file.drive).find(file.path).item.isFolder
         {
             uploads = []
         }
-        return uploads.sorted { $0.id < $1.id }
+        return uploads
     }
 
     /// Responds with the file that an upload will store, and its chunks. If the upload has just

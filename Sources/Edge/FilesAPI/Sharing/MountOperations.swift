@@ -13,17 +13,42 @@ enum MountOperations {
         let mounts = try await Mounts(request.drives).list(
             of: subject, bypassCache: true, deadline: request.deadline
         ).items
-        let shares = try await request.userDrives.shares(includesRevoked: true)
+        let (shares, truncated) = try await self.shares(request)
         // An item may be shared with the user and with several of their teams.
         var listed = Set(mounts.map(\.item))
         func ids(areRevoked: Bool) -> [String] {
             let items = shares.filter { ($0.revoked != nil) == areRevoked }.map(\.notice.item)
             return items.filter { listed.insert($0).inserted }.map(\.fileID)
         }
+        // The root stands for a current share that may have been missed.
+        let unknown = Set(truncated).sorted().map { DriveItem(.root, in: $0).fileID }
         let document = MountsDocument(
             ownDrive: subject.user.drive.text, mounts: mounts.map(self.describe),
-            hidden: ids(areRevoked: false), revoked: ids(areRevoked: true))
+            hidden: ids(areRevoked: false) + unknown, revoked: ids(areRevoked: true))
         await request.respond(.ok, document)
+    }
+
+    /// Returns the answered shares, and those others that a client needs to judge a revocation.
+    ///
+    /// A client whose folder is missing removes its copy if the folder is listed as revoked, or if
+    /// its drive has a revoked share and no current one. Say Ben syncs the unanswered `ada:7` by
+    /// its ID, and has lost the accepted `ada:5`. If a restore then loses `ada:7`, he must keep his
+    /// files. So every drive with a revoked share also shows a current one, if it has any.
+    private static func shares(
+        _ request: FilesRequest
+    ) async throws -> (shares: [Share], truncated: [BucketName]) {
+        let user = try request.userDrives
+        let answered = try await user.shares(.answered, includesRevoked: true)
+            .filter { $0.state != .pending }
+        var wanted = answered.filter { $0.revoked != nil }.map(\.notice.item)
+        if let id = request.parameter("folder") {
+            wanted.append(try FileReference(id: id, field: "folder").start)
+        }
+        let current = answered.filter { $0.revoked == nil }.map(\.notice.item.drive)
+        let drives = Set(wanted.map(\.drive)).subtracting(current).sorted()
+        let found = try await user.shares(
+            of: wanted + drives.map { DriveItem(ItemNumber.none, in: $0) })
+        return (answered + found.shares, found.truncated)
     }
 
     private static func describe(_ mount: MountedItem) -> MountsDocument.Mount {

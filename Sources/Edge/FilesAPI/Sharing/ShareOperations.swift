@@ -10,25 +10,25 @@ import Primitives
 /// Lists what is shared with a user and by a user.
 enum ShareOperations {
     static func withMe(_ request: FilesRequest) async throws {
-        let subject = try request.subject
-        var entries: [ShareDocument] = []
-        let (shares, next) = try await self.page(request)
-        let items = try await request.userDrives.find(shares.map(\.notice.item))
-        let user = try request.userDrives
-        let uploaders = await shares.concurrentResults(limit: DriveAccess.maxCalls) { share in
-            try await user.confirmsUploader(share)
+        let (subject, user) = (try request.subject, try request.userDrives)
+        let page = try await user.sharePage(
+            from: try request.cursor(parsedBy: { ShareCursor($0) }), limit: try request.listLimit)
+        let items = try await user.find(page.items.map(\.notice.item)).map {
+            try $0.unlessRefused()
         }
-        for (share, (found, isUploader)) in zip(shares, zip(items, uploaders)) {
+        // The item was deleted or access was just revoked, unless the user is an uploader, who
+        // sees only its name.
+        let refused = zip(page.items, items).filter { $0.1 == nil }.map { $0.0 }
+        let uploadOnly = try await user.confirmedUploadOnly(among: refused)
+        var entries: [ShareDocument] = []
+        for (share, located) in zip(page.items, items) {
             let notice = share.notice
             let file: FileDocument
-            do {
-                let located = try found.get()
+            if let located {
                 guard located.isPresent else { continue }
                 file = FileDocument.make(located, in: notice.item.drive)
-            } catch is DriveRefusal {
-                // The item was deleted or access was just revoked, unless the user is an uploader,
-                // who sees only its name.
-                guard try isUploader.get() else { continue }
+            } else {
+                guard notice.role == .uploader, uploadOnly.contains(notice.item) else { continue }
                 file = FileDocument.make(notice)
             }
             entries.append(
@@ -37,26 +37,8 @@ enum ShareOperations {
                     team: notice.recipient == subject.user ? nil : notice.recipient.text,
                     sharedAt: ISOTime.text(share.recorded), state: "\(share.state)"))
         }
-        let cursor = next.map { "\($0.recipient):\(Hex.encode($0.after?.bytes ?? []))" }
-        await request.respond(.ok, SharedWithMeDocument(shares: entries, nextCursor: cursor))
-    }
-
-    /// The first page has every sender's newest shares, so that a flood hides nobody else's.
-    private static func page(_ request: FilesRequest) async throws -> (
-        shares: [Share], next: UserDrives.ShareCursor?
-    ) {
-        let listed = try await request.userDrives.shares()
-        guard let cursor = request.parameter("cursor") else {
-            return (listed, UserDrives.truncatedRecipients(in: listed).first.map { ($0, nil) })
-        }
-        let parts = cursor.utf8.split(
-            separator: UInt8(ascii: ":"), omittingEmptySubsequences: false
-        ).map { String(repairing: Array($0)) }
-        guard parts.count == 2, let recipient = UserName(parts[0]), let key = Hex.decode(parts[1]),
-            key.count <= CatalogLimits.objectKeyBytes.upperBound
-        else { throw Refusal.invalid("cursor", "The cursor is invalid") }
-        return try await request.userDrives.olderShares(
-            than: listed, from: (recipient, key.isEmpty ? nil : KeySuffix(key)))
+        await request.respond(
+            .ok, SharedWithMeDocument(shares: entries, nextCursor: page.next?.text))
     }
 
     /// Accepts or declines a share.
@@ -78,42 +60,24 @@ enum ShareOperations {
     /// Lists the grants and links in the user's drives, and the user's own links in other drives
     /// that they have as a whole. Deleted items are left out.
     static func byMe(_ request: FilesRequest) async throws {
-        let subject = try request.subject
+        let page = try await request.userDrives.sharedByUser(
+            after: try request.cursor(parsedBy: { ItemShare.Cursor($0) }),
+            limit: try request.listLimit)
         var grants: [GrantDocument] = []
         var links: [FileShareLinkDocument] = []
-        for drive in try await request.userDrives.wholeDrives() {
-            do {
-                links += try await self.links(into: drive, request, subject)
-                let given = try await request.drive(drive).grants(on: nil)
-                grants += given.filter { self.isShared($0.located, by: subject) }
-                    .map { GrantOperations.describe($0, in: drive) }
-            } catch {
-                // Skip drives that belong to other users.
-                guard error is DriveRefusal, drive != subject.user.drive else {
-                    throw error
-                }
+        for share in page.items {
+            switch share.access {
+            case .grant(let grant, let recipient, let item):
+                let given = ItemGrant(located: share.located, recipient: recipient, grant: grant)
+                grants.append(GrantOperations.describe(given, in: item.drive))
+            case .link(let link):
+                links.append(
+                    FileShareLinkDocument(
+                        settings: ShareLinkOperations.describe(link),
+                        file: .make(share.located, in: link.item.drive)))
             }
         }
-        await request.respond(.ok, SharedByMeDocument(grants: grants, links: links))
-    }
-
-    private static func isShared(_ item: LocatedItem, by subject: Subject) -> Bool {
-        item.isPresent && item.owner == subject.user.owner
-    }
-
-    private static func links(
-        into drive: BucketName, _ request: FilesRequest, _ subject: Subject
-    ) async throws -> [FileShareLinkDocument] {
-        let links = try await request.drive(drive).allLinks()
-        let items = try await request.userDrives.locatedItems(of: links.map(\.item))
-        return links.compactMap { link in
-            guard let located = items[link.item],
-                link.creator == subject.user || self.isShared(located, by: subject)
-            else {
-                return nil
-            }
-            return FileShareLinkDocument(
-                settings: ShareLinkOperations.describe(link), file: .make(located, in: drive))
-        }
+        await request.respond(
+            .ok, SharedByMeDocument(grants: grants, links: links, nextCursor: page.next?.text))
     }
 }

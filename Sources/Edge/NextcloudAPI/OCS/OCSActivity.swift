@@ -41,11 +41,7 @@ import WebDAV
         let filter = path.dropFirst(Self.prefix.count).joined(separator: "/")
         switch filter {
         case "", "all", "files":
-            for drive in try await self.request.userDrives.wholeDrives() {
-                do { try await self.read(drive, into: &page) } catch is DriveRefusal {
-                    // The user doesn't manage this drive.
-                }
-            }
+            try await self.read(self.request.userDrives.wholeDrives(), into: &page)
         case "filter":
             guard form["object_type"] == "files", var id = UInt64(form["object_id"] ?? "") else {
                 throw DAVProblem.malformed("object_type must be files, and object_id a file's ID")
@@ -83,21 +79,29 @@ import WebDAV
         return [upload] + entries
     }
 
-    private func read(_ drive: BucketName, into page: inout ActivityPage) async throws {
-        var cursor = page.end.map { AuditQuery.cursor(before: $0, in: drive) }
-        for index in 0..<Self.maxPages {
-            let query = AuditQuery(
-                of: drive, for: self.request.subject, after: cursor,
-                limit: index == 0 ? ActivityPage.maxLimit : CatalogLimits.listPage)
-            let log = try await self.request.query(query)
-            // Edges set the properties of folders for their own bookkeeping.
-            let changes = log.items.filter {
-                Self.kinds[$0.action] != nil && $0.details[.changed] != "properties"
+    /// Reads the logs of those drives that the user manages, a page of each at a time.
+    private func read(_ drives: [BucketName], into page: inout ActivityPage) async throws {
+        let subject = self.request.subject
+        var queries = drives.map { drive in
+            let cursor = page.end.map { AuditQuery.cursor(before: $0, in: drive) }
+            return AuditQuery(of: drive, for: subject, after: cursor, limit: ActivityPage.maxLimit)
+        }
+        for _ in 0..<Self.maxPages where !queries.isEmpty {
+            let logs = try await self.request.userDrives.answers(to: queries)
+            var following: [AuditQuery] = []
+            for case (let query, let log?) in zip(queries, logs) {
+                // Edges set the properties of folders for their own bookkeeping.
+                let changes = log.items.filter {
+                    Self.kinds[$0.action] != nil && $0.details[.changed] != "properties"
+                }
+                page.add(changes, of: query.drive)
+                guard let next = log.next else { continue }
+                if let last = log.items.last, !page.needsEntries(upTo: last.time) { continue }
+                following.append(
+                    AuditQuery(
+                        of: query.drive, for: subject, after: next, limit: CatalogLimits.listPage))
             }
-            page.add(changes, of: drive)
-            guard let next = log.next else { return }
-            if let last = log.items.last, !page.needsEntries(upTo: last.time) { return }
-            cursor = next
+            queries = following
         }
     }
 
@@ -110,17 +114,8 @@ import WebDAV
     }
 
     private func addPagingHeaders(after id: Int64) {
-        let head = self.request.head
-        let query = head.query.map { String(repairing: $0) } ?? ""
-        var parameters = query.splitBytes(separator: "&").map { String($0) }
-        parameters.removeAll { $0.hasBytePrefix("since=") }
-        parameters.append("since=\(id)")
-        let url = self.request.exchange.url(of: String(repairing: head.path))
-        let next = parameters.joined(separator: "&")
-        self.request.exchange.extendHeaders {
-            $0.addChecked("X-Activity-Last-Given", String(id))
-            $0.addChecked("Link", "<\(url)?\(next)>; rel=\"next\"")
-        }
+        self.request.exchange.extendHeaders { $0.addChecked("X-Activity-Last-Given", String(id)) }
+        self.request.linkNextPage(with: "since", String(id))
     }
 
     private static func hint(at time: Timestamp) -> JSONValue {
@@ -138,6 +133,7 @@ import WebDAV
         let request = self.request
         let items = try await request.userDrives.locatedItems(of: activities.map(\.item))
         let mounts = try await request.mounts.list(of: request.subject, deadline: request.deadline)
+        let actors = await request.displayNames(of: activities.map(\.entry.user))
         var documents: [JSONValue] = []
         for activity in activities {
             let (entry, item) = (activity.entry, activity.item)
@@ -150,7 +146,7 @@ import WebDAV
                 item.number, in: item.drive, isOwn: item.drive == request.user.drive
             ).number
             let link = request.exchange.url(of: "/ui/#/files/\(item.drive):\(item.number)")
-            let actor = await request.directory.displayName(of: entry.user)
+            let actor = actors[entry.user] ?? entry.user.text
             let isBatch =
                 showsFormerNames && entry.count > 1 && [.created, .changed].contains(entry.action)
             let verb = isBatch ? "\(kind.verb) \(entry.count) files in" : kind.verb

@@ -36,8 +36,7 @@ import WebDAV
     private func answer(_ id: String, isDeclined: Bool) async throws {
         let notifications = OCSNotifications(self.request)
         let gone = DAVProblem(.notFound, "This is no longer shared with you")
-        let shares = try await self.request.userDrives.sharesIncludingOlder()
-        guard let share = shares.first(where: { Self.id(of: $0.notice.item) == UInt64(id) }) else {
+        guard let share = try await self.share(UInt64(id)) else {
             return try notifications.refuseAction(gone)
         }
         // An outdated notification must not remove a folder that was accepted on another device.
@@ -53,10 +52,30 @@ import WebDAV
         try await notifications.dismiss(entries)
     }
 
-    private func list() async throws -> JSONValue {
-        let shares = try await self.request.userDrives.sharesIncludingOlder().filter {
-            $0.state == .pending
+    /// Finds a share by an ID, which is too short to name its item. A client has it from a
+    /// notification, or from the page of the list that the request's parameters name.
+    private func share(_ id: UInt64?) async throws -> Share? {
+        let inbox = try await self.request.query(InboxQuery(of: self.request.user))
+        let notified = inbox.entries.map(\.notification).first {
+            $0.kind == .shared && Self.id(of: $0.item) == id
         }
+        if let notified {
+            return try await self.request.userDrives.currentShares(of: notified.item).first
+        }
+        return try await self.page().items.first { Self.id(of: $0.notice.item) == id }
+    }
+
+    private func page() async throws -> Page<Share, ShareCursor> {
+        let form = try await RequestParameters(self.request.exchange)
+        return try await self.request.userDrives.sharePage(
+            from: try form.cursor(parsedBy: { ShareCursor($0) }), limit: form.shareLimit)
+    }
+
+    private func list() async throws -> JSONValue {
+        let page = try await self.page()
+        if let next = page.next { self.request.linkNextPage(with: "cursor", next.text) }
+        let shares = page.items.filter { $0.state == .pending }
+        let senders = await self.request.displayNames(of: shares.map(\.notice.sharedBy))
         var items = try await self.request.userDrives.locatedItems(of: shares.map(\.notice.item))
         var documents: [JSONValue] = []
         for share in shares {
@@ -64,7 +83,7 @@ import WebDAV
             // An item may be shared with both the user and a team.
             guard let located = items.removeValue(forKey: notice.item) else { continue }
             let number = self.request.syncID(of: located.item, in: notice.item.drive).number
-            let sender = await self.request.directory.displayName(of: notice.sharedBy)
+            let sender = senders[notice.sharedBy] ?? notice.sharedBy.text
             let path = JSONValue.text("/\(notice.name)")
             let kind: Int = notice.recipient == self.request.user ? 0 : 1
             let seconds = share.recorded.milliseconds / 1_000

@@ -68,14 +68,10 @@ import WebDAV
         }
         guard let path = form["path"] else {
             let user = self.request.user
-            var all: [JSONValue] = []
-            for drive in try await self.drives() {
-                let includesOthers = drive == user.drive || form["reshares"] == "true"
-                let shares = try await self.request.drive(drive)
-                    .shares(where: { includesOthers || $0.creator == user })
-                all += try await self.reveal(shares)
+            let shares = try await self.page(in: self.drives(), form) {
+                $0.item.drive == user.drive || form["reshares"] == "true" || $0.creator == user
             }
-            return all
+            return try await self.reveal(shares)
         }
         let (located, drive) = try await self.locate(path)
         guard form["subfiles"] == "true" else {
@@ -83,16 +79,31 @@ import WebDAV
         }
         // The apps ask this for every folder that they open, to mark shared items. URLs in the
         // response would fill the audit log.
-        let shares = try await self.shares(in: located, self.request.drive(drive))
+        let shares = try await self.shares(in: located, of: drive, form)
         return try await self.documents().describe(shares)
     }
 
+    /// Returns the page of shares that a request asks for, and links to the next one.
+    private func page(
+        in drives: [BucketName], _ form: RequestParameters,
+        where isWanted: (ItemShare.Access) -> Bool
+    ) async throws -> [ItemShare] {
+        let page = try await self.request.userDrives.changeableShares(
+            in: drives, after: try form.cursor(parsedBy: { ItemShare.Cursor($0) }),
+            limit: form.shareLimit, where: isWanted)
+        if let next = page.next { self.request.linkNextPage(with: "cursor", next.text) }
+        return page.items
+    }
+
     /// Returns the shares of a folder's children. Unless the user manages it, only their own.
-    private func shares(in folder: LocatedItem, _ drive: DriveHandle) async throws -> [ItemShare] {
+    private func shares(
+        in folder: LocatedItem, of name: BucketName, _ form: RequestParameters
+    ) async throws -> [ItemShare] {
         guard folder.role == .manager else {
-            return try await drive.shares(where: { $0.creator == self.request.user })
+            return try await self.page(in: [name], form) { $0.creator == self.request.user }
                 .filter { $0.located.item.folder == folder.item.number }
         }
+        let drive = try self.request.drive(name)
         var items: Set<ItemNumber> = []
         var after: [UInt8]?
         repeat {
@@ -100,19 +111,27 @@ import WebDAV
                 of: ItemPath(from: folder.item.number), after: after, withSharing: true)
             items.formUnion(page.shared + page.linked)
             after = page.nextKey
-        } while after != nil && items.count < CatalogLimits.listPage
+        } while after != nil
         guard !items.isEmpty else { return [] }
-        return try await drive.shares(where: { items.contains($0.item.number) })
+        return try await self.page(in: [name], form) { items.contains($0.item.number) }
     }
 
-    /// Describes shares of one drive, with the URLs of their links. This is audited.
+    /// Describes shares, with the URLs of their links. This is audited.
     private func reveal(_ shares: [ItemShare]) async throws -> [JSONValue] {
-        guard let drive = shares.first?.access.item.drive else { return [] }
-        var links: [(link: ShareLink, item: Item)] = []
+        guard !shares.isEmpty else { return [] }
+        var links: [BucketName: [(link: ShareLink, item: Item)]] = [:]
         for share in shares {
-            if case .link(let link) = share.access { links.append((link, share.located.item)) }
+            guard case .link(let link) = share.access else { continue }
+            links[link.item.drive, default: []].append((link, share.located.item))
         }
-        let secrets = try await self.request.drive(drive).revealSecrets(of: links)
+        let (drives, subject) = (self.request.drives, self.request.subject)
+        let results = await links.keys.sorted().concurrentResults(limit: DriveAccess.maxCalls) {
+            [links, deadline = self.request.deadline] name in
+            try await drives.drive(name, for: subject, deadline: deadline)
+                .revealSecrets(of: links[name] ?? [])
+        }
+        var secrets: [TokenHash: String] = [:]
+        for result in results { secrets.merge(try result.get()) { first, _ in first } }
         return try await self.documents().describe(shares, secrets: secrets)
     }
 
@@ -126,11 +145,9 @@ import WebDAV
         ).items
     }
 
-    /// Returns the drives in the user's tree, beginning with their own.
+    /// Returns the drives in the user's tree. One may occur several times.
     private func drives() async throws -> [BucketName] {
-        var seen: Set<BucketName> = []
-        let others = try await self.mounts(bypassCache: true).map(\.item.drive)
-        return [self.request.user.drive] + others.filter { seen.insert($0).inserted }
+        try await [self.request.user.drive] + self.mounts(bypassCache: true).map(\.item.drive)
     }
 
     private func locate(_ path: String) async throws -> (LocatedItem, BucketName) {
@@ -142,14 +159,18 @@ import WebDAV
 
     /// Finds a share that the user may change. Its ID is too short to name the drive.
     private func share(_ id: UInt64) async throws -> ItemShare? {
-        for drive in try await self.drives() {
-            let shares = try await self.request.drive(drive).shares(where: { $0.shareID == id })
-            guard shares.count <= 1 else {
-                throw DAVProblem(.conflict, "Two shares have this ID. Use the web app")
-            }
-            if let share = shares.first { return share }
+        let user = try self.request.userDrives
+        func find(in drives: [BucketName]) async throws -> [ItemShare] {
+            try await user.changeableShares(in: drives, where: { $0.shareID == id }).items
         }
-        return nil
+        // Most shares are in the user's own drive, and needn't wait for any other.
+        let own = self.request.user.drive
+        var shares = try await find(in: [own])
+        if shares.isEmpty { shares = try await find(in: self.drives().filter { $0 != own }) }
+        guard shares.count <= 1 else {
+            throw DAVProblem(.conflict, "Two shares have this ID. Use the web app")
+        }
+        return shares.first
     }
 
     // MARK: Received shares

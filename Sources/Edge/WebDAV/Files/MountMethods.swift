@@ -45,20 +45,18 @@ enum MountMethods {
 /// A mount and the current state of its item.
 package struct FoundMount: Sendable {
     package let mount: MountedItem
-    package let located: LocatedItem
+    /// The item with its locks, but without its children.
+    let page: FolderPage
     /// The locks on a mounted file. The user sees no folder whose ETag they would change.
     let locks: [Lock]
 
-    fileprivate static func find(
-        _ mount: MountedItem, in drive: DriveHandle, at now: Timestamp
-    ) async throws -> FoundMount {
-        let path = ItemPath(from: mount.item.number)
-        if mount.isFolder {
-            return FoundMount(mount: mount, located: try await drive.find(path).located, locks: [])
-        }
-        let page = try await drive.page(of: path, limit: 0)
-        let locks = page.locks(at: now)(page.folder.item).filter { $0.item == mount.item.number }
-        return FoundMount(mount: mount, located: page.folder, locks: locks)
+    package var located: LocatedItem { self.page.folder }
+
+    fileprivate init(_ mount: MountedItem, _ page: FolderPage, at now: Timestamp) {
+        self.mount = mount
+        self.page = page
+        let locks = mount.isFolder ? [] : page.locks(at: now)(page.folder.item)
+        self.locks = locks.filter { $0.item == mount.item.number }
     }
 }
 
@@ -69,9 +67,6 @@ package struct FoundMounts {
     /// A hash that changes with the set of mounts, their names, their contents and the user's
     /// roles. It is `nil` if the user has never had a mount.
     private var mark: String?
-
-    /// The maximum number of concurrent lookups.
-    private static let maxConcurrency = 16
 
     static let none = FoundMounts()
     private init() {}
@@ -90,17 +85,11 @@ package struct FoundMounts {
         let list = try await mounts.list(of: subject, bypassCache: true, deadline: deadline)
         guard list.revision.rawValue != 0 else { return }
         var found: [FoundMount] = []
-        let results = await list.items.concurrentResults(limit: Self.maxConcurrency) {
-            try await FoundMount.find(
-                $0, in: drives.drive($0.item.drive, for: subject, deadline: deadline),
-                at: drives.clusterTime)
-        }
-        for result in results {
-            do {
-                found.append(try result.get())
-            } catch DriveRefusal.noSuchItem, DriveRefusal.noSuchDrive {
-                // The item was permanently deleted, or the grant was revoked or is upload-only.
-            }
+        let pages = try await UserDrives(of: subject, drives, deadline: deadline)
+            .answers(to: list.items.map { Listing.query(of: $0.item, for: subject) })
+        // A refused item was permanently deleted, or its grant was revoked or is upload-only.
+        for case (let mount, let page?) in zip(list.items, pages) {
+            found.append(FoundMount(mount, page, at: drives.clusterTime))
         }
         let marks = found.map { found in
             "\(found.mount.item.drive):\(found.located.item.davETag):\(found.located.role)"

@@ -11,11 +11,6 @@ import Primitives
 /// They aren't mounted in the sync clients' tree, because a client deletes its copy of whatever a
 /// listing omits.
 enum UploadOnlyFolders {
-    static func includes(_ share: Share, _ request: DAVRequest) async throws -> Bool {
-        guard share.notice.isFolder else { return false }
-        return try await request.userDrives.confirmsUploader(share)
-    }
-
     /// Serves a `PROPFIND` of such a folder, or of a file that the user has just uploaded to it.
     /// Returns `false` if the path is neither.
     static func handle(
@@ -25,8 +20,7 @@ enum UploadOnlyFolders {
             place.names.count <= 1
         else { return false }
         let folder = DriveItem(place.start, in: drive)
-        let share = try await self.share(of: folder, request)
-        guard let share, try await self.includes(share, request) else { return false }
+        guard let share = try await self.share(of: folder, request) else { return false }
         var response = MultiStatus()
         if let name = place.names.first {
             guard let sent = try await self.recentUpload(name, in: folder, request) else {
@@ -44,29 +38,16 @@ enum UploadOnlyFolders {
         return true
     }
 
-    /// Finds a folder's upload-only share. The request's deadline bounds the search.
+    /// Returns a folder's upload-only share, if it is in effect.
     private static func share(of folder: DriveItem, _ request: DAVRequest) async throws -> Share? {
-        func matches(_ share: Share) -> Bool {
-            share.notice.item == folder && share.notice.role == .uploader
-        }
         let user = try request.userDrives
-        let listed = try await user.shares()
-        if let share = listed.first(where: matches) { return share }
-        guard !UserDrives.truncatedRecipients(in: listed).isEmpty else { return nil }
-        // Most requests that get here are for missing files. A flood of shares must not slow them.
-        do {
-            let role = try await request.query(ItemRoleQuery(folder, for: request.subject))
-            guard role == .uploader else { return nil }
-        } catch is DriveRefusal {
-            return nil
+        // Most requests that get here are for missing files, in folders that the user can list.
+        let role = try await user.answers(to: [ItemRoleQuery(folder, for: request.subject)])
+        guard role == [.uploader] else { return nil }
+        let shares = try await user.currentShares(of: folder).filter {
+            $0.notice.isFolder && $0.notice.role == .uploader
         }
-        var cursor: UserDrives.ShareCursor?
-        repeat {
-            let page = try await user.olderShares(than: listed, from: cursor)
-            if let share = page.shares.first(where: matches) { return share }
-            cursor = page.next
-        } while cursor != nil
-        return nil
+        return try await user.confirmedUploadOnly(among: shares).isEmpty ? nil : shares.first
     }
 
     private static func recentUpload(

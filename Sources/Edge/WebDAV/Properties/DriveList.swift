@@ -13,27 +13,36 @@ enum DriveList {
         wanted.describe(
             [.resourceType(isFolder: true), DAVProperty(.dav("displayname"), "Drives")],
             at: DAVPath.drivesPrefix + "/", in: &response)
-        if depth == .children {
-            for listed in try await self.items(request) {
-                let item = listed.item
-                let word = item.number == .root ? item.drive.text : "\(item.drive):\(item.number)"
-                let href = "\(DAVPath.drivesPrefix)/\(DAVPath.escaped(word))"
-                var listing = Listing(
-                    drive: item.drive, folder: ItemPath(from: item.number), href: href,
-                    wanted: wanted, hasChildren: false, request: request)
-                listing.displayName = listed.name
-                do { try await listing.add(to: &response) } catch {
-                    // The grant was just revoked, or is upload-only.
-                    guard DAVProblem(of: error).status == .notFound else { throw error }
-                    if let share = listed.share,
-                        try await UploadOnlyFolders.includes(share, request)
-                    {
-                        UploadOnlyFolders.describe(share, at: href + "/", wanted, in: &response)
-                    }
-                }
+        if depth == .children { try await self.addChildren(request, wanted, to: &response) }
+        try await request.respond(response)
+    }
+
+    private static func addChildren(
+        _ request: DAVRequest, _ wanted: PropertySelection, to response: inout MultiStatus
+    ) async throws {
+        let (user, items) = (try request.userDrives, try await self.items(request))
+        let pages = try await user.answers(
+            to: items.map { Listing.query(of: $0.item, for: request.subject) })
+        // The grant of a refused item was just revoked, or is upload-only.
+        let refused = zip(items, pages).compactMap { $0.1 == nil ? $0.0.share : nil }
+        let uploadOnly = try await user.confirmedUploadOnly(among: refused)
+        for (listed, page) in zip(items, pages) {
+            let item = listed.item
+            let word = item.number == .root ? item.drive.text : "\(item.drive):\(item.number)"
+            let href = "\(DAVPath.drivesPrefix)/\(DAVPath.escaped(word))"
+            if let share = listed.share, uploadOnly.contains(item) {
+                UploadOnlyFolders.describe(share, at: href + "/", wanted, in: &response)
+            }
+            guard let page, page.folder.isPresent else { continue }
+            var listing = Listing(
+                drive: item.drive, folder: ItemPath(from: item.number), href: href,
+                wanted: wanted, hasChildren: false, request: request)
+            listing.displayName = listed.name
+            listing.prefetched = page
+            do { try await listing.add(to: &response) } catch {
+                guard DAVProblem(of: error).status == .notFound else { throw error }
             }
         }
-        try await request.respond(response)
     }
 
     private struct Listed {
@@ -54,7 +63,8 @@ enum DriveList {
         var seen = Set(items.map(\.item))
         let shares = try await request.userDrives.shares(.answered)
         let uploadOnly = Dictionary(
-            grouping: shares.filter { $0.notice.role == .uploader }, by: \.notice.item)
+            grouping: shares.filter { $0.notice.role == .uploader && $0.notice.isFolder },
+            by: \.notice.item)
         for share in shares
         where share.state == .accepted && seen.insert(share.notice.item).inserted {
             let item = share.notice.item

@@ -31,6 +31,8 @@ struct Listing {
     var displayName: String?
     /// Whether the folder is the topmost one that a sync client syncs.
     var isSyncRoot = false
+    /// The answer to `query(of:for:)`, if it was read together with those of other items.
+    var prefetched: FolderPage?
 
     private let quirks: ClientQuirks
     private let linkPrefix: String?
@@ -65,6 +67,11 @@ struct Listing {
         self.quirks = ClientQuirks(request.head)
         self.linkPrefix =
             wanted.includes(.privateLink) ? request.exchange.url(of: SyncID.linkPrefix) : nil
+    }
+
+    /// Returns a query for an item with its locks, but without its children.
+    static func query(of item: DriveItem, for subject: Subject) -> ChildrenQuery {
+        ChildrenQuery(of: ItemPath(from: item.number), in: item.drive, for: subject, limit: 0)
     }
 
     /// Adds the next page to the response.
@@ -156,6 +163,8 @@ struct Listing {
             located.item, in: located, at: isOpen ? self.href + "/" : self.href,
             locks: page.locks(located.item), driveCreated: driveCreated, media: media, &response)
         guard self.hasChildren else { return }
+        let drives = self.wanted.needsQuota ? self.mounts.present.map(\.mount.item.drive) : []
+        let available = try await PropertyMethods.availableBytes(in: drives, self.request)
         for found in self.mounts.present {
             let (mount, item) = (found.mount, found.located.item)
             var listing = Listing(
@@ -168,10 +177,8 @@ struct Listing {
             listing.etags = self.etags
             listing.favorites = self.favorites
             listing.displayName = mount.name.description
-            if self.wanted.needsQuota {
-                listing.availableBytes = try await PropertyMethods.availableBytes(
-                    in: mount.item.drive, self.request)
-            }
+            listing.availableBytes = available[mount.item.drive]
+            listing.prefetched = found.page
             await listing.findAppLocks(of: [item]) { _ in found.locks }
             let locks = self.wanted.needsLocks ? try await listing.page().locks(item) : []
             listing.describe(item, in: found.located, at: listing.href, locks: locks, &response)
@@ -239,6 +246,10 @@ struct Listing {
     }
 
     private func page() async throws -> Page {
+        if let page = self.prefetched {
+            let locks = page.locks(at: self.request.drives.clusterTime)
+            return Page(located: page.folder, role: page.role(on:), locks: locks)
+        }
         guard self.hasChildren || self.wanted.needsLocks || self.wanted.needsAppLocks else {
             guard let found = try await self.request.find(self.folder, in: self.drive),
                 self.quirks.matches(found.located, by: self.folder)

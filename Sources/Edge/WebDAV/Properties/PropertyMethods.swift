@@ -60,13 +60,23 @@ enum PropertyMethods {
     /// Returns a drive's free quota in bytes, or the client's value for "unlimited". Returns `nil`
     /// if the user can see only part of the drive.
     static func availableBytes(in drive: BucketName, _ request: DAVRequest) async throws -> Int64? {
-        do {
-            let use = try await request.drive(drive).usage()
-            return use.row.freeBytes(beside: use.root).map { Int64(clamping: $0) }
+        try await self.availableBytes(in: [drive], request)[drive]
+    }
+
+    /// Returns the same for several drives.
+    static func availableBytes(
+        in drives: [BucketName], _ request: DAVRequest
+    ) async throws -> [BucketName: Int64] {
+        let drives = Set(drives).sorted()
+        let usages = try await request.userDrives.answers(
+            to: drives.map { DriveQuery($0, for: request.subject) })
+        var available: [BucketName: Int64] = [:]
+        for case (let drive, let use?) in zip(drives, usages) {
+            available[drive] =
+                use.row.freeBytes(beside: use.root).map { Int64(clamping: $0) }
                 ?? ClientQuirks(request.head).unlimitedQuota
-        } catch is DriveRefusal {
-            return nil
         }
+        return available
     }
 
     // MARK: PROPPATCH

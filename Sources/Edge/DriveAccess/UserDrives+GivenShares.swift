@@ -1,0 +1,138 @@
+import Catalog
+import IORuntime
+import ObjectAccess
+import Primitives
+
+/// Lists the grants and links of several drives, drive by drive, and grants first.
+extension UserDrives {
+    /// The number of drives that are read together. Each may answer with a full page.
+    private static let drivesPerStep = 100
+
+    /// Returns a page of the grants and links in the drives that the user owns, and of their own
+    /// links in the others that they have as a whole. Deleted items are left out.
+    package func sharedByUser(after cursor: ItemShare.Cursor?, limit: Int) async throws
+        -> Page<ItemShare, ItemShare.Cursor>
+    {
+        let user = self.subject.user
+        let drives = try await self.wholeDrives().inPageOrder(own: user.drive, from: cursor?.drive)
+        let usages = try await self.answers(to: drives.map { DriveQuery($0, for: self.subject) })
+        let owned = Set(zip(drives, usages).filter { $0.1?.owner == user.owner }.map { $0.0 })
+        let sources = drives.map {
+            Source(drive: $0, subject: self.subject, hasGrants: owned.contains($0))
+        }
+        return try await self.page(of: sources, after: cursor, limit: limit) {
+            $0.creator == user || owned.contains($0.item.drive)
+        }
+    }
+
+    /// Returns a page of the grants and links in some drives that meet a condition, and that the
+    /// subject may change.
+    package func changeableShares(
+        in drives: [BucketName], after cursor: ItemShare.Cursor? = nil,
+        limit: Int = CatalogLimits.listPage, where isWanted: (ItemShare.Access) -> Bool
+    ) async throws -> Page<ItemShare, ItemShare.Cursor> {
+        let drives = drives.inPageOrder(own: self.subject.user.drive, from: cursor?.drive)
+        // Ask as the owner, because the manager of a folder can't list the grants below it. So
+        // nothing may be returned without a check of the subject's role on its item.
+        let opened = await drives.concurrentResults(limit: DriveAccess.maxCalls) {
+            try await self.access.open($0, deadline: self.deadline).bucket.owner
+        }
+        var sources: [Source] = []
+        for (drive, result) in zip(drives, opened) {
+            guard let text = try result.unlessRefused()?.text, let owner = UserName(text) else {
+                continue
+            }
+            sources.append(Source(drive: drive, subject: Subject(owner), hasGrants: true))
+        }
+        var page = try await self.page(of: sources, after: cursor, limit: limit, where: isWanted)
+        let own = try await self.ownLinks(among: page.items.filter { $0.located.role != .manager })
+        page.items = page.items.compactMap { share -> ItemShare? in
+            if share.located.role == .manager { return share }
+            guard case .link(let link) = share.access else { return nil }
+            return own[link.token]
+        }
+        return page
+    }
+
+    /// Returns the links that the subject has created and still controls, with their states. The
+    /// drive decides whether a team's editors control their own links.
+    private func ownLinks(among shares: [ItemShare]) async throws -> [TokenHash: ItemShare] {
+        var seen: Set<DriveItem> = []
+        let created = shares.filter { share in
+            guard case .link(let link) = share.access else { return false }
+            return link.creator == self.subject.user && seen.insert(link.item).inserted
+        }
+        let lists = await created.concurrentResults(limit: DriveAccess.maxCalls) { share in
+            try await self.access
+                .drive(share.access.item.drive, for: self.subject, deadline: self.deadline)
+                .shares(of: share.located)
+        }
+        var links: [TokenHash: ItemShare] = [:]
+        for share in try lists.flatMap({ try $0.get() }) {
+            if case .link(let link) = share.access { links[link.token] = share }
+        }
+        return links
+    }
+
+    private struct Source {
+        let drive: BucketName
+        /// Who asks the drive.
+        let subject: Subject
+        let hasGrants: Bool
+    }
+
+    /// Reads a page, and leaves out the shares whose items are deleted or hidden from the subject.
+    private func page(
+        of sources: [Source], after cursor: ItemShare.Cursor?, limit: Int,
+        where isWanted: (ItemShare.Access) -> Bool
+    ) async throws -> Page<ItemShare, ItemShare.Cursor> {
+        var found: [ItemShare.Access] = []
+        // One more than the limit shows that another page follows.
+        for step in sources.batches(of: Self.drivesPerStep) where found.count <= limit {
+            found += try await self.read(step, after: cursor, limit: limit + 1, where: isWanted)
+        }
+        var page = Page<ItemShare, ItemShare.Cursor>()
+        guard !found.isEmpty else { return page }
+        if found.count > limit { page.next = ItemShare.Cursor(after: found[limit - 1]) }
+        let items = try await self.locatedItems(of: found.prefix(limit).map(\.item))
+        let rules = try await self.access.query(DriveRulesQuery(), deadline: self.deadline).links
+        for var access in found.prefix(limit) {
+            guard let located = items[access.item] else { continue }
+            if case .link(let link) = access { access = .link(rules.limiting(link)) }
+            page.items.append(ItemShare(access: access, located: located))
+        }
+        return page
+    }
+
+    /// Returns up to `limit` grants and as many links of each drive.
+    private func read(
+        _ sources: [Source], after cursor: ItemShare.Cursor?, limit: Int,
+        where isWanted: (ItemShare.Access) -> Bool
+    ) async throws -> [ItemShare.Access] {
+        var (grantQueries, linkQueries) = ([GrantsQuery](), [AllShareLinksQuery]())
+        for source in sources {
+            let start = cursor?.drive == source.drive ? cursor : nil
+            var links = AllShareLinksQuery(in: source.drive, for: source.subject)
+            if let start, start.isLink {
+                links.after = start.key
+            } else if source.hasGrants {
+                var grants = GrantsQuery(on: nil, in: source.drive, for: source.subject)
+                grants.after = start?.key
+                grantQueries.append(grants)
+            }
+            linkQueries.append(links)
+        }
+        let grants: [[ItemShare.Access]] = try await self.elements(of: grantQueries, limit: limit) {
+            (query: GrantsQuery, row: ItemGrant) -> ItemShare.Access? in
+            let item = DriveItem(row.located.item.number, in: query.drive)
+            let access = ItemShare.Access.grant(row.grant, to: row.recipient, on: item)
+            return isWanted(access) ? access : nil
+        }
+        let links: [[ItemShare.Access]] = try await self.elements(of: linkQueries, limit: limit) {
+            (_: AllShareLinksQuery, link: ShareLink) -> ItemShare.Access? in
+            isWanted(.link(link)) ? .link(link) : nil
+        }
+        let byDrive = Dictionary(grouping: (grants + links).joined(), by: \.item.drive)
+        return sources.flatMap { byDrive[$0.drive] ?? [] }
+    }
+}

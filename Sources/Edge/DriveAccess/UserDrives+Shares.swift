@@ -1,0 +1,169 @@
+import Catalog
+import ClusterClient
+import ObjectAccess
+import Primitives
+
+/// Reads what is shared with a user and with their teams.
+///
+/// Anybody can add to these lists, so a request reads only the shares that the user has answered,
+/// those of the items that it names, or one page. All current shares of one item get the same
+/// state, and what the user has shared with their own teams is left out.
+extension UserDrives {
+    /// A query with this limit never reaches the limit for one sender, so it skips nothing.
+    private static let completeLimit = CatalogLimits.unansweredSharesPerSender - 1
+    private static let queriesPerPage = 11
+
+    /// Returns the current shares that the user has accepted. It reads no unanswered ones.
+    package func acceptedShares() async throws -> [Share] {
+        try await self.shares(.answered).filter { $0.state == .accepted }
+    }
+
+    /// Returns a selection of the current shares, including declined ones. Even `.answered` has
+    /// pending ones: those of a team that only other members have answered.
+    ///
+    /// - Parameters:
+    ///   - includesRevoked: Whether to add those that were revoked in the last 90 days.
+    ///   - pageSize: The number of shares that one query reads.
+    package func shares(
+        _ selection: SharesQuery.Selection = .listed, includesRevoked: Bool = false,
+        pageSize: Int = CatalogLimits.listPage
+    ) async throws -> [Share] {
+        let queries = self.subject.recipients.map { recipient -> SharesQuery in
+            var query = SharesQuery(with: recipient, for: self.subject.user, limit: pageSize)
+            query.selection = selection
+            return query
+        }
+        let lists: [[Share]] = try await self.elements(of: queries)
+        let shares = lists.flatMap { self.received($0, includesRevoked: includesRevoked) }
+        return Self.resolving(shares, by: shares)
+    }
+
+    /// Looks up the current and recently revoked shares of some items, as `ItemSharesQuery` does.
+    package func shares(of items: [DriveItem]) async throws -> FoundShares {
+        var found = FoundShares()
+        guard !items.isEmpty else { return found }
+        guard self.isUpgraded else {
+            // 0.2.0 can only list. A single item is worth reading the older shares too.
+            let wanted = Set(items)
+            found.shares = try await self.shares(
+                .listed, includesRevoked: true,
+                pageSize: items.count == 1 ? Self.completeLimit : CatalogLimits.listPage
+            ).filter {
+                wanted.contains($0.notice.item)
+                    || wanted.contains(DriveItem(ItemNumber.none, in: $0.notice.item.drive))
+            }
+            return found
+        }
+        let batches = items.batches(of: ItemSharesQuery.maxItems)
+        let queries = self.subject.recipients.flatMap { recipient in
+            batches.map { ItemSharesQuery(of: $0, with: recipient, for: self.subject.user) }
+        }
+        for case let answer? in try await self.answers(to: queries) {
+            found.shares += answer.shares
+            found.truncated += answer.truncated
+        }
+        found.shares = Self.resolving(found.shares, by: found.shares)
+        return found
+    }
+
+    /// Returns the current shares of one item, with the user and with each of their teams.
+    package func currentShares(of item: DriveItem) async throws -> [Share] {
+        try await self.shares(of: [item]).shares.filter {
+            $0.revoked == nil && $0.notice.item == item
+        }
+    }
+
+    // MARK: Pages
+
+    /// Returns a page of all current shares.
+    ///
+    /// The first page begins with the answered shares, and has at most 100 of the others from one
+    /// sender, so that a flood doesn't hide everybody else's. Later pages walk through the lists
+    /// that it has cut short. They read it again, to leave out what it had.
+    package func sharePage(
+        from cursor: ShareCursor? = nil, limit: Int = CatalogLimits.listPage
+    ) async throws -> Page<Share, ShareCursor> {
+        let (first, truncated) = try await self.firstPage(limit: cursor?.firstLimit ?? limit)
+        var page = Page<Share, ShareCursor>(first)
+        if let cursor {
+            page = try await self.laterPage(from: cursor, of: truncated, besides: first, limit)
+        } else if let recipient = truncated.first {
+            page.next = ShareCursor(recipient: recipient, after: nil, firstLimit: limit)
+        }
+        // Another share of a pending item may have been answered, and be on another page.
+        var others: [Share] = []
+        if !self.subject.teams.isEmpty, !truncated.isEmpty {
+            others = try await self.shares(of: page.items.map(\.notice.item)).shares
+        }
+        page.items = Self.resolving(page.items, by: page.items + others)
+        return page
+    }
+
+    /// Returns the first page, and in order the recipients that may have further shares.
+    private func firstPage(limit: Int) async throws -> (shares: [Share], truncated: [UserName]) {
+        let queries = self.subject.recipients.map {
+            SharesQuery(with: $0, for: self.subject.user, limit: limit)
+        }
+        var (shares, truncated) = ([Share](), Set<UserName>())
+        for case (let query, let page?) in zip(queries, try await self.answers(to: queries)) {
+            let pending = page.items.filter { $0.state == .pending && $0.revoked == nil }
+            let isFlooded = Dictionary(grouping: pending, by: \.notice.sharedBy).values
+                .contains { $0.count > Self.completeLimit }
+            if page.hasMore || isFlooded { truncated.insert(query.user) }
+            shares += self.received(page.items)
+        }
+        if shares.count > limit {
+            shares = shares.filter { $0.state != .pending } + shares.filter { $0.state == .pending }
+            truncated.formUnion(shares.dropFirst(limit).map(\.notice.recipient))
+        }
+        return (Array(shares.prefix(limit)), truncated.sorted())
+    }
+
+    private func laterPage(
+        from cursor: ShareCursor, of truncated: [UserName], besides first: [Share], _ limit: Int
+    ) async throws -> Page<Share, ShareCursor> {
+        var recipients = truncated.drop { $0 < cursor.recipient }
+        var after = recipients.first == cursor.recipient ? cursor.after : nil
+        var page = Page<Share, ShareCursor>()
+        for _ in 0..<Self.queriesPerPage where page.count < limit {
+            guard let recipient = recipients.first else { break }
+            let known = Set(first.filter { $0.notice.recipient == recipient }.map(\.notice.item))
+            let query = SharesQuery(
+                with: recipient, for: self.subject.user, after: after,
+                limit: min(limit - page.count, Self.completeLimit))
+            let read = try await self.access.query(query, deadline: self.deadline)
+            page.items += self.received(read.items).filter { !known.contains($0.notice.item) }
+            after = read.next
+            if after == nil { recipients.removeFirst() }
+        }
+        page.next = recipients.first.map {
+            ShareCursor(recipient: $0, after: after, firstLimit: cursor.firstLimit)
+        }
+        return page
+    }
+
+    // MARK: Combining
+
+    /// Returns the shares that others have sent, ordered by item.
+    private func received(_ shares: [Share], includesRevoked: Bool = false) -> [Share] {
+        shares.filter {
+            ($0.revoked == nil || includesRevoked) && $0.notice.sharedBy != self.subject.user
+        }.sorted {
+            let (a, b) = ($0.notice.item, $1.notice.item)
+            return (a.drive, a.number) < (b.drive, b.number)
+        }
+    }
+
+    /// Gives each share the user's answer to any current share of its item. Declining wins.
+    private static func resolving(_ shares: [Share], by known: [Share]) -> [Share] {
+        var answers: [DriveItem: ShareState] = [:]
+        for share in known where share.revoked == nil && share.state != .pending {
+            if answers[share.notice.item] != .declined { answers[share.notice.item] = share.state }
+        }
+        var shares = shares
+        for index in shares.indices {
+            shares[index].state = answers[shares[index].notice.item] ?? shares[index].state
+        }
+        return shares
+    }
+}
