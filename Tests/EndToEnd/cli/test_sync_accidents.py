@@ -172,13 +172,15 @@ def test_an_edit_of_a_locked_file_is_kept_and_retried(laptop):
 
 def test_a_revoked_share_leaves_only_the_unsent_edits(ada, bob, notes, new_device):
     ada.run("share", notes, "--with", bob, "--role", "editor")
-    laptop = new_device(bob, bob.find("notes/"))
+    folder = bob.find("notes/")
+    laptop = new_device(bob, folder)
     laptop.save({"sent": "by bob"})
     laptop.sync()
     assert ada.run("cat", f"{notes}/sent") == "by bob"
     laptop.save({"plan": "unsent"})
     ada.run("unshare", notes, bob)
-    wait_for("the revocation has reached bob's account", lambda: bob.api.send("GET", "mounts")["revoked"])
+    wait_for("the revocation has reached bob's account",
+             lambda: bob.api.send("GET", f"mounts?folder={folder}")["revoked"])
     assert "no longer have access" in laptop.sync(status=FAILED)
     assert laptop.files == {"Unsynced/plan": "unsent"}
 

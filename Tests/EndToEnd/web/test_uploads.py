@@ -83,7 +83,7 @@ def test_an_upload_survives_a_lost_connection_and_resumes_in_another_browser(use
     assert 0 < len(sent_chunks(other)) < 10
     with other.page.expect_response(UPLOADS_URL) as interrupted:
         other.page.reload()
-    assert interrupted.value.json() == {"uploads": []}
+    assert interrupted.value.json() == {"uploads": [], "next_cursor": None}
     other.select("film.bin")
     assert other.download().path().read_bytes() == film.read_bytes()
 
@@ -103,7 +103,7 @@ def test_resuming_with_a_changed_file_of_the_same_size_starts_over(user, sign_in
     expect(ada.text("1 file uploaded")).to_be_visible()
     assert user.send("GET", f"content/{path}") == draft.read_bytes()
     assert user.send("GET", f"files/{user.send('GET', f'files?path={path}')['id']}/versions")["versions"] == []
-    assert user.send("GET", "uploads") == {"uploads": []}
+    assert user.send("GET", "uploads") == {"uploads": [], "next_cursor": None}
 
 
 @pytest.mark.long
@@ -120,7 +120,7 @@ def test_an_interrupted_replacement_resumes_only_if_the_user_chooses_to_replace(
         expect(ada.text("1 file uploaded")).to_be_visible()
         assert sent_chunks(ada) == chunks
         assert user.send("GET", f"content/{path}") == stored
-    assert user.send("GET", "uploads") == {"uploads": []}
+    assert user.send("GET", "uploads") == {"uploads": [], "next_cursor": None}
 
 
 @pytest.mark.long

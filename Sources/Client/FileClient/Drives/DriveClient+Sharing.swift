@@ -43,10 +43,13 @@ extension DriveClient {
             share.state != "declined" && !drives.contains { $0.name == share.file.path }
         }
         return others
-            + items.map {
-                SharedItem(
-                    path: $0.file.path, name: $0.file.name + ($0.file.isFolder ? "/" : ""),
-                    role: $0.file[.role] ?? "", sharedBy: $0.sharedBy, shared: $0.sharedAt)
+            + items.map { share -> SharedItem in
+                // A whole drive that isn't accepted yet has no ID in its path.
+                let file = share.file
+                let hasSlash = file.isFolder && file.path.utf8.contains(UInt8(ascii: ":"))
+                return SharedItem(
+                    path: file.path, name: hasSlash ? file.name + "/" : file.name,
+                    role: file[.role] ?? "", sharedBy: share.sharedBy, shared: share.sharedAt)
             }
     }
 
@@ -118,19 +121,12 @@ extension DriveClient {
 
     /// Returns the items that others share with the user.
     package func sharedWithMe() async throws(FileClientError) -> [ShareDocument] {
-        var shares: [ShareDocument] = []
-        try await self.pages(of: ["shares", "with-me"], [], about: "items shared with you") {
-            (page: SharesPage) throws(FileClientError) in
-            shares += page.shares
-            return true
-        }
-        return shares
+        try await self.pagedList(["shares", "with-me"], about: "items shared with you")
     }
 
     /// Returns the grants on items that the user shares.
     package func sharedByMe() async throws(FileClientError) -> [GrantDocument] {
-        try await self.send(.get, ["shares", "by-me"], about: "items shared by you")
-            .decode(SharedByMeDocument.self).grants
+        try await self.pagedList(["shares", "by-me"], about: "items shared by you")
     }
 }
 
@@ -150,19 +146,5 @@ extension DriveClient {
         } catch .refused(let refusal, _) where refusal.code == "no-such-lock" {
             return
         }
-    }
-}
-
-/// A `SharedWithMeDocument`, or the whole list of release 0.1.0, which has no `next_cursor`.
-private struct SharesPage: PagedDocument {
-    let shares: [ShareDocument]
-    let nextCursor: String?
-
-    init?(json: JSONValue) {
-        guard case .object(var members) = json else { return nil }
-        if json["next_cursor"] == nil { members.append(.init("next_cursor", .null)) }
-        guard let page = SharedWithMeDocument(json: .object(members)) else { return nil }
-        self.shares = page.shares
-        self.nextCursor = page.nextCursor
     }
 }

@@ -137,7 +137,20 @@ package struct DriveClient: Sendable {
     }
 
     func all() async throws(FileClientError) -> [DriveDocument] {
-        try await self.list(["drives"], about: "list of drives")
+        try await self.pagedList(["drives"], about: "list of drives")
+    }
+
+    /// Returns whether the user can open a drive. One that is shared with them is among `names`
+    /// only once they have accepted it.
+    func canOpen(drive name: String) async throws(FileClientError) -> Bool {
+        do throws(FileClientError) {
+            _ = try await self.send(.get, ["files"], query: [("path", name)], about: name)
+            return true
+        } catch {
+            guard case .refused(let refusal, _) = error, [400, 403, 404].contains(refusal.status)
+            else { throw error }
+            return false
+        }
     }
 
     /// Looks up a file or folder by path or ID.
@@ -151,7 +164,7 @@ package struct DriveClient: Sendable {
         } catch .refused(let refusal, let subject) where refusal.code == "no-such-file" {
             // Edges don't reveal whether a drive exists if the user can't access it.
             let start = path.splitBytes(separator: "/").first.map(String.init) ?? ""
-            if !start.contains(":"), try await !self.names().contains(start) { return nil }
+            if !start.contains(":"), try await !self.canOpen(drive: start) { return nil }
             throw .refused(refusal, subject: subject)
         }
     }

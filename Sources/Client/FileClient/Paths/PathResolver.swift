@@ -9,9 +9,11 @@ import Primitives
 /// otherwise, sharing a drive called `taxes` with someone would redirect their uploads.
 package struct PathResolver {
     private let drives: DriveClient
-    /// The user's drives, their own first.
-    private let names: [String]
+    /// The user's drives, their own first, and the others that earlier paths have named.
+    private var names: [String]
     private var buckets: [String]?
+    /// The names that were found to be neither a drive nor a bucket.
+    private var missing: Set<String> = []
 
     package init(_ drives: DriveClient) async throws(FileClientError) {
         self.drives = drives
@@ -60,7 +62,13 @@ package struct PathResolver {
                 self.buckets = try await objects.buckets().map(\.name)
             } catch .refused { self.buckets = [] }
         }
-        return self.buckets?.contains(name) == true
+        if self.buckets?.contains(name) == true { return true }
+        guard !self.missing.contains(name), try await self.drives.canOpen(drive: name) else {
+            self.missing.insert(name)
+            return false
+        }
+        self.names.append(name)
+        return true
     }
 
     /// Removes empty and `.` components, which mean nothing in a drive. A folder keeps its slash.

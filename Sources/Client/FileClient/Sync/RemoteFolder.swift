@@ -95,7 +95,8 @@ import Primitives
             guard error.isNotFound else { return false }
         }
         // A session that is limited to a folder may not list mounts.
-        let response = try await self.api.send(.get, ["mounts"], about: id, accepting: [.forbidden])
+        let response = try await self.api.send(
+            .get, ["mounts"], query: [("folder", id)], about: id, accepting: [.forbidden])
         guard response.head.status.isSuccess else { return false }
         let list: MountsDocument = try response.decode()
         let (revoked, current) = (

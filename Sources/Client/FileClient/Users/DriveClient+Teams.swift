@@ -9,8 +9,13 @@ extension DriveClient {
 
     /// Returns a team's drives to an administrator.
     package func drives(ofTeam team: String) async throws(FileClientError) -> [DriveDocument] {
-        try await self.send(.get, ["drives"], query: [("owner", team)], about: "drives of \(team)")
-            .decode(DocumentList<DriveDocument>.self).elements
+        var drives: [DriveDocument] = []
+        try await self.pages(of: ["drives"], [("owner", team)], about: "drives of \(team)") {
+            (page: DocumentPage<DriveDocument>) throws(FileClientError) in
+            drives += page.elements
+            return true
+        }
+        return drives
     }
 
     package func team(_ name: String) async throws(FileClientError) -> TeamDocument {

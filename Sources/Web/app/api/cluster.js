@@ -1,6 +1,7 @@
 // API calls for cluster status, quotas and audit logs.
 
 import {send, sleep} from "./client.js";
+import {wholeList} from "./lists.js";
 
 const pollIntervalMilliseconds = 3_000;
 const pollsPerSetupCheck = 10;
@@ -82,7 +83,7 @@ export function awaitedPackages(signal) {
 
 /** Returns all drives of a user or team, with their storage usage. */
 export function drivesOf(owner) {
-    return send("GET", "drives", {query: {owner}}).then(response => response.drives);
+    return wholeList("drives", ["drives"], {query: {owner}}).then(response => response.drives);
 }
 
 /** @param bytes the quota, or null for unlimited */

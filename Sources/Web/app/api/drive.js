@@ -2,6 +2,7 @@
 
 import {change} from "./batch.js";
 import {send} from "./client.js";
+import {wholeList} from "./lists.js";
 import {hasPrefetched} from "./prefetch.js";
 import {fields, firstPageSize, queryString, queryToOpen} from "./queries.js";
 
@@ -13,7 +14,7 @@ const respondAsync = {"Prefer": "respond-async"};
 
 /** Returns all drives that the user can access. */
 export function drives(options) {
-    return send("GET", "drives", options).then(response => response.drives);
+    return wholeList("drives", ["drives"], options).then(response => response.drives);
 }
 
 export function find(path, options) {

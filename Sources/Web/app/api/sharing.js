@@ -2,6 +2,7 @@
 
 import {canLink, canShare} from "../core/roles.js";
 import {send} from "./client.js";
+import {wholeList} from "./lists.js";
 
 /** @returns `{grants, links, inherited, complete}`; each `inherited` link has its folder as `through` */
 export async function accessTo(file) {
@@ -50,15 +51,11 @@ export function deleteLink(file, link) {
     return send("DELETE", `files/${file.id}/links/${link.id}`);
 }
 
-/** Unless `includesOlder` is set, it returns only the newest 100 of each sender's pending shares. */
+/** Unless `includesOlder` is set, it returns only the first page: answered shares, and each sender's newest ones. */
 export async function sharedWithMe({includesOlder = false, ...options} = {}) {
-    let page = await send("GET", "shares/with-me", options);
-    const {shares} = page;
-    while (includesOlder && page.next_cursor) {
-        page = await send("GET", "shares/with-me", {...options, query: {cursor: page.next_cursor}});
-        shares.push(...page.shares);
-    }
-    return shares;
+    const list = includesOlder ? wholeList("shares/with-me", ["shares"], options)
+        : send("GET", "shares/with-me", options);
+    return (await list).shares;
 }
 
 /** @param state "accepted" or "declined" */
@@ -77,7 +74,7 @@ export function markRead(notifications) {
 
 /** @returns `{grants, links}` for all of the user's files */
 export function sharedByMe(options) {
-    return send("GET", "shares/by-me", options);
+    return wholeList("shares/by-me", ["grants", "links"], options);
 }
 
 /** @returns `{allow_links, require_password, max_lifetime_days, retention_days}` */

@@ -2,12 +2,13 @@
 
 import {send} from "../api/client.js";
 import * as drive from "../api/drive.js";
+import {wholeList} from "../api/lists.js";
 import {locationOf, cacheSharedName} from "../core/locations.js";
 import {uploadsKey} from "../core/storage.js";
 
 /** Returns the uploads that no tab of this browser is sending, each with its `destination` if that is readable. */
 export async function interruptedUploads() {
-    const [{uploads}, {held}] = await Promise.all([send("GET", "uploads"), navigator.locks.query()]);
+    const [{uploads}, {held}] = await Promise.all([wholeList("uploads", ["uploads"]), navigator.locks.query()]);
     const busy = new Set(held.map(({name}) => name));
     const files = readFiles();
     writeFiles(Object.fromEntries(uploads.filter(({id}) => id in files).map(({id}) => [id, files[id]])));

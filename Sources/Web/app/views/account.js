@@ -10,6 +10,7 @@ import {SignOnCard} from "../accounts/sign-on.js";
 import {TwoFactorCard} from "../accounts/two-factor.js";
 import {WebhookCard} from "../accounts/webhooks.js";
 import {send} from "../api/client.js";
+import {wholeList} from "../api/lists.js";
 import {confirmEmail} from "../api/mail.js";
 import {currentUser} from "../api/session.js";
 import {avatar} from "../components/avatar.js";
@@ -144,7 +145,7 @@ export class AccountView {
 
     /** Lists all users' incomplete uploads to the drive, since they count against its quota. */
     async #loadUploads() {
-        const {uploads} = await send("GET", `uploads?drive=${this.#user.username}`);
+        const {uploads} = await wholeList("uploads", ["uploads"], {query: {drive: this.#user.username}});
         this.#uploads.hidden = uploads.length === 0;
         this.#uploads.replaceChildren(...uploads.length === 0 ? [] : [
             element("h2", {}, "Incomplete uploads"),
