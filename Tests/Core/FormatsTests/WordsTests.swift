@@ -49,6 +49,22 @@ struct WordsTests {
         #expect(self.search(words, in: words.utf8.dropLast()) == nil)
     }
 
+    @Test func `the longest phrase is found after a long run of its beginning`() {
+        let phrase = String(repeating: "a ", count: 127) + "b"
+        let run = String(repeating: "a ", count: 300)
+        #expect(self.search("\"\(phrase)", in: (run + "b").utf8) != nil)
+        #expect(self.search("\"\(phrase)", in: (run + "c b").utf8) == nil)
+    }
+
+    @Test func `a text ends once folding has made it three times longer`() {
+        func terms(_ unit: String) -> Int {
+            let words = (0..<40).map { "\($0)" + String(repeating: unit, count: 20) }
+            return Words.terms(in: Array(words.joined(separator: " ").utf8)).count
+        }
+        #expect(terms("한") == 40)
+        #expect(terms("\u{fdfa}") < 20)
+    }
+
     @Test func `a snippet is one short line`() {
         #expect(self.search("文件", in: "\n文\r\n件\u{1b}\u{202e}\tb\n".utf8) == "[文 件] b")
         func filler(_ count: Int) -> String { String(repeating: "something ", count: count) }

@@ -20,9 +20,14 @@ struct Tokenizer: ~Copyable {
     /// Longer words are compared by their beginning.
     private static let maxWordBytes = 64
     private static let maxCachedWords = 16 << 10
+    /// Lets a short text, such as that of a search, have any characters.
+    private static let extraFoldedBytes = 4 << 10
 
     private let text: [UInt8]
     private var offset = 0
+    /// How many more bytes folding may produce. A text of U+FDFA grows elevenfold, and a mebibyte
+    /// of it would take ten seconds. No language grows more than Korean, to three times its size.
+    private var foldedBytesLeft: Int
     private let stemmer: OpaquePointer?
     /// Recent words by their hash. Most words repeat, and folding takes about 1 µs per byte.
     private var cache: [(range: Range<Int>, term: [UInt8])]
@@ -31,6 +36,7 @@ struct Tokenizer: ~Copyable {
         let stemmer = sb_stemmer_new("english", nil)
         invariant(stemmer != nil, "libstemmer has a stemmer for English")
         self.text = text
+        self.foldedBytesLeft = 3 * text.count + Self.extraFoldedBytes
         self.stemmer = stemmer
         self.cache = Array(
             repeating: (0..<0, []), count: min(text.count / 4 + 1, Self.maxCachedWords))
@@ -38,9 +44,9 @@ struct Tokenizer: ~Copyable {
 
     deinit { sb_stemmer_delete(self.stemmer) }
 
-    /// Returns the next word, or `nil` at the end of the text.
+    /// Returns the next word, or `nil` at the end of the text, or once it has grown too much.
     mutating func next() -> Word? {
-        while self.offset < self.text.count {
+        while self.offset < self.text.count, self.foldedBytesLeft > 0 {
             let (start, first) = (self.offset, self.character(at: self.offset))
             self.offset += first.width
             guard first.kind == .alphanumeric || first.kind == .ideograph else { continue }
@@ -68,6 +74,7 @@ struct Tokenizer: ~Copyable {
             offset += width
         }
         let folded = FoldedName.withoutAccents(String(repairing: visible))
+        self.foldedBytesLeft -= folded.count
         let stem = sb_stemmer_stem(self.stemmer, folded, Int32(folded.count))
         invariant(stem != nil, "libstemmer has memory for a word")
         let count = Int(sb_stemmer_length(self.stemmer))

@@ -4,17 +4,27 @@ import Primitives
 ///
 /// It is a list of phrases: what is in quotes, and each other piece between spaces. A phrase
 /// matches consecutive words with the same terms, whatever separates them.
+///
+/// All phrases are matched in one pass by the Shift-And algorithm (Baeza-Yates and Gonnet, 1992),
+/// in which each of their words has a bit. Comparing them one by one would take the product of the
+/// two lengths for a text such as "a a a a".
 public struct WordQuery: Sendable {
     public static let maxTerms = 64
+    /// Further words are ignored. A text of 255 bytes has no more.
+    private static let maxWords = UInt128.bitWidth
     private static let snippetBytes = 200
     /// How much of a snippet may precede the match, which a phone must still show.
     private static let leadBytes = 40
 
     /// Terms that every matching text has: at most `maxTerms`, and none if there are no words.
     public let terms: [[UInt8]]
-    /// A number for the term of each word.
-    private var numbers: [[UInt8]: Int] = [:]
-    private var phrases: [[Int]] = []
+    /// The bits of the words that have each term.
+    private var masks: [[UInt8]: UInt128] = [:]
+    /// The bits of the phrases' first and last words.
+    private var firstWords: UInt128 = 0
+    private var lastWords: UInt128 = 0
+    /// For each bit, the number of words before it in its phrase.
+    private var offsets: [Int] = []
     /// Whether a wanted word can begin with each byte. Stemming never changes the first one.
     private var initials = (0..<256).map { $0 >= 0x80 }
 
@@ -32,17 +42,18 @@ public struct WordQuery: Sendable {
         self.terms = Array(terms.prefix(Self.maxTerms))
         for piece in pieces {
             var tokenizer = Tokenizer(piece)
-            var phrase: [Int] = []
-            while let word = tokenizer.next() {
+            let first = self.offsets.count
+            while self.offsets.count < Self.maxWords, let word = tokenizer.next() {
                 let term = tokenizer.term(of: word)
-                let number = self.numbers[term] ?? self.numbers.count
-                self.numbers[term] = number
-                phrase.append(number)
+                self.masks[term, default: 0] |= UInt128(1) << self.offsets.count
+                self.offsets.append(self.offsets.count - first)
                 for byte in term.prefix(1) {
                     (self.initials[Int(byte)], self.initials[Int(byte & ~0x20)]) = (true, true)
                 }
             }
-            if !phrase.isEmpty, !self.phrases.contains(phrase) { self.phrases.append(phrase) }
+            guard self.offsets.count > first else { continue }
+            self.firstWords |= UInt128(1) << first
+            self.lastWords |= UInt128(1) << (self.offsets.count - 1)
         }
     }
 
@@ -74,34 +85,33 @@ public struct WordQuery: Sendable {
 
     /// Returns the matches that a snippet may show, in order, or none if a phrase is missing.
     private func firstMatches(in text: [UInt8]) -> [Range<Int>] {
-        guard let longest = self.phrases.map(\.count).max() else { return [] }
+        guard self.lastWords != 0 else { return [] }
         var tokenizer = Tokenizer(text)
-        var (missing, matches, end) = (self.phrases, [Range<Int>](), text.count)
-        // The latest consecutive words of the query.
-        var run: [(number: Int, start: Int)] = []
-        func endsRun(_ phrase: [Int]) -> Bool {
-            let skipped = run.count - phrase.count
-            return skipped >= 0
-                && phrase.indices.allSatisfy { run[skipped + $0].number == phrase[$0] }
-        }
-        while let word = tokenizer.next(), word.range.lowerBound < end || !missing.isEmpty {
+        var (missing, matches, end) = (self.lastWords, [Range<Int>](), text.count)
+        // The words up to which a phrase matches the text so far.
+        var state: UInt128 = 0
+        // A ring of the offsets at which the latest wanted words begin.
+        var (starts, count) = ([Int](repeating: 0, count: Self.maxWords), 0)
+        while let word = tokenizer.next(), word.range.lowerBound < end || missing != 0 {
             let start = word.range.lowerBound
-            guard self.initials[Int(text[start])],
-                let number = self.numbers[tokenizer.term(of: word)]
+            guard self.initials[Int(text[start])], let mask = self.masks[tokenizer.term(of: word)]
             else {
-                if !run.isEmpty { run.removeAll(keepingCapacity: true) }
+                state = 0
                 continue
             }
-            if run.count == 2 * longest { run.removeFirst(longest) }
-            run.append((number, start))
-            missing.removeAll(where: endsRun)
-            guard start < end else { continue }
-            for phrase in self.phrases where endsRun(phrase) {
-                matches.append(run[run.count - phrase.count].start..<word.range.upperBound)
+            count += 1
+            starts[count % Self.maxWords] = start
+            state = (state << 1 | self.firstWords) & mask
+            missing &= ~state
+            var ended: UInt128 = start < end ? state & self.lastWords : 0
+            while ended != 0 {
+                let first = count - self.offsets[ended.trailingZeroBitCount]
+                matches.append(starts[first % Self.maxWords]..<word.range.upperBound)
                 end = min(end, start + Self.snippetBytes)
+                ended &= ended - 1
             }
         }
-        return missing.isEmpty ? matches.sorted { $0.lowerBound < $1.lowerBound } : []
+        return missing == 0 ? matches.sorted { $0.lowerBound < $1.lowerBound } : []
     }
 
     /// Returns what a snippet shows. It is cut at nearby spaces, or else between scalars.
