@@ -109,6 +109,8 @@ extension BlockingLane {
     /// One more than tenants may occupy.
     static let scanThreads = 6
     static let computeThreads = 2
+    /// One tenant uses one of them, or two with several sessions.
+    static let searchThreads = 4
     /// The threads for tenants that find all others taken. A job can last for a second.
     static let reserveComputeThreads = 3
 
@@ -122,7 +124,8 @@ extension BlockingLane {
         case .disk, .chunkDisk, .cache, .backup: Self.diskThreads
         case .metadata, .lookup: Self.metadataThreads
         case .scan: Self.scanThreads
-        case .search, .geoIP: 1
+        case .search: Self.searchThreads
+        case .geoIP: 1
         case .log: Self.logThreads
         case .compute: Self.computeThreads + Self.reserveComputeThreads
         case .handshake: Self.computeThreads

@@ -9,9 +9,13 @@ final class Searcher {
     let world: DriveWorld
     var cache: SearchCache
 
-    init(_ files: [String] = [], capacityBytes: Int = 1 << 20, rowsPerQuery: Int = 1_000) throws {
+    init(
+        _ files: [String] = [], capacityBytes: Int = 1 << 20, rowsPerQuery: Int = 1_000,
+        rowsPerScan: Int = 1_000
+    ) throws {
         self.world = try DriveWorld()
-        self.cache = SearchCache(capacityBytes: capacityBytes, rowsPerQuery: rowsPerQuery)
+        self.cache = SearchCache(
+            capacityBytes: capacityBytes, rowsPerQuery: rowsPerQuery, rowsPerScan: rowsPerScan)
         for file in files { try self.add(file) }
     }
 
@@ -25,8 +29,11 @@ final class Searcher {
         SearchQuery(options, below: [.root], in: self.world.drive, for: ada)
     }
 
-    func step(_ query: SearchQuery) throws -> SearchPage? {
-        try self.world.group.view.answer(query, using: &self.cache).found(by: SearchQuery.self)
+    func step(_ query: SearchQuery, isOverdue: Bool = false) throws -> SearchPage? {
+        var loan = self.cache.lend(query.drive)
+        defer { self.cache.takeBack(loan) }
+        return try self.world.group.view.answer(query, using: &loan, isOverdue: { isOverdue })
+            .found(by: SearchQuery.self)
     }
 
     func page(_ query: SearchQuery) throws -> SearchPage {
@@ -154,6 +161,58 @@ final class Searcher {
         try expectEqual(searcher.page(searcher.query()).total, 101)
         try searcher.add("a/new")
         try expectEqual(searcher.step(searcher.query())?.total, 102)
+    }
+
+    @Test func `a query stops among empty folders too`() throws {
+        let searcher = try Searcher(rowsPerQuery: 20)
+        for number in 0..<40 {
+            try searcher.add("\(number)/a")
+            try searcher.world.change(searcher.world.delete(path("\(number)/a")))
+        }
+        // Listing the folders takes three queries, and looking into them four more.
+        for _ in 0..<5 { try expectEqual(searcher.step(searcher.query())?.status, .indexing) }
+        try expectEqual(searcher.page(searcher.query()).total, 40)
+    }
+
+    @Test(arguments: ["\u{fdfa}", "\u{fdfb}", "\u{3316}"])
+    func `names count with their size after folding, up to a limit`(ligature: String) throws {
+        let name = String(repeating: ligature, count: 83)
+        let searcher = try Searcher((0..<4).map { "\($0)\(name)" }, rowsPerQuery: 100)
+        for _ in 0..<4 { try expectEqual(searcher.step(searcher.query())?.status, .indexing) }
+        for text in [ligature, name] {
+            try expectEqual(searcher.page(searcher.query(SearchOptions(text))).total, 4)
+        }
+        #expect(searcher.cache.sizeBytes < 5_000)
+    }
+
+    @Test func `the longest Korean name is found by its end, and by all of it`() throws {
+        let name = String(repeating: "한", count: 84) + "글"
+        let searcher = try Searcher([name])
+        for text in ["한글", name] { try expectEqual(searcher.names(SearchOptions(text)), [name]) }
+    }
+
+    @Test(arguments: [(1_000, true), (16, false)])
+    func `a scan ends when its time or work runs out, and says so`(rows: Int, isOverdue: Bool)
+        throws
+    {
+        let name = String(repeating: "\u{fdfa}", count: 83)
+        let searcher = try Searcher((0..<16).map { "\($0)\(name)" }, rowsPerScan: rows)
+        try expectEqual(searcher.page(searcher.query(SearchOptions("\u{fdfa}"))).status, .ready)
+        let query = searcher.query(SearchOptions(name))
+        let page = unwrap(try searcher.step(query, isOverdue: isOverdue))
+        expectEqual(page.status, .tooLarge)
+        #expect((1..<16).contains(page.results.items.count))
+    }
+
+    @Test func `an index that is lent still counts, and can be evicted`() throws {
+        let searcher = try Searcher((0..<20).map { "\($0)" }, capacityBytes: 4_000)
+        _ = try searcher.page(searcher.query())
+        let loan = searcher.cache.lend(searcher.world.drive)
+        let other = try DriveWorld(searcher.world.group, owner: user("bob"))
+        _ = try searcher.page(
+            SearchQuery(SearchOptions(), below: [.root], in: other.drive, for: other.owner))
+        searcher.cache.takeBack(loan)
+        #expect(searcher.cache.sizeBytes < 2_000)
     }
 
     @Test func `indexes stay within the node's memory limit`() throws {

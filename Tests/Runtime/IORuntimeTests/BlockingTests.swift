@@ -20,8 +20,7 @@ import Testing
         }
     }
 
-    /// The lane for searches has a single thread.
-    @Test(arguments: BlockingLane.allCases.filter { $0 != .search })
+    @Test(arguments: BlockingLane.allCases)
     func `two jobs of one lane can run concurrently`(
         lane: BlockingLane
     ) async throws {

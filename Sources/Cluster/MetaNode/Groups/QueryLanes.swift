@@ -23,15 +23,16 @@ final class QueryLanes: Sendable {
     let snapshots = ReaderSnapshots()
     private let lookups = FairBudget(capacity: 8, reserve: 8)
     private let scans = FairBudget(capacity: 3, reserve: 2)
-    private let searches = FairBudget(capacity: 1)
-    private let indexes: Mutex<SearchCache>
+    /// A scan can't be interrupted, so a tenant has one thread, and the reserve is for the others.
+    private let searches = FairBudget(capacity: 1, reserve: BlockingLane.search.threadCount - 1)
+    private let indexes: SearchIndexes
 
     /// When the first query began after the last one had ended.
     private let unanswered = Mutex<Instant?>(nil)
     var waitingSince: Instant? { self.unanswered.withLock { $0 } }
 
     init(searchIndexBytes: Int) {
-        self.indexes = Mutex(SearchCache(capacityBytes: searchIndexBytes))
+        self.indexes = SearchIndexes(capacityBytes: searchIndexBytes)
     }
 
     /// Answers a query for the current tenant. Cancellation ends it, also while it runs.
@@ -47,24 +48,36 @@ final class QueryLanes: Sendable {
         let (arrival, isTenant) = (environment.now, TenantContext.current.tenant != .system)
         let ticket = isTenant ? await budget.take(1, on: loop, by: arrival + Self.maxWait) : nil
         if isTenant, ticket == nil { throw GroupRefusal.busy }
+        var turn: SearchIndexes.Turn?
+        if kind == .searches, let search = query.query as? SearchQuery {
+            turn = await self.indexes.turn(at: search.drive, on: loop, by: arrival + Self.maxWait)
+            guard turn != nil else {
+                if let ticket { budget.release(ticket) }
+                throw GroupRefusal.busy
+            }
+        }
 
         let (cancellation, start) = (Cancellation(), environment.now)
+        let isOverdue: @Sendable () -> Bool = {
+            cancellation.isRequested.load(ordering: .relaxed)
+                || (isTenant && environment.now - arrival > Self.timeout)
+        }
         let advise: @Sendable (Int) -> MeteredReader.Advice = { rows in
-            let now = isTenant ? environment.now : arrival
             if isTenant, rows > CatalogLimits.rowsPerQuery { return .abort }
-            if cancellation.isRequested.load(ordering: .relaxed) || now - arrival > Self.timeout {
+            if isOverdue() {
                 // An aborted search would lose its index.
                 return kind == .searches ? .finish : .abort
             }
-            return now - start > Self.pageTime ? .finish : .proceed
+            return isTenant && environment.now - start > Self.pageTime ? .finish : .proceed
         }
         self.unanswered.withLock { $0 = $0 ?? start }
         let (result, rows) = await withTaskCancellationHandler {
-            await environment.blocking(lane) { self.run(query, state, on: meta, advise) }
+            await environment.blocking(lane) { self.run(query, state, on: meta, advise, isOverdue) }
         } onCancel: {
             cancellation.isRequested.store(true, ordering: .relaxed)
         }
         self.unanswered.withLock { $0 = nil }
+        if let turn { self.indexes.end(turn, charging: rows) }
         if let ticket { budget.release(ticket, charging: rows) }
         if case .failure(.aborted) = result {
             throw rows > CatalogLimits.rowsPerQuery ? GroupRefusal.overBudget : GroupRefusal.busy
@@ -72,10 +85,11 @@ final class QueryLanes: Sendable {
         return QueryAnswer(try result.get(), applied: applied, cost: rows)
     }
 
-    /// Blocking. Searches have a single thread, so no index is newer than the snapshot.
+    /// Blocking. A search needs its drive's turn.
     private func run(
         _ query: AnyQuery, _ state: GroupState, on meta: MetaNode,
-        _ advise: @escaping @Sendable (Int) -> MeteredReader.Advice
+        _ advise: @escaping @Sendable (Int) -> MeteredReader.Advice,
+        _ isOverdue: @escaping @Sendable () -> Bool
     ) -> (Result<CatalogAnswer, StoreError>, rows: Int) {
         let asked = query.query as? any SnapshotQuery
         var (query, kept) = (query, (any OrderedSnapshot)?.none)
@@ -89,9 +103,7 @@ final class QueryLanes: Sendable {
         let view = CatalogView(metering: meter)
         let result = Result { () throws(StoreError) -> CatalogAnswer in
             guard let search = query.query as? SearchQuery else { return try view.answer(query) }
-            return try self.indexes.withLock { (cache) throws(StoreError) in
-                try view.answer(search, using: &cache)
-            }
+            return try self.indexes.answer(search, from: view, isOverdue: isOverdue)
         }
         guard var asked, let id = (query.query as? any SnapshotQuery)?.snapshot, id != 0 else {
             return (result, meter.rowsRead)
@@ -108,7 +120,7 @@ final class QueryLanes: Sendable {
         }
         self.snapshots.drop(id)
         asked.snapshot = 0
-        let (fresh, rows) = self.run(AnyQuery(asked), state, on: meta, advise)
+        let (fresh, rows) = self.run(AnyQuery(asked), state, on: meta, advise, isOverdue)
         return (fresh, meter.rowsRead + current.rowsRead + rows)
     }
 }

@@ -101,12 +101,16 @@ public struct CatalogView: Sendable {
             from: query.rules.mayAnswerFromMemory ? self : self.metered)
     }
 
-    /// Answers a search, and keeps the drive's index in `cache`.
+    /// Answers a search, and keeps the drive's index in `loan`.
+    ///
+    /// - Parameter isOverdue: Whether to answer now, with whatever has been found.
     public func answer(
-        _ query: SearchQuery, using cache: inout SearchCache
+        _ query: SearchQuery, using loan: inout SearchCache.Loan,
+        isOverdue: @escaping () -> Bool = { false }
     ) throws(StoreError) -> CatalogAnswer {
         if let refusal = try self.refusal(for: query.slot) { return refusal }
-        return SearchQuery.erase(try query.answer(from: self.metered, using: &cache))
+        return SearchQuery.erase(
+            try query.answer(from: self.metered, using: &loan, isOverdue: isOverdue))
     }
 
     private func refusal(for slot: Slot?) throws(StoreError) -> CatalogAnswer? {

@@ -29,6 +29,8 @@ struct PhotoIndex: Sendable {
 
     /// How many files a query may check again in vain.
     private static let maxMisses = 2_000
+    /// How much of a name is searched for a date in the time that reading a row takes.
+    private static let nameBytesPerRow = 32
 
     private(set) var files: [File] = []
     /// The files that are new or have changed.
@@ -65,7 +67,8 @@ struct PhotoIndex: Sendable {
 
     /// Reads dates until the budget is spent. Returns whether it has finished.
     mutating func update(
-        _ entries: [SearchIndex.Entry], names: [UInt8], from drive: DriveView, _ rowsLeft: inout Int
+        _ entries: [SearchIndex.Entry], names: [UInt8], from drive: DriveView,
+        _ budget: inout IndexingBudget
     ) throws(StoreError) -> Bool {
         if let coverage = try drive.row()?.derived.coverage,
             coverage.revision != self.coverage.revision
@@ -77,21 +80,22 @@ struct PhotoIndex: Sendable {
         defer { self.awaited.removeFirst(checked) }
         for index in self.unread.count < Self.maxMisses ? self.awaited : [] {
             guard misses < Self.maxMisses else { break }
-            guard rowsLeft > 0 else { return false }
+            guard budget.hasRows else { return false }
             self.files[index].isAwaited = false
             try self.lookUp(index, entries, in: drive)
             checked += 1
             if self.files[index].isAwaited {
                 misses += 1
             } else {
-                rowsLeft -= SearchIndex.lookupCost
+                budget.spend(reading: SearchIndex.lookupCost)
             }
         }
-        while rowsLeft > 0, let index = self.unread.last {
-            rowsLeft -= 2 * SearchIndex.lookupCost
+        while budget.hasRows, let index = self.unread.last {
+            budget.spend(reading: 2 * SearchIndex.lookupCost)
             try self.lookUp(index, entries, in: drive)
             let entry = entries[Int(self.files[index].position)]
             let name = names[entry.name]
+            budget.spend(computing: name.count / Self.nameBytesPerRow)
             // Pixel phones name their files in UTC. A date in the future is some other number.
             self.files[index].named = MediaDate.first(
                 in: name, isUTC: name.starts(with: "pxl_".utf8)
@@ -100,6 +104,7 @@ struct PhotoIndex: Sendable {
             self.files[index].keys = SidecarKeys(of: name, in: entry.parent)
             self.files[index].isUnread = false
             self.unread.removeLast()
+            if budget.isSpent { break }
         }
         return self.unread.isEmpty
     }
@@ -132,30 +137,38 @@ extension ThumbnailRow {
 }
 
 extension SearchIndex {
+    /// The steps of a `ScanBudget` for one file in one of a timeline's passes, most of which hash.
+    static let stepsPerPhoto = 128
+
     /// Finds and counts photos and videos by their wall-clock time. The index must be up to date.
     ///
     /// - Parameter tops: The folders that the user may read with everything below them.
-    func timeline(of query: SearchQuery, below tops: [ItemNumber]) -> Matches {
+    /// - Returns: Nothing if the budget runs out, since half a pass would give wrong dates.
+    func timeline(of query: SearchQuery, below tops: [ItemNumber], _ budget: inout ScanBudget)
+        -> Matches
+    {
         let options = query.options
         let includesAfter = query.after.map { $0.drive < query.drive } ?? false
         let (from, until) = (
             options.from?.milliseconds ?? .min, options.until?.milliseconds ?? .max
         )
         var matches = Matches()
-        var files = self.photoFiles(below: tops, except: query.excluded)
+        var files = self.photoFiles(below: tops, except: query.excluded, &budget)
         var located: Set<ItemNumber> = []
         // A link also exposes the files that have no tile.
         for file in files where query.pairsPhotos && self.entries[Int(file.position)].isPhoto {
+            guard budget.spend(Self.stepsPerPhoto) else { break }
             if file.hasLocation == true { located.insert(self.entries[Int(file.position)].number) }
             if file.hasLocation == nil, file.isDecodable { matches.undecoded += 1 }
         }
         files.removeAll { $0.isLitter }
-        if query.pairsPhotos { matches.companions = self.takeCompanions(from: &files) }
-        for (still, others) in matches.companions {
+        if query.pairsPhotos { matches.companions = self.takeCompanions(from: &files, &budget) }
+        for (still, others) in matches.companions where budget.spend(Self.stepsPerPhoto) {
             for other in others where located.remove(other) != nil { located.insert(still) }
         }
         matches.withLocation = located
-        for (number, date) in self.distinctPhotos(among: files, matches.companions).reversed() {
+        let photos = self.distinctPhotos(among: files, matches.companions, &budget)
+        for (number, date) in photos.reversed() where budget.spend(Self.stepsPerPhoto) {
             let time = date.wallClock(utcOffsetMinutes: options.utcOffsetMinutes)
             guard from <= time, time < until else { continue }
             matches.total += 1
@@ -166,13 +179,14 @@ extension SearchIndex {
             matches.add(key, limit: query.limit)
         }
         matches.trim(to: query.limit)
-        return matches
+        return budget.isSpent ? Matches() : matches
     }
 
     /// Returns one file for each content: the one with the most companions, then a still, then the
     /// one with the best kind of date, and then the oldest.
     private func distinctPhotos(
-        among files: [PhotoIndex.File], _ companions: [ItemNumber: [ItemNumber]]
+        among files: [PhotoIndex.File], _ companions: [ItemNumber: [ItemNumber]],
+        _ budget: inout ScanBudget
     ) -> [(number: ItemNumber, date: MediaDate)] {
         func rank(_ entry: Entry, _ date: MediaDate) -> (Int, Int, UInt8, Int64, Int64, ItemNumber)
         {
@@ -184,6 +198,7 @@ extension SearchIndex {
         }
         var sidecars: [UInt64: MediaDate] = [:]
         for file in files where !self.entries[Int(file.position)].isPhoto {
+            guard budget.spend(Self.stepsPerPhoto) else { break }
             guard let keys = file.keys, let date = file.decoded else { continue }
             for key in [keys.exact, keys.loose]
             where date.milliseconds < sidecars[key]?.milliseconds ?? .max { sidecars[key] = date }
@@ -191,6 +206,7 @@ extension SearchIndex {
         var photos: [(number: ItemNumber, date: MediaDate)] = []
         var byContent = [UInt64: Int](minimumCapacity: files.count)
         for file in files where self.entries[Int(file.position)].isPhoto {
+            guard budget.spend(Self.stepsPerPhoto) else { break }
             let entry = self.entries[Int(file.position)]
             let recorded =
                 file.decoded ?? file.keys.flatMap { sidecars[$0.exact] ?? sidecars[$0.loose] }
@@ -221,8 +237,9 @@ extension SearchIndex {
     /// Returns the files for which the nearest of the given items is a top. Those with a folder of
     /// `Litter` below that top are marked as litter.
     private func photoFiles(
-        below tops: [ItemNumber], except excluded: [ItemNumber]
+        below tops: [ItemNumber], except excluded: [ItemNumber], _ budget: inout ScanBudget
     ) -> [PhotoIndex.File] {
+        budget.spend(self.entries.count)
         var scopes = [Scope?](repeating: nil, count: self.entries.count)
         for (items, value) in [(tops, Scope.inside), (excluded, Scope.outside)] {
             for position in items.compactMap({ self.positions[$0] }) {
@@ -235,6 +252,7 @@ extension SearchIndex {
             }
             if let known = scopes[Int(folder)] { return known }
             let entry = self.entries[Int(folder)]
+            budget.spend(Self.stepsPerPhoto)
             var found = scope(of: entry.parent, depth: depth + 1)
             if found == .inside, Litter.includes(folder: self.names[entry.name]) { found = .litter }
             scopes[Int(folder)] = found
@@ -242,6 +260,7 @@ extension SearchIndex {
         }
         var files: [PhotoIndex.File] = []
         for var file in self.photos.files {
+            guard budget.spend(Self.stepsPerEntry) else { break }
             let position = Int(file.position)
             // Only a lone top can be a file, since a companion is returned with its still's access.
             let own = tops.count == 1 ? scopes[position] : nil

@@ -17,14 +17,18 @@ extension SearchIndex {
     }
 
     /// Removes the raw files and videos that belong to a still, and returns them by that still.
-    func takeCompanions(from files: inout [PhotoIndex.File]) -> [ItemNumber: [ItemNumber]] {
+    func takeCompanions(from files: inout [PhotoIndex.File], _ budget: inout ScanBudget)
+        -> [ItemNumber: [ItemNumber]]
+    {
         func number(_ file: PhotoIndex.File) -> ItemNumber {
             self.entries[Int(file.position)].number
         }
         let others = files.filter { !$0.isStill && self.entries[Int($0.position)].isPhoto }
-        let stems = Set(others.map(\.stem))
+        var stems: Set<UInt64> = []
+        for file in others where budget.spend(Self.stepsPerPhoto) { stems.insert(file.stem) }
         var stills: [PairKey: (number: ItemNumber, pairID: UInt64)] = [:]
-        for file in files where file.isStill && stems.contains(file.stem) {
+        for file in files where file.isStill && budget.spend(Self.stepsPerPhoto) {
+            guard stems.contains(file.stem), budget.spend(2 * Self.stepsPerPhoto) else { continue }
             for key in self.pairKeys(of: file) {
                 if let known = stills[key], known.number < number(file) { continue }
                 stills[key] = (number(file), file.pairID)
@@ -32,7 +36,7 @@ extension SearchIndex {
         }
         var companions: [ItemNumber: [ItemNumber]] = [:]
         var isTaken = [Bool](repeating: false, count: self.entries.count)
-        for file in others {
+        for file in others where budget.spend(4 * Self.stepsPerPhoto) {
             guard let still = self.pairKeys(of: file).compactMap({ stills[$0] }).first,
                 still.pairID == file.pairID || still.pairID == 0 || file.pairID == 0,
                 companions[still.number, default: []].count < Self.maxCompanions

@@ -3,10 +3,14 @@ import Primitives
 /// Finds the words of a search in a name, in time linear in the name's length.
 ///
 /// It uses the Shift-And algorithm (Baeza-Yates and Gonnet, "A new approach to text searching",
-/// 1992), with several words in one machine word.
+/// 1992), with several words in one machine word. Each machine word takes a pass over the name, so
+/// the text is cut after `maxBytes`, which need at most 8.
 struct NameMatcher {
     /// A set of the search's words, one bit for each. Words beyond the first 64 are ignored.
     typealias Words = UInt64
+
+    /// How much of the words counts, after folding. That can make them 11 times longer.
+    private static let maxBytes = 256
 
     /// Words with a total of at most 64 bytes. Each bit stands for one of those bytes.
     private struct Automaton {
@@ -28,11 +32,19 @@ struct NameMatcher {
         }
         self.phrase = Array(words.joined(separator: [UInt8(ascii: " ")]))
         // A word that is too long for one automaton counts as several.
-        for word in words {
+        var bytesLeft = Self.maxBytes
+        for whole in words {
+            let word = whole.prefix(bytesLeft)
+            bytesLeft -= word.count
             for start in stride(from: 0, to: word.count, by: UInt64.bitWidth) {
                 self.add(word[start...].prefix(UInt64.bitWidth))
             }
         }
+    }
+
+    /// Returns the steps of a `ScanBudget` that finding the words in a name takes.
+    func steps(forNameOf sizeBytes: Int) -> Int {
+        self.automata.count * sizeBytes + self.all.nonzeroBitCount
     }
 
     private mutating func add(_ word: ArraySlice<UInt8>) {

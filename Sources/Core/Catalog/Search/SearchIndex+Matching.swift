@@ -31,12 +31,20 @@ extension SearchIndex {
         }
     }
 
-    /// Scans all entries. The index must be up to date.
+    /// The steps of a `ScanBudget` for visiting an entry, for keeping a match among the best, and
+    /// for testing a token against a filter. Ranking a match takes a second pass over its name.
+    static let stepsPerEntry = 16
+    private static let stepsPerMatch = 32
+    private static let stepsPerToken = 64
+
+    /// Scans the entries, latest first, until the budget is spent. The index must be up to date.
     ///
     /// - Parameters:
     ///   - tops: The items that the user may read with everything below them.
     ///   - withTexts: Whether to find candidates too, which get rank 0.
-    func matches(of query: SearchQuery, below tops: [ItemNumber], withTexts: Bool) -> Matches {
+    func matches(
+        of query: SearchQuery, below tops: [ItemNumber], withTexts: Bool, _ budget: inout ScanBudget
+    ) -> Matches {
         let (options, limit) = (query.options, query.limit)
         let matcher = NameMatcher(options.text)
         let types = options.types.reduce(options.types.isEmpty ? ~0 : 0) { $0 | 1 << $1.rawValue }
@@ -47,6 +55,7 @@ extension SearchIndex {
         let includesAfter = query.after.map { $0.drive < query.drive } ?? false
         // The same in all drives, also in one whose texts aren't indexed.
         let minNameRank: UInt8 = query.searchesContents ? 1 : 0
+        let filterSteps = withTexts ? query.tokens.count * Self.stepsPerToken : 0
         var paths = VisiblePaths(self, matcher, query, tops)
 
         var matches = Matches()
@@ -56,13 +65,14 @@ extension SearchIndex {
             // Later entries tend to be newer, and then few matches pass the cutoff. The root is
             // first.
             for position in self.entries.indices.dropFirst().reversed() {
+                guard budget.spend(Self.stepsPerEntry) else { break }
                 let entry = self.entries[position]
                 let date = entry.date(in: options.order)
                 guard types >> entry.type.rawValue & 1 != 0, from <= date, date < until else {
                     continue
                 }
                 if entry.parent != folder.position {
-                    folder = (entry.parent, paths.words(below: entry.parent, names))
+                    folder = (entry.parent, paths.words(below: entry.parent, names, &budget))
                 }
                 // This comes first, so that a hidden file's words can't affect the answer.
                 guard folder.words != nil || (query.includesTops && paths.isTop[position])
@@ -71,6 +81,8 @@ extension SearchIndex {
                     withTexts
                     ? self.texts.mayContain(query.tokens, in: entry, &matches.content) : false
                 let name = UnsafeBufferPointer(rebasing: names[entry.name])
+                let steps = matcher.steps(forNameOf: name.count)
+                budget.spend(steps + (entry.text >= 0 ? filterSteps : 0))
                 var rank: UInt8 = 0
                 if let nameRank = matcher.rank(of: name, inherited: folder.words ?? 0) {
                     rank = minNameRank + nameRank
@@ -78,6 +90,7 @@ extension SearchIndex {
                 } else if !isCandidate {
                     continue
                 }
+                budget.spend(steps + Self.stepsPerMatch)
                 let key = SearchPosition.Key(
                     rank: options.order == .relevance ? rank : 0, milliseconds: date,
                     number: entry.number)
@@ -113,7 +126,8 @@ private struct VisiblePaths {
 
     /// Returns the words that a folder passes on to its children, or `nil` if they are hidden.
     mutating func words(
-        below folder: Int32, _ names: UnsafeBufferPointer<UInt8>, depth: Int = 0
+        below folder: Int32, _ names: UnsafeBufferPointer<UInt8>, _ budget: inout ScanBudget,
+        depth: Int = 0
     ) -> NameMatcher.Words? {
         guard folder != SearchIndex.Entry.detached, depth <= CatalogLimits.itemDepth else {
             return nil
@@ -125,11 +139,12 @@ private struct VisiblePaths {
         case .unknown: self.folders[position] = .hidden
         }
         let entry = self.entries[position]
-        let above = self.words(below: entry.parent, names, depth: depth + 1)
+        let above = self.words(below: entry.parent, names, &budget, depth: depth + 1)
         guard above != nil || self.isTop[position] else { return nil }
         var words = above ?? 0
         // The name of the one folder that is searched would match everything.
         if self.query.options.matchesPaths, above != nil || self.query.includesTops {
+            budget.spend(self.matcher.steps(forNameOf: entry.name.count))
             words |= self.matcher.words(in: UnsafeBufferPointer(rebasing: names[entry.name]))
         }
         self.folders[position] = .visible(words)

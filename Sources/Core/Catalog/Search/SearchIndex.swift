@@ -45,8 +45,9 @@ struct SearchIndex: Sendable {
     private static let bytesPerItem = MemoryLayout<Entry>.stride + 32
     /// The cost of looking up a row, in rows read in sequence.
     static let lookupCost = 2
-    /// How many entries can be matched in the time that reading a row takes.
-    static let entriesPerRow = 32
+    /// How much of a folded name is kept. Korean grows to three times its size, and stays whole.
+    /// Only ligatures such as U+FDFA grow more.
+    private static let maxNameBytes = 3 * CatalogLimits.itemNameBytes.upperBound
 
     private(set) var entries: [Entry] = []
     /// All names, from `FoldedName.withoutAccents`.
@@ -66,6 +67,7 @@ struct SearchIndex: Sendable {
     /// The size without the filters, which give way to names.
     private var requiredBytes: Int {
         1_024 + self.entries.count * Self.bytesPerItem + self.names.count + self.photos.sizeBytes
+            + self.scans.count * MemoryLayout<Scan>.stride
     }
 
     /// Brings the index up to date, or as far as the limits allow.
@@ -85,9 +87,9 @@ struct SearchIndex: Sendable {
             let change = max(root.change, row.changeHorizon)
             self.origin = DriveMoment(time: root.created, change: change)
         }
-        var rowsLeft = limits.rowsPerQuery
+        var budget = IndexingBudget(rows: limits.rowsPerQuery, in: drive.view)
         while true {
-            if self.scans.isEmpty { self.store(root, in: Entry.detached) }
+            if self.scans.isEmpty { self.store(root, in: Entry.detached, &budget) }
             if self.texts.count > 0,
                 self.sizeBytes > limits.indexBytes || self.texts.count > 2 * self.entries.count
             {
@@ -95,19 +97,21 @@ struct SearchIndex: Sendable {
             }
             guard self.sizeBytes <= limits.indexBytes else { return .tooLarge }
             guard var scan = self.scans.popLast() else { break }
-            guard try self.read(&scan, from: drive, &rowsLeft) else {
+            guard try self.read(&scan, from: drive, &budget) else {
                 self.scans.append(scan)
                 return .indexing
             }
+            // The scan of an empty folder has no row after which it could stop.
+            if !self.scans.isEmpty, budget.isSpent { return .indexing }
         }
         if withTexts {
             // Without a margin, each new name would displace all filters.
             let maxBytes = (limits.indexBytes - self.requiredBytes) / 8 * 7
-            guard try self.texts.update(&self.entries, from: drive, maxBytes: maxBytes, &rowsLeft)
+            guard try self.texts.update(&self.entries, from: drive, maxBytes: maxBytes, &budget)
             else { return .indexing }
         }
         guard withDatesTaken else { return .ready }
-        let isDone = try self.photos.update(self.entries, names: self.names, from: drive, &rowsLeft)
+        let isDone = try self.photos.update(self.entries, names: self.names, from: drive, &budget)
         return isDone ? .ready : .indexing
     }
 
@@ -119,14 +123,18 @@ struct SearchIndex: Sendable {
     }
 
     /// Adds or updates an item's entry, and plans the scans that a changed folder needs.
-    private mutating func store(_ item: Item, in parent: Int32) {
+    private mutating func store(_ item: Item, in parent: Int32, _ budget: inout IndexingBudget) {
         let position = self.positions[item.number] ?? Int32(self.entries.count)
         if position == self.entries.count {
             self.positions[item.number] = position
             self.entries.append(Entry(number: item.number))
         }
         var entry = self.entries[Int(position)]
-        let name = FoldedName.withoutAccents(item.name.description)
+        let folded = FoldedName.withoutAccents(item.name.description)
+        // Folding anything but ASCII takes about a microsecond for each byte.
+        let bytesPerRow = item.name.utf8.allSatisfy { $0 < 0x80 } ? 64 : 8
+        budget.spend(computing: max(folded.count, item.name.utf8.count) / bytesPerRow)
+        let name = folded.prefix(Self.maxNameBytes)
         if !self.names[entry.name].elementsEqual(name) {
             (entry.nameStart, entry.nameCount) = (UInt32(self.names.count), UInt16(name.count))
             self.names += name
@@ -156,16 +164,16 @@ struct SearchIndex: Sendable {
 
     /// Continues a scan. Returns whether it is complete.
     private mutating func read(
-        _ scan: inout Scan, from drive: DriveView, _ rowsLeft: inout Int
+        _ scan: inout Scan, from drive: DriveView, _ budget: inout IndexingBudget
     ) throws(StoreError) -> Bool {
         let cursor = drive.view.scan(CatalogFamilies.rows, self.keys(of: scan, in: drive.name))
         if let after = scan.after { cursor.seek(after + [0]) }
-        rowsLeft -= Self.lookupCost
+        budget.spend(reading: Self.lookupCost)
         while let row = try cursor.next() {
             switch scan.rows {
             case .children:
                 let key = RowKey<Item>(kind: Tables.items.kind, bytes: row.key)
-                self.store(try key.decode(row.value), in: scan.folder)
+                self.store(try key.decode(row.value), in: scan.folder, &budget)
             case .tombstones:
                 if let position = self.positions[ItemNumber(atEndOf: row.key)].map(Int.init),
                     self.entries[position].parent == scan.folder
@@ -174,14 +182,14 @@ struct SearchIndex: Sendable {
                 }
             case .changes:
                 guard !self.isUnchangedFile(row.key, since: scan.since) else { continue }
-                rowsLeft -= 2 * Self.lookupCost
+                budget.spend(reading: 2 * Self.lookupCost)
                 if let item = try drive.item(ItemNumber(atEndOf: row.key)) {
-                    self.store(item, in: scan.folder)
+                    self.store(item, in: scan.folder, &budget)
                 }
             }
-            rowsLeft -= 1
+            budget.spend(reading: 1)
             scan.after = row.key
-            if rowsLeft <= 0 || drive.view.shouldFinish { return false }
+            if budget.isSpent { return false }
         }
         return true
     }

@@ -35,16 +35,23 @@ import Wire
     /// Answers without keeping the index, which suffices only for a small drive.
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<SearchPage> {
         var cache = SearchCache(capacityBytes: .max)
-        return try self.answer(from: view, using: &cache)
+        var loan = cache.lend(self.drive)
+        return try self.answer(from: view, using: &loan, isOverdue: { false })
     }
 
-    /// - Parameter view: A snapshot that is no older than those that `cache` was used with.
+    /// - Parameter view: A snapshot that is no older than those that the index was used with.
     func answer(
-        from view: CatalogView, using cache: inout SearchCache
+        from view: CatalogView, using loan: inout SearchCache.Loan, isOverdue: @escaping () -> Bool
     ) throws(StoreError) -> QueryResult<SearchPage> {
         guard let drive = try view.drive(self.drive).opened() else { return .noSuchBucket }
+        var page = SearchPage()
         var readable: [ItemNumber: ItemAccess] = [:]
         for top in self.tops {
+            // A thousand tops in deep folders take over 100,000 lookups.
+            guard readable.isEmpty || !isOverdue() else {
+                page.status = .tooLarge
+                return .found(page)
+            }
             let found = try drive.find(ItemPath(from: top))
             guard found.item != nil, found.isPresent else { continue }
             readable[top] = try drive.access(of: self.subject, to: found.items)
@@ -57,18 +64,22 @@ import Wire
             isOff = coverage.revision > 0 && !coverage.indexesText
         }
         let withTexts = self.searchesContents && !isOff
-        var index = cache.take(self.drive)
-        var page = SearchPage()
+        // An update that throws leaves the index inconsistent, so the loan then stays empty.
+        var index = SearchIndex()
+        swap(&index, &loan.index)
         page.status = try index.update(
-            from: drive, withDatesTaken: isTimeline, withTexts: withTexts, within: cache.limits)
-        defer { cache.put(index, of: self.drive) }
+            from: drive, withDatesTaken: isTimeline, withTexts: withTexts, within: loan.limits)
+        loan.index = index
         guard page.status == .ready else { return .found(page) }
 
         let tops = self.tops.filter { readable[$0] != nil }
+        var budget = ScanBudget(rows: loan.limits.rowsPerScan, in: view, isOverdue: isOverdue)
         let matches =
             isTimeline
-            ? index.timeline(of: self, below: tops)
-            : index.matches(of: self, below: tops, withTexts: withTexts)
+            ? index.timeline(of: self, below: tops, &budget)
+            : index.matches(of: self, below: tops, withTexts: withTexts, &budget)
+        budget.settle()
+        if budget.isSpent { page.status = .tooLarge }
         (page.total, page.months) = (matches.total, matches.months)
         page.content = matches.content
         page.content.isOff = isOff
@@ -76,7 +87,6 @@ import Wire
             page.withLocation = UInt64(matches.withLocation.count)
             page.undecoded = matches.undecoded
         }
-        view.charge(rows: index.entries.count / SearchIndex.entriesPerRow)
         page.results = try self.results(for: matches, in: drive, readable)
         return .found(page)
     }
@@ -129,11 +139,11 @@ import Wire
         case ready = 0
         /// The index is being built. Each repetition of the query continues that work.
         case indexing = 1
-        /// The index doesn't fit into the node's `SearchCache`.
+        /// The index doesn't fit into the node's `SearchCache`, or scanning it took too long.
         case tooLarge = 2
     }
 
-    /// Unless it is `.ready`, the page is empty.
+    /// Unless it is `.ready`, the page has only some of the results, or none.
     public fileprivate(set) var status: Status = .ready
     public fileprivate(set) var results = Page<SearchResult, SearchPosition>()
     /// The number of results on all pages, without candidates.

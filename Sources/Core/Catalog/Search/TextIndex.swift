@@ -23,6 +23,9 @@ struct TextIndex: Sendable {
     static let unread: Int32 = -2
     /// A text, its share of `positions`, and the header of its filter's array.
     private static let bytesPerText = 112
+    /// How much of a filter is read, and how many entries are skipped, in the time of a small row.
+    private static let filterBytesPerRow = 1_024
+    private static let entriesPerRow = 1_024
 
     private var texts: [Text] = []
     private var positions: [ManifestID: Int32] = [:]
@@ -62,7 +65,7 @@ struct TextIndex: Sendable {
     /// - Parameter entries: They must be up to date.
     mutating func update(
         _ entries: inout [SearchIndex.Entry], from drive: DriveView, maxBytes: Int,
-        _ rowsLeft: inout Int
+        _ budget: inout IndexingBudget
     ) throws(StoreError) -> Bool {
         // Storing a text doesn't change its file, so the entries don't show it. Whatever is stored
         // from now on is newer than the root's last change.
@@ -73,13 +76,13 @@ struct TextIndex: Sendable {
         while let row = try cursor.next() {
             let (_, stored, manifest) = try row.fields()
             if let position = self.positions[manifest] {
-                try self.read(manifest, into: Int(position), from: drive, maxBytes: maxBytes)
-                rowsLeft -= SearchIndex.lookupCost
+                try self.read(manifest, into: Int(position), from: drive, maxBytes, &budget)
             }
             self.followed = (stored, manifest)
-            rowsLeft -= 1
-            if rowsLeft <= 0 || drive.view.shouldFinish { return false }
+            budget.spend(reading: 1)
+            if budget.isSpent { return false }
         }
+        drive.view.charge(rows: entries.count / Self.entriesPerRow)
         for index in entries.indices.reversed() where entries[index].text == Self.unread {
             let manifest = ManifestID(entries[index].content)
             if let position = self.positions[manifest] {
@@ -91,17 +94,19 @@ struct TextIndex: Sendable {
             self.positions[manifest] = entries[index].text
             self.texts.append(.absent)
             self.sizeBytes += Self.bytesPerText
-            try self.read(manifest, into: self.count - 1, from: drive, maxBytes: maxBytes)
-            rowsLeft -= SearchIndex.lookupCost
-            if rowsLeft <= 0 || drive.view.shouldFinish { return false }
+            try self.read(manifest, into: self.count - 1, from: drive, maxBytes, &budget)
+            if budget.isSpent { return false }
         }
         return true
     }
 
     private mutating func read(
-        _ manifest: ManifestID, into position: Int, from drive: DriveView, maxBytes: Int
+        _ manifest: ManifestID, into position: Int, from drive: DriveView, _ maxBytes: Int,
+        _ budget: inout IndexingBudget
     ) throws(StoreError) {
+        budget.spend(reading: SearchIndex.lookupCost)
         guard let found = try drive.textRow(of: manifest)?.derivation else { return }
+        budget.spend(computing: found.filter.count / Self.filterBytesPerRow)
         self.sizeBytes -= self.texts[position].filterBytes
         self.texts[position] =
             found.failure == nil && self.sizeBytes + found.filter.count <= maxBytes
