@@ -2457,7 +2457,7 @@ paths:
       summary: Search the user's drive, shares and team drives by name, contents, type and date
       description: |
         Recent files are `type=file&order=updated`.
-        Declined shares and the trash are left out.
+        The trash is left out. So are shares that the user hasn't accepted, unless `folder` is in one.
       parameters:
         - name: q
           in: query
@@ -2514,7 +2514,8 @@ paths:
       summary: List the photos and videos in the user's photo folders, newest first
       description: >
         Equal content appears once. Copies in different drives are recognized only within a page, and are counted
-        separately. `unavailable` and `indexing` are as in a search.
+        separately. Folders in shares that the user hasn't accepted are left out. `unavailable` and `indexing` are as in
+        a search.
       parameters:
         - {name: after, in: query, schema: {type: string, format: date-time}, description: The earliest `taken_at`}
         - {name: before, in: query, schema: {type: string, format: date-time}, description: The first `taken_at` that is too late}

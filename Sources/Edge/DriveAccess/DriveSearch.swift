@@ -40,7 +40,8 @@ package struct DriveSearch: Sendable {
 
     /// How long to wait for a group, which allows for an election.
     static let groupTimeout: Duration = .seconds(3)
-    private static let drivesAtOnce = 4
+    /// Each answer is merged when it arrives, so this bounds the memory for any number of drives.
+    private static let drivesAtOnce = 16
     /// The most queries that one page spends on building a drive's index.
     private static let maxIndexingSteps = 500
 
@@ -82,47 +83,86 @@ package struct DriveSearch: Sendable {
     /// - Throws: The errors of `DriveAccess` if the first query is refused or fails.
     package func page(below folder: DriveItem, deadline: Instant) async throws -> Page {
         var page = await self.emptyPage(deadline)
-        let query = self.query(below: [folder.number], in: folder.drive)
+        let query = SearchQuery(
+            self.options, below: [folder.number], in: folder.drive, for: self.subject)
         let answer = try await self.answer(query, isExtended: page.isExtended, deadline)
         page.add(answer, of: folder.drive, limit: self.limit)
         return await self.checkingCandidates(of: page, deadline)
     }
 
-    /// Searches the user's own drive, their teams' drives, and all shares that they haven't
-    /// declined.
+    /// Searches the user's own drive, their teams' drives, and the shares that they have accepted.
+    /// Anybody can offer a share, so the others must neither cost anything nor fill the page.
     ///
     /// - Throws: On overload, or if a drive failed and the others have no results.
     package func page(deadline: Instant) async throws -> Page {
         var page = await self.emptyPage(deadline)
-        let isExtended = page.isExtended
-        var tops: [BucketName: [ItemNumber]] = [:]
         var titles: [BucketName: String] = [:]
-        for top in try await self.tops(deadline, &page, &titles) {
-            tops[top.drive, default: []].append(top.number)
+        let tops: [DriveItem]
+        if let item = self.subject.scope?.item {
+            tops = [item]
+        } else if let folders {
+            tops = try await self.accepted(among: folders.included, deadline, &page)
+        } else {
+            tops = try await self.tops(deadline, &page, &titles)
         }
-        var rest = tops.sorted { $0.key < $1.key }.map { drive, tops in
-            var query = self.query(
-                below: Array(tops.prefix(CatalogLimits.mountsPerUser)), in: drive,
-                titled: titles[drive])
-            query.includesTops = true
+        let queries = self.queries(below: tops, includingTops: true, titles, &page)
+        return try await self.merging(queries, into: page, deadline)
+    }
+
+    /// Searches below several folders, except those that the user can't read.
+    ///
+    /// - Throws: As `page(deadline:)` does.
+    package func page(belowAll folders: [DriveItem], deadline: Instant) async throws -> Page {
+        var page = await self.emptyPage(deadline)
+        let queries = self.queries(below: folders, includingTops: false, [:], &page)
+        return try await self.merging(queries, into: page, deadline)
+    }
+
+    /// Returns one query for each drive.
+    private func queries(
+        below tops: [DriveItem], includingTops: Bool, _ titles: [BucketName: String],
+        _ page: inout Page
+    ) -> [SearchQuery] {
+        let words = self.words.map { (text: $0, folded: FoldedName.withoutAccents($0)) }
+        var queries: [SearchQuery] = []
+        let byDrive = Dictionary(grouping: tops, by: \.drive)
+        for (drive, items) in byDrive.sorted(by: { $0.key < $1.key }) {
+            if items.count > CatalogLimits.mountsPerUser { page.unavailable.insert(drive) }
+            var query = SearchQuery(
+                titles[drive].map { self.remainder(of: words, inDriveTitled: $0) } ?? self.options,
+                below: items.prefix(CatalogLimits.mountsPerUser).map(\.number), in: drive,
+                for: self.subject)
+            query.includesTops = includingTops
             query.excluded = self.folders?.excluded.filter { $0.drive == drive }.map(\.number) ?? []
-            return query
-        }[...]
-        // Merging after each batch bounds the memory, however many drives there are.
-        while !rest.isEmpty {
-            let batch = Array(rest.prefix(Self.drivesAtOnce))
-            rest = rest.dropFirst(batch.count)
-            let answers = await batch.concurrentResults(limit: DriveAccess.maxCalls) {
-                query in
-                try await self.answer(query, isExtended: isExtended, deadline)
-            }
-            for (query, answer) in zip(batch, answers) {
-                switch answer {
-                case .success(let found): page.add(found, of: query.drive, limit: self.limit)
-                case .failure(is DriveRefusal): continue
-                case .failure(let error): try page.add(error, of: query.drive)
+            queries.append(query)
+        }
+        return queries
+    }
+
+    /// Asks the drives concurrently. The result doesn't depend on the order of their answers.
+    private func merging(
+        _ queries: [SearchQuery], into empty: Page, _ deadline: Instant
+    ) async throws -> Page {
+        let isExtended = empty.isExtended
+        let page = try await withThrowingTaskGroup(
+            of: (BucketName, Result<SearchPage, any Error>).self, returning: Page.self
+        ) { group in
+            var page = empty
+            for (index, query) in queries.enumerated() {
+                if index >= Self.drivesAtOnce, let (drive, answer) = try await group.next() {
+                    try page.add(answer: answer, of: drive, limit: self.limit)
+                }
+                group.addTask {
+                    do {
+                        let found = try await self.answer(query, isExtended: isExtended, deadline)
+                        return (query.drive, .success(found))
+                    } catch { return (query.drive, .failure(error)) }
                 }
             }
+            while let (drive, answer) = try await group.next() {
+                try page.add(answer: answer, of: drive, limit: self.limit)
+            }
+            return page
         }
         if let failure = page.failure, page.results.isEmpty { throw failure }
         return await self.checkingCandidates(of: page, deadline)
@@ -159,11 +199,36 @@ package struct DriveSearch: Sendable {
         return page
     }
 
+    /// Returns the chosen folders that are in one of `tops`. A choice outlives a declined share.
+    private func accepted(
+        among chosen: [DriveItem], _ deadline: Instant, _ page: inout Page
+    ) async throws -> [DriveItem] {
+        guard chosen.contains(where: { $0.drive != self.subject.user.drive }) else { return chosen }
+        var titles: [BucketName: String] = [:]
+        let tops = Set(try await self.tops(deadline, &page, &titles))
+        let drives = Set(tops.map(\.drive))
+        var accepted = chosen.filter {
+            tops.contains($0) || tops.contains(DriveItem(.root, in: $0.drive))
+        }
+        let nested = chosen.filter { drives.contains($0.drive) && !accepted.contains($0) }
+        let user = UserDrives(of: self.subject, self.drives, deadline: self.groupDeadline(deadline))
+        for (folder, result) in zip(nested, await user.find(nested)) {
+            switch result {
+            case .success(let located):
+                let above: [ItemNumber] = [located.top] + located.folders.map(\.number)
+                let path = above.map { DriveItem($0, in: folder.drive) }
+                if !tops.isDisjoint(with: path) { accepted.append(folder) }
+            case .failure(is DriveRefusal): continue
+            case .failure(let error): try page.add(error, of: folder.drive)
+            }
+        }
+        return accepted
+    }
+
+    /// Returns the roots of the user's and their teams' drives, and the accepted shares.
     private func tops(
         _ deadline: Instant, _ page: inout Page, _ titles: inout [BucketName: String]
     ) async throws -> [DriveItem] {
-        if let item = self.subject.scope?.item { return [item] }
-        if let folders { return folders.included }
         let deadline = self.groupDeadline(deadline)
         let recipients = [self.subject.user] + self.subject.teams.map(\.team)
         let answers = await recipients.concurrentResults(limit: DriveAccess.maxCalls) {
@@ -172,10 +237,10 @@ package struct DriveSearch: Sendable {
             subject.teams = self.subject.teams.filter { $0.team == recipient }
             let user = UserDrives(of: subject, self.drives, deadline: deadline)
             let drives = try await user.teamDrives()
-            let shares = try await user.sharesIncludingOlder()
+            let shares = try await user.acceptedShares()
             let items =
                 drives.map { DriveItem(.root, in: $0) }
-                + shares.filter { $0.notice.recipient == recipient && $0.state != .declined }
+                + shares.filter { $0.notice.recipient == recipient }
                 .map(\.notice.item)
             return (try await self.titles(of: drives, ownedBy: recipient, deadline), items)
         }
@@ -207,21 +272,15 @@ package struct DriveSearch: Sendable {
 
     /// A drive's title begins each of its paths, so only the other words remain to be found. The
     /// title alone doesn't match the whole drive.
-    private func query(
-        below tops: [ItemNumber], in drive: BucketName, titled title: String? = nil
-    ) -> SearchQuery {
-        var options = self.options
-        let folded = FoldedName.withoutAccents(title ?? "")[...]
-        let rest = self.words.filter { !folded.containsBytes(FoldedName.withoutAccents($0)[...]) }
-        if title != nil, !rest.isEmpty {
-            options = SearchOptions(
-                rest.joined(separator: " "), types: options.types, from: options.from,
-                until: options.until, order: options.order)
-        }
-        var query = SearchQuery(options, below: tops, in: drive, for: self.subject)
-        query.after = self.after
-        query.limit = self.limit
-        return query
+    private func remainder(
+        of words: [(text: String, folded: [UInt8])], inDriveTitled title: String
+    ) -> SearchOptions {
+        let (options, folded) = (self.options, FoldedName.withoutAccents(title)[...])
+        let rest = words.filter { WildcardPattern.end(ofFirst: $0.folded, in: folded) == nil }
+        guard !rest.isEmpty else { return options }
+        return SearchOptions(
+            rest.map(\.text).joined(separator: " "), types: options.types, from: options.from,
+            until: options.until, order: options.order)
     }
 
     /// Repeats a query while the drive's index is being built.
@@ -229,6 +288,7 @@ package struct DriveSearch: Sendable {
         -> SearchPage
     {
         var query = query
+        (query.after, query.limit) = (self.after, self.limit)
         query.pairsPhotos = isExtended && self.options.order == .taken
         if isExtended, let snippets {
             let bucket = try await self.drives.open(
@@ -253,6 +313,16 @@ package struct DriveSearch: Sendable {
 }
 
 extension DriveSearch.Page {
+    fileprivate mutating func add(
+        answer: Result<SearchPage, any Error>, of drive: BucketName, limit: Int
+    ) throws {
+        switch answer {
+        case .success(let found): self.add(found, of: drive, limit: limit)
+        case .failure(is DriveRefusal): break
+        case .failure(let error): try self.add(error, of: drive)
+        }
+    }
+
     fileprivate mutating func add(_ error: any Error, of drive: BucketName) throws {
         if case ClusterError.overloaded = error { throw error }
         self.unavailable.insert(drive)

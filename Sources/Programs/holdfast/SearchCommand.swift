@@ -14,7 +14,7 @@ enum SearchCommand {
             Print the files and folders whose names or paths contain all the words, in
             any order and ignoring case and accents, best match first. Files whose text has
             the words follow. There, an argument with spaces is a phrase. The search covers
-            your drive, your teams' drives and what is shared with you. If a drive doesn't
+            your drive, your teams' drives and your accepted shares. If a drive doesn't
             answer, the exit status is 3.
 
               --names            don't search the text of files

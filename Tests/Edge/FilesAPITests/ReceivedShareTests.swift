@@ -50,7 +50,7 @@ import Testing
         }
     }
 
-    @Test(.ci) func `a sender's oldest unanswered share is listed, searched and accepted`() throws {
+    @Test(.ci) func `a sender's oldest unanswered share is listed and accepted`() throws {
         try APIClient.run(nodeCount: 1) { ada, ben in
             let oldest = try await ada.create("ada/oldest")
             try await ada.grant("viewer", on: oldest, to: "ben")
@@ -62,7 +62,6 @@ import Testing
             try await ada.wait(.seconds(2))
             expectEqual(
                 try await ben.pages("shares/with-me?").map { $0.list("shares").count }, [100, 11])
-            expectTrue(try await ben.get("search?q=oldest").text.contains(oldest))
             try await ben.expect(204, "PATCH shares/with-me/\(oldest)", ["state": "accepted"])
             try await ben.expect(404, "PATCH shares/with-me/ben:1", ["state": "accepted"])
         }

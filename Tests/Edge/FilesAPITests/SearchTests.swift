@@ -16,6 +16,7 @@ import Testing
             try await ada.create("ada/open/Plan Müller.pdf")
             let share = try await ada.id("ada/open")
             try await ada.grant("viewer", on: share, to: "ben")
+            try await ben.accept(share)
             try await ben.create("crew/plan b.jpg")
             try await ben.create("ben/plan c.txt")
             try await ben.eventually { try await ben.get("search?q=plan").list("files").count == 3 }

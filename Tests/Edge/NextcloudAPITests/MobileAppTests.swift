@@ -249,6 +249,25 @@ import Testing
         }
     }
 
+    @Test func `a search that is cut short says so`() throws {
+        try MobileApp.iOS.run { phone in
+            try await phone.create("plan 1", "plan 2")
+            for limit in [1, 2] {
+                let response = try await phone.expect(
+                    207, "SEARCH /remote.php/dav",
+                    """
+                    <d:searchrequest xmlns:d="DAV:"><d:basicsearch>
+                    <d:select><d:prop><d:displayname/></d:prop></d:select>
+                    <d:from><d:scope><d:href>/files/dora</d:href></d:scope></d:from>
+                    <d:where>\(MobileApp.compare("like", "d:displayname", "plan%"))</d:where>
+                    <d:limit><d:nresults>\(limit)</d:nresults></d:limit>
+                    </d:basicsearch></d:searchrequest>
+                    """)
+                expectEqual(response.text.contains("responsedescription"), limit == 1)
+            }
+        }
+    }
+
     @Test func `the search screen lists files with the word after those with the name`() throws {
         try MobileApp.iOS.run { phone in
             let paths = MobileApp.folders.map { "\($0)/a.txt" }

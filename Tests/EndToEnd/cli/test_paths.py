@@ -127,7 +127,7 @@ def test_search_succeeds_with_a_note_if_a_document_is_damaged(ada):
 def test_search_names_a_shared_item_whose_path_is_an_id(ada, bob):
     bob.put("budget.txt", "sums")
     bob.run("share", "budget.txt", "--with", ada)
-    ada.find("budget.txt")
+    ada.api.send("PATCH", f"shares/with-me/{ada.find('budget.txt')}", {"state": "accepted"}, status=204)
     [found] = ada.json("search", "budget")
     assert found["name"] == "budget.txt"
     assert ada.run("search", "-l", "budget").endswith(f"  {found['path']}  (budget.txt)\n")

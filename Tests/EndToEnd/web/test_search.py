@@ -19,6 +19,8 @@ def test_words_match_along_a_path_but_not_above_a_share(user, cluster, sign_in):
     friend.put_files(friend.name, {"Secret/Taxes/2024/Return.txt": b"x"})
     folder = friend.send("GET", f"files?path={friend.name}/Secret/Taxes")["id"]
     friend.send("POST", f"files/{folder}/grants", {"username": user.name, "role": "viewer"}, status=201)
+    wait_for("the share", lambda: user.send("GET", "shares/with-me")["shares"])
+    user.send("PATCH", f"shares/with-me/{folder}", {"state": "accepted"}, status=204)
     ada = sign_in(user)
     expect(ada.link("Taxes").first).to_be_visible()
     ada.page.evaluate("location.hash = '#/search/taxes 2024'")
@@ -34,6 +36,7 @@ def test_enter_searches_shares_too_and_filters_survive_a_reload(ada, user, clust
     friend.send("POST", f"files/{file['id']}/grants", {"username": user.name, "role": "viewer"}, status=201)
     ada.open("Shared")
     expect(ada.link("beach rules.pdf").first).to_be_visible()
+    user.send("PATCH", f"shares/with-me/{file['id']}", {"state": "accepted"}, status=204)
     ada.go("My files")
     ada.field("Search files").fill("BEACH")
     ada.key("Enter")

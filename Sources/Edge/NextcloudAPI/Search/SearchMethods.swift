@@ -73,7 +73,8 @@ enum SearchMethods {
             try PropertySelection.propertyNames(in: properties))
         let base = DAVPath.treePrefix(of: request.user)
         var response = MultiStatus()
-        for found in try await TreeSearch(request).find(criteria, below: top) {
+        let results = try await TreeSearch(request).find(criteria, below: top)
+        for found in results.found {
             let item = found.located.item
             var view = ItemView(
                 item, id: found.id, owner: found.located.owner, role: found.located.role,
@@ -87,6 +88,8 @@ enum SearchMethods {
             wanted.describe(
                 view, at: item.isFolder ? path + "/" : path, in: &response)
         }
+        // RFC 5323 adds an entry with status 507, but a client may take each entry for a file.
+        if results.isCutShort { response.end(withDescription: "The results are incomplete") }
         try await request.respond(response)
     }
 
@@ -106,7 +109,8 @@ enum SearchMethods {
             condition: .compares(.like, property: "displayname", with: .init("%\(term)%")),
             limit: self.maxEntries)
         let found = try await TreeSearch(request).find(
-            criteria, below: try await request.locate(inTree: ""))
+            criteria, below: try await request.locate(inTree: "")
+        ).found
         return [
             "name": "Files", "isPaginated": false, "cursor": .null,
             "entries": .array(found.map { self.entry($0, request.exchange) }),

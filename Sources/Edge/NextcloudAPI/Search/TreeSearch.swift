@@ -3,6 +3,7 @@ import DriveAccess
 import Formats
 import Gateway
 import HTTPSyntax
+import IORuntime
 import ObjectAccess
 import Primitives
 import WebDAV
@@ -31,6 +32,8 @@ struct TreeSearch {
 
     /// The maximum number of items examined across all drives.
     private static let maxItems = 200_000
+    /// Other tasks run after so many items, whose names may be slow to fold and to match.
+    private static let itemsPerStep = 64
     /// The most pages that a search in contents reads.
     private static let maxContentPages = 4
     /// The apps can't be told to ask again, so a search waits longer for an index than usual.
@@ -50,9 +53,13 @@ struct TreeSearch {
         self.favorites = Set(try await request.favoriteItems())
     }
 
-    func find(_ criteria: Criteria, below top: DAVPath) async throws -> [Found] {
+    /// Returns the results, and whether a limit may have left out matching names.
+    func find(
+        _ criteria: Criteria, below top: DAVPath
+    ) async throws -> (found: [Found], isCutShort: Bool) {
         if let number = criteria.condition.fileNumber {
-            return try await self.item(number).filter { self.holds(criteria.condition, $0) }
+            let found = try await self.item(number)
+            return (found.filter { self.holds(criteria.condition, $0) }, false)
         }
         guard case .item(let drive, let path) = top.place,
             let folder = try await self.request.find(path, in: drive)?.item.number
@@ -70,15 +77,14 @@ struct TreeSearch {
         if criteria.condition.requiresFavorite {
             try await self.addFavorites(below: Set(folders), to: &found)
         } else {
-            var left = Self.maxItems
-            let deadline = self.request.deadline
-            for folder in folders { try await self.add(below: folder, to: &found, &left, deadline) }
+            try await self.add(below: folders, to: &found)
         }
-        guard let contents else { return found.all }
+        let named = found.all
+        let isCutShort = found.hasUnexamined || named.count < found.addedCount
+        guard let contents else { return (named, isCutShort) }
         let all = await self.appending(
-            contents, below: top.isTreeRoot ? nil : folders[0], to: found.all, limit: criteria.limit
-        )
-        return found.limited(all)
+            contents, below: top.isTreeRoot ? nil : folders[0], to: named, limit: criteria.limit)
+        return (found.limited(all), isCutShort)
     }
 
     private func contentSearch(for criteria: Criteria) async throws -> DriveSearch? {
@@ -127,10 +133,7 @@ struct TreeSearch {
     }
 
     /// Evaluates the condition for the items that the search index preselects, newest first.
-    private func add(
-        below folder: DriveItem, to found: inout SearchResults, _ left: inout Int,
-        _ deadline: Instant
-    ) async throws {
+    private func add(below folders: [DriveItem], to found: inout SearchResults) async throws {
         let condition = found.criteria.condition
         let part = condition.namePart
         var options = SearchOptions(part.utf8.count <= SearchOptions.maxTextBytes ? part : "")
@@ -139,16 +142,22 @@ struct TreeSearch {
         options.matchesPaths = false
         var search = DriveSearch(options, for: self.request.subject, self.request.drives)
         search.indexingTimeout = Self.indexingTimeout
-        var count = 0
+        let deadline = self.request.deadline
+        var (count, examined) = (0, 0)
         repeat {
-            let page = try await search.page(below: folder, deadline: deadline)
-            guard page.unavailable.isEmpty else {
-                throw DAVProblem(.unavailable, "\(folder.drive) can't be searched right now")
+            let page = try await search.page(belowAll: folders, deadline: deadline)
+            if let drive = page.unavailable.min() {
+                throw DAVProblem(.unavailable, "\(drive) can't be searched right now")
             }
-            count += self.add(page.results.map(\.located), in: folder.drive, to: &found)
-            left -= page.results.count
+            for result in page.results {
+                count += self.add([result.located], in: result.position.drive, to: &found)
+                examined += 1
+                guard examined.isMultiple(of: Self.itemsPerStep) else { continue }
+                try await self.request.exchange.loop.sleep(for: .zero)
+            }
             search.after = page.next
-        } while search.after != nil && left > 0 && count < found.criteria.limit
+        } while search.after != nil && examined < Self.maxItems && count < found.criteria.limit
+        found.hasUnexamined = search.after != nil
     }
 
     private func addFavorites(
@@ -232,11 +241,15 @@ private struct SearchResults {
     let criteria: TreeSearch.Criteria
     private var found: [TreeSearch.Found] = []
     private var pathBytes = 0
+    private(set) var addedCount = 0
+    /// Whether the search has stopped before the last item.
+    var hasUnexamined = false
 
     init(_ criteria: TreeSearch.Criteria) { self.criteria = criteria }
 
     mutating func add(_ found: [TreeSearch.Found]) {
         self.found += found
+        self.addedCount += found.count
         self.pathBytes += found.reduce(0) { $0 + $1.pathBytes }
         guard self.found.count > 2 * self.criteria.limit || self.pathBytes > 2 * Self.maxPathBytes
         else { return }

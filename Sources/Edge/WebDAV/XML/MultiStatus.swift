@@ -34,6 +34,11 @@ package struct MultiStatus {
         self.pending.append { Self.write(href(), groups(), to: &$0) }
     }
 
+    /// Adds a remark about the whole response (RFC 4918 §14.25). No item may follow it.
+    package mutating func end(withDescription text: String) {
+        self.pending.append { $0.element("d:responsedescription", text) }
+    }
+
     /// Removes the first item and writes it. Returns `false` if there is none.
     fileprivate mutating func writeNext(to xml: inout XMLWriter) -> Bool {
         guard let write = self.pending.popFirst() else { return false }
