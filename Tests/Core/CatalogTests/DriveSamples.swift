@@ -355,6 +355,7 @@ enum DriveSamples {
         AnyQuery(UserQuery(ada)), AnyQuery(UsersQuery(after: ada, limit: 5)),
         AnyQuery(UsersQuery()), AnyQuery(UserSessionQuery(UsersTests.token(1), in: ada.slot)),
         AnyQuery(EndedSessionQuery(UsersTests.token(1), in: ada.slot)),
+        AnyQuery(ItemWatchQuery(DriveItem(.root, in: drive), for: ada)),
         AnyQuery(ItemAccessQuery(.read, deep, in: drive, for: ada.subject, inquirer: ada.subject)),
         AnyQuery(UserSessionsQuery(of: ada)), AnyQuery(IdentityClaimQuery(UsersTests.token(5))),
         AnyQuery(LoginApprovalQuery(LoginApprovalTests.login)),

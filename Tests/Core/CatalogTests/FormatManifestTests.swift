@@ -29,6 +29,7 @@ import Wire
             "query 60 ", "query 61 ", "query 62 ", "query 63 ", "row 53", "row 220", "row 221",
             "global-index ",
             "query 184 ",
+            "query 164 ",
         ],
     ]
 

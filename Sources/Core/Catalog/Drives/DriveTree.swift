@@ -21,6 +21,7 @@ public final class DriveTree {
     private var isChanged = false
     /// The files whose cached answers are stale, or `nil` for all.
     private var staleFiles: Set<ItemNumber>? = []
+    var announcements = ItemAnnouncements()
     /// A change number that this entry has given to an item. See `Tables.changeTimes`.
     private var newChange: VersionID?
     /// The kinds of background work that this entry may have caused.
@@ -109,6 +110,7 @@ public final class DriveTree {
             isFolder: item.isFolder, sharedBy: user, change: self.entry.version)
         self.isChanged = true
         self.invalidate()
+        self.announcements.placements.insert(item.number)
         self.grants.forget(item.number)
         self.entry.put(notice.key, notice)
     }
@@ -173,6 +175,8 @@ public final class DriveTree {
         }
         if self.isChanged { self.entry.invalidate(.drive(self.name)) }
         self.isChanged = false
+        exchange(&self.announcements, with: ItemAnnouncements())
+            .announce(of: self.name, in: self.entry)
         let stale = exchange(&self.staleFiles, with: [])?.sorted()
         if stale == nil { self.entry.invalidate(.allFiles(self.name)) }
         for file in stale ?? [] { self.entry.invalidate(.file(DriveItem(file, in: self.name))) }
@@ -237,6 +241,7 @@ public final class DriveTree {
 
     private func writeRows(_ item: Item, _ before: Item?) {
         self.isChanged = true
+        self.announcements.note(item, over: before)
         let entry = self.entry
         if self.drive.hasWebhooks, item.isFolder { self.changedFolders.insert(item.number) }
         if let before, item.isFolder, before.change.entry != item.change.entry || !item.isPresent {

@@ -49,6 +49,7 @@ struct DriveLocks {
             self.tree.quota.admitsLockAnnouncement()
         else { return }
         self.tree.propagate(folders, FolderDelta())
+        self.tree.announcements.contents.insert(number)
     }
 
     /// Releases some of the locks on an item and its descendants, or in the whole drive if `items`

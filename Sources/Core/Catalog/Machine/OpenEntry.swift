@@ -410,6 +410,8 @@ public final class OpenEntry {
         self.abort(with: .refused(refusal))
     }
 
+    var invalidationCount: Int { self.output.invalidations.count }
+
     func invalidate(_ invalidation: Invalidation) {
         self.output.invalidations.append(invalidation)
     }

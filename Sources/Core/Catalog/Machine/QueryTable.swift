@@ -42,6 +42,7 @@ public enum QueryTable {
         ItemQuery.self,
         ItemRoleQuery.self,
         ItemAccessQuery.self,
+        ItemWatchQuery.self,
         ChildrenQuery.self,
         TreeQuery.self,
         FilesQuery.self,

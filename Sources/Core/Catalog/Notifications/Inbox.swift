@@ -95,7 +95,7 @@ extension Inbox {
 
     fileprivate func write(of user: UserName, in entry: OpenEntry) {
         entry.put(Tables.inboxes[user.drive], self)
-        entry.invalidate(.drive(user.drive))
+        entry.announceAccount(of: user)
     }
 }
 

@@ -31,7 +31,7 @@ import Wire
             revoked: notice.role == nil ? entry.now : nil, state: current?.state ?? .pending,
             answers: current?.answers ?? [])
         try entry.set(key, to: share)
-        entry.invalidate(.drive(notice.recipient.drive))
+        entry.announceAccount(of: notice.recipient)
         if current == nil, notice.role != nil {
             try entry.notifications.queue(
                 .shared, for: notice.recipient, about: notice.item, named: notice.name,
@@ -77,7 +77,7 @@ import Wire
                 + [Share.Answer(member: self.user, isDeclined: self.isDeclined)]
         }
         try entry.set(key, to: share)
-        entry.invalidate(.drive(self.user.drive))
+        entry.announceAccount(of: self.user)
         return .shareRecorded
     }
 }

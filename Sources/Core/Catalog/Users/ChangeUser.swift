@@ -94,4 +94,11 @@ extension OpenEntry {
 
     /// Wakes a user's long polls and WebSockets, which then check their credentials again.
     func wakeClients(of user: UserName) { self.invalidate(.drive(user.drive)) }
+
+    /// Makes the listeners of a user, or of a team's members, read their shares, drives and
+    /// notifications again.
+    func announceAccount(of name: UserName) {
+        self.wakeClients(of: name)
+        self.invalidate(.account(of: name))
+    }
 }
