@@ -116,9 +116,8 @@ package struct NodeOptions: Sendable {
         self.edge.http.memory.connectionBytes = shares[.connections]
         self.edge.http.memory.optionalBytes = shares[.optionalBuffers] - extra / 2
         self.edge.http.memory.maxTasks = (total - Self.programBytes) / Self.memoryPerRequestBytes
-        self.edge.http.connectionLimit = min(
-            HTTPServerSettings().connectionLimit,
-            (total - Self.programBytes) / Self.memoryPerConnectionBytes)
+        self.edge.http.connectionLimit =
+            (total - Self.programBytes) / Self.memoryPerConnectionBytes
     }
 
     // MARK: File descriptors
@@ -138,11 +137,9 @@ package struct NodeOptions: Sendable {
     private static let spareOriginConnections = 64
     private static let minConnections = 32
 
-    /// The connections per loop from a cache node to its edge. They suffice for all clients of both
-    /// listeners, so that none waits behind another's long polls.
-    var maxOriginConnections: Int {
-        2 * self.edge.http.connectionLimit + Self.spareOriginConnections
-    }
+    /// The connections per loop from a cache node to its edge. They suffice for all clients, so
+    /// that none waits behind another's long polls.
+    var maxOriginConnections: Int { self.edge.http.connectionLimit + Self.spareOriginConnections }
 
     /// Lowers the limits on open files and connections until they fit the descriptors.
     ///
@@ -172,9 +169,9 @@ package struct NodeOptions: Sendable {
             self.slotMoves.maxReplicas, configuration.groups.count + added)
         free -= free / 8
         // The admin port has the same limit as the peer port.
-        let others = max(min(self.peers.maxUnauthenticated, free / 8), Self.minConnections)
-        // HTTP, HTTPS, and the connections between cache nodes and edges.
-        let shares = 2 + max(1, 2 * originLoops)
+        let others = max(min(self.peers.maxUnauthenticated, free / 64), Self.minConnections)
+        // HTTP, HTTPS and the connections from cache nodes share one table.
+        let shares = 1 + originLoops
         let clients = max((free - 2 * others) / shares, Self.minConnections)
         (self.peers.maxUnauthenticated, self.edge.http.socketLimit) = (others, clients)
         // At a cache node, even a stream may need a connection to the edge.
@@ -182,7 +179,7 @@ package struct NodeOptions: Sendable {
             self.edge.http.connectionLimit = min(self.edge.http.connectionLimit, clients)
         }
         guard clients < 1_000 else { return nil }
-        return "the limit on open files allows only \(clients) connections per port; \(advice)"
+        return "the limit on open files allows only \(clients) connections; \(advice)"
     }
 
     // MARK: Reading

@@ -44,6 +44,7 @@ struct NodeStartup: Sendable {
         var metered = options
         metered.edge.http.meter = self.meter
         metered.edge.http.pools = options.edge.http.pools ?? MemoryPools(options.edge.http.memory)
+        metered.edge.http.table = metered.edge.http.makeTable()
         metered.access.decodingDirectory = options.dataDirectory + "/decoding"
         self.options = metered
         self.logger = Logger(configuration.node, minimum: options.logLevel, in: environment)

@@ -40,6 +40,8 @@ public final class HTTPExchange {
     private var needsContinue: Bool
     /// Whether the connection closes after this exchange.
     private(set) var isLast: Bool
+    /// What serves the connection after the responder has returned, if it has called `push`.
+    public private(set) var pushSocket: PushSocket?
 
     /// Bodies up to this size are copied, so that they are sent in one write with their head and
     /// other pipelined responses.
@@ -319,7 +321,7 @@ public final class HTTPExchange {
     var waiting: HeldRequest? { if case .held(let held) = self.phase { held } else { nil } }
 
     /// Completes a WebSocket upgrade (RFC 6455 §4.2.2). The connection closes when the exchange
-    /// ends.
+    /// ends, unless `push` is called.
     public func switchToWebSocket(
         _ headers: HeaderBlock
     ) async throws(HTTPExchangeError) -> WebSocketConnection {
@@ -333,6 +335,19 @@ public final class HTTPExchange {
         try await self.flush()
         self.memory.endTask()
         return WebSocketConnection(self.messages, as: .server(self.server))
+    }
+
+    /// Keeps the exchange's WebSocket open after the responder has returned.
+    ///
+    /// - Parameter due: When the step first runs, unless it is woken earlier.
+    public func push(
+        to socket: WebSocketConnection, due: Instant, step: @escaping PushSocket.Step
+    ) -> PushSocket {
+        let pushing = PushSocket(
+            socket, over: self.messages.stream, account: self.connection.account, due: due,
+            step: step)
+        self.pushSocket = pushing
+        return pushing
     }
 
     private func begin(

@@ -233,6 +233,11 @@ actor LoopServer {
             self.loop.spawn { await self.rest(channel, state, number, until: limit) }
         case .holding(let held):
             self.loop.spawn { await self.hold(held, channel, state, number) }
+        case .pushing(let socket):
+            state.account.spawn {
+                await socket.serve()
+                await self.ended(number)
+            }
         }
     }
 
@@ -279,7 +284,7 @@ actor LoopServer {
             state.entry.isIdle.store(true, ordering: .relaxed)
             if self.server.isDraining.load(ordering: .relaxed) { channel.close() }
             held.answered()
-        case .closed:
+        case .closed, .pushing:
             // The task waiting on the socket cleans up the connection.
             channel.close()
             held.answered()

@@ -35,6 +35,8 @@ public struct HTTPServerSettings: Sendable {
     public var maxStreams = 128
     /// The maximum connections for which there are file descriptors. Streams need none.
     public var socketLimit = Int.max
+    /// The table with those limits, if several servers share it.
+    public var table: ConnectionTable?
     public var trustedProxies = TrustedProxies()
     public var memory = MemoryPools.Sizes()
     /// The pools of those sizes, if several servers share them.
@@ -50,4 +52,10 @@ public struct HTTPServerSettings: Sendable {
     public var lingerTimeout: Duration = .seconds(2)
 
     public init() {}
+
+    public func makeTable() -> ConnectionTable {
+        ConnectionTable(
+            limit: self.connectionLimit, socketLimit: self.socketLimit,
+            clientLimit: self.maxConnectionsPerClient, meter: self.meter)
+    }
 }

@@ -48,9 +48,7 @@ final class ServerState: Sendable {
     private let isLowOnMemory: @Sendable () -> Bool
 
     init(_ settings: HTTPServerSettings, isLowOnMemory: @escaping @Sendable () -> Bool) {
-        self.table = ConnectionTable(
-            limit: settings.connectionLimit, socketLimit: settings.socketLimit,
-            clientLimit: settings.maxConnectionsPerClient, meter: settings.meter)
+        self.table = settings.table ?? settings.makeTable()
         self.pools = settings.pools ?? MemoryPools(settings.memory)
         self.settings = settings
         self.isLowOnMemory = isLowOnMemory
@@ -104,6 +102,8 @@ final class ServerConnection {
         case idle(until: Instant)
         /// A request is held for long polling.
         case holding(HeldRequest)
+        /// The connection has become a WebSocket, whose responder has returned.
+        case pushing(PushSocket)
     }
 
     /// How long the task waits for another request before the connection counts as idle.
@@ -124,6 +124,7 @@ final class ServerConnection {
     /// The idle timeout's deadline, set when the connection goes idle.
     private var idleDeadline: Instant?
     private var waiting: HeldRequest?
+    private var pushing: PushSocket?
 
     init(
         _ stream: any ByteStream, isSecure: Bool, environment: any Environment,
@@ -154,6 +155,7 @@ final class ServerConnection {
                 try await self.serveRequests(isFresh: isFresh)
             }
             if let waiting { return .holding(waiting) }
+            if let pushing { return .pushing(pushing) }
             if let limit = self.idleDeadline { return .idle(until: limit) }
         } catch {
             // The client disconnected or timed out, which is a normal way to end.
@@ -278,7 +280,9 @@ final class ServerConnection {
             date: self.date.text(at: self.environment.wallClock),
             server: self.server, connection: self.state, held: held, http2: self.http2)
         await self.dispatch(head, exchange, heldUntil: held?.limit)
-        self.memory.endRequest()
+        self.pushing = exchange.pushSocket
+        // A WebSocket keeps its request's head, and so its reservation.
+        if self.pushing == nil { self.memory.endRequest() }
         self.waiting = exchange.waiting
         guard await exchange.settle() else { return false }
         if exchange.isLast {

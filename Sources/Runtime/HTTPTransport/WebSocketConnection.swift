@@ -20,6 +20,7 @@ public final class WebSocketConnection {
     private let side: Side
     /// When the last frame of any kind arrived, or else when the connection was opened.
     public private(set) var lastReceived: Instant
+    private(set) var lastSent: Instant
     private var isOver = false
     /// Received text messages that have not been read. Most clients send none.
     private var texts: [String] = []
@@ -30,6 +31,7 @@ public final class WebSocketConnection {
         self.messages = messages
         self.side = side
         self.lastReceived = messages.loop.now
+        self.lastSent = messages.loop.now
     }
 
     /// Returns the `Sec-WebSocket-Accept` value for a key (RFC 6455 §4.2.2).
@@ -47,10 +49,8 @@ public final class WebSocketConnection {
         try await self.send(WebSocketFrame(.text, Array(text.utf8)))
     }
 
-    /// Sends a ping, which keeps proxies from closing the connection.
-    ///
-    /// - Throws: `StreamError` if the write fails or times out.
-    public func ping() async throws(StreamError) { try await self.send(WebSocketFrame(.ping)) }
+    /// Sends an unsolicited pong, which the peer doesn't answer (RFC 6455 §5.5.3).
+    func sendHeartbeat() async throws(StreamError) { try await self.send(WebSocketFrame(.pong)) }
 
     private func send(_ frame: WebSocketFrame) async throws(StreamError) {
         let bytes =
@@ -58,6 +58,7 @@ public final class WebSocketConnection {
             case .server: frame.bytes
             case .client(let environment): frame.bytes(maskedWith: environment.randomBytes(4))
             }
+        self.lastSent = self.messages.loop.now
         try await self.messages.send(bytes[...], by: self.messages.loop.now + Self.sendTimeout)
     }
 
@@ -122,7 +123,7 @@ public final class WebSocketConnection {
 
     // MARK: Proxying
 
-    /// How long a spliced server may be silent. Ours ping every 30 seconds.
+    /// How long a spliced server may be silent. Ours send a heartbeat every 30 seconds.
     private static let spliceIdleTimeout: Duration = .seconds(120)
     /// How often a splice checks whether its server is draining.
     private static let drainCheckInterval: Duration = .seconds(1)
