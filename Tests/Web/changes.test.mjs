@@ -11,7 +11,7 @@ const folder = {id: "ada:2"};
 const settle = () => new Promise(setImmediate);
 
 /** Opens a shared folder in a tab that isn't the leader of the WebSocket, and counts the feed's events. */
-async function openTab(context, {isLeader, socketState}) {
+async function openTab(context, {isLeader, socketState, isReported}) {
     const tab = {role: "viewer", events: [], longPolls: 0, pages: []};
     const channels = [];
     globalThis.BroadcastChannel = class {
@@ -32,7 +32,7 @@ async function openTab(context, {isLeader, socketState}) {
     };
 
     const notifications = new Notifications(user);
-    const feed = new ChangeFeed(user, notifications, folder);
+    const feed = new ChangeFeed(user, notifications, folder, isReported);
     [tab.fromSocket, tab.fromLeader] = channels.map(channel => data => {
         channel.onmessage({data});
         return settle();
@@ -48,6 +48,15 @@ async function openTab(context, {isLeader, socketState}) {
 function page(role) {
     return {reset: false, changes: [], cursor: "1", role};
 }
+
+test("a share that isn't accepted is long-polled, and the account's event brings its new role", async context => {
+    const tab = await openTab(context, {isLeader: true, socketState: "open", isReported: () => false});
+    await tab.fromSocket({id: "bob:1"});
+    assert.equal(tab.longPolls, 1);
+    tab.role = "editor";
+    await tab.fromSocket({id: "account"});
+    assert.deepEqual([tab.events, tab.longPolls], [["role"], 2]);
+});
 
 test("a new role is reported after the WebSocket has reconnected", async context => {
     const tab = await openTab(context, {isLeader: true, socketState: "closed"});

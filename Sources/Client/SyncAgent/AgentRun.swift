@@ -173,7 +173,7 @@ final class AgentRun {
             }
         }
         if !report.questions.isEmpty { try await self.ask(report.questions) }
-        self.core.roundEnded(report.progress, at: self.setup.environment.now)
+        self.core.roundEnded(report.progress)
         return report.status
     }
 
@@ -214,12 +214,11 @@ final class AgentRun {
     private func watchRemote(_ group: inout DiscardingTaskGroup) {
         guard let watcher = self.remoteWatcher, !self.isWatchingRemote else { return }
         self.isWatchingRemote = true
-        let isActive = self.core.isActive(at: self.setup.environment.now)
-        let (setup, change, period) = (self.setup, self.feed.change, RunCore.activePeriod)
+        let (setup, change, period) = (self.setup, self.feed.change, RunCore.feedInterval)
         group.addTask {
             await withTaskGroup { race in
-                race.addTask { await watcher.wait(after: change, isActive: isActive) }
-                if isActive { race.addTask { try? await setup.loop.sleep(for: period) } }
+                race.addTask { await watcher.wait(after: change) }
+                race.addTask { try? await setup.loop.sleep(for: period) }
                 await race.next()
                 race.cancelAll()
             }

@@ -186,13 +186,13 @@ extension FuzzTarget {
             try await $0.folder.changes(since: "b") { _ in false }
         },
         ScriptedEdge.target("poll", Self.feed) {
-            await RemoteWatcher($0.folder).wait(after: .init(rawValue: 2), isActive: false)
+            await RemoteWatcher($0.folder).poll(after: .init(rawValue: 2))
         },
         ScriptedEdge.target("notification", #"{"id":"d:2"}"#) {
             let watcher = RemoteWatcher($0.folder)
             defer { watcher.close() }
             // The first wait ends as soon as the WebSocket is open.
-            for _ in 0..<2 { await watcher.wait(after: .init(rawValue: 2), isActive: true) }
+            for _ in 0..<2 { await watcher.wait(after: .init(rawValue: 2)) }
             return nil
         },
         ScriptedEdge.target("tree", Self.feed, Self.page) {

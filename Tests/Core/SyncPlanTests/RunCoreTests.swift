@@ -25,7 +25,7 @@ struct RunCoreTests {
             self.now = self.now + .seconds(seconds)
             let start = self.core.begin(
                 requests, hasRemoteChanged: isAnnounced, hasResults: hasResults, at: self.now)
-            self.core.roundEnded(self.progress, at: self.now)
+            self.core.roundEnded(self.progress)
             let asks = self.core.startsDigest(at: self.now)
             let next = self.core.finish(digestMatched: asks && !self.isChanging, at: self.now)
             let end = next == .wait(until: self.progress.wakeAt) ? "wait" : "\(next)"

@@ -151,22 +151,19 @@ import Testing
         }
     }
 
-    @Test(.full, arguments: [true, false])
-    func `a watcher wakes for a change at once, also after a cancelled wait`(isActive: Bool) throws
-    {
+    @Test(.full) func `a watcher wakes for a change at once, also after a cancelled wait`() throws {
         try APIClient.run { _, ben in
             try await ben.withFolder("ben/top") { top in
                 let watcher = RemoteWatcher(top)
                 defer { watcher.close() }
                 var tree = try await RemoteTree(top)
                 // A new WebSocket may have missed a change.
-                expectEqual(await ben.wakes(watcher, tree, isActive, within: .seconds(1)), isActive)
+                expectTrue(await ben.wakes(watcher, tree, within: .seconds(1)))
                 for name in ["1", "2"] {
-                    // A WebSocket outlives its first ping.
-                    let quiet = Duration.seconds(isActive ? 50 : 20)
-                    expectTrue(await !ben.wakes(watcher, tree, isActive, within: quiet))
+                    // A WebSocket outlives its first heartbeat.
+                    expectTrue(await !ben.wakes(watcher, tree, within: .seconds(50)))
                     try await ben.create("ben/top/\(name)")
-                    expectTrue(await ben.wakes(watcher, tree, isActive, within: .milliseconds(200)))
+                    expectTrue(await ben.wakes(watcher, tree, within: .milliseconds(200)))
                     try await tree.update()
                 }
                 expectEqual(tree.names, ["1", "2"])
@@ -182,16 +179,16 @@ import Testing
                 let watchers = (0..<3).map { _ in RemoteWatcher(top) }
                 defer { for watcher in watchers { watcher.close() } }
                 for watcher in watchers {
-                    await watcher.wait(after: tree.state.change, isActive: true)
+                    await watcher.wait(after: tree.state.change)
                 }
                 ben.testbed[1].crash()
                 for watcher in watchers {
-                    _ = await ben.wakes(watcher, tree, true, within: .seconds(50))
-                    _ = await ben.wakes(watcher, tree, true, within: .seconds(5))
+                    _ = await ben.wakes(watcher, tree, within: .seconds(50))
+                    _ = await ben.wakes(watcher, tree, within: .seconds(5))
                 }
                 try await ben.create("ben/top/1")
                 for watcher in watchers {
-                    expectTrue(await ben.wakes(watcher, tree, true, within: .seconds(6)))
+                    expectTrue(await ben.wakes(watcher, tree, within: .seconds(6)))
                 }
             }
         }
@@ -214,11 +211,11 @@ import Testing
 
 extension APIClient {
     fileprivate func wakes(
-        _ watcher: RemoteWatcher, _ tree: RemoteTree, _ isActive: Bool, within span: Duration
+        _ watcher: RemoteWatcher, _ tree: RemoteTree, within span: Duration
     ) async -> Bool {
         let change = tree.state.change
         return await self.finishes(within: span) {
-            await watcher.wait(after: change, isActive: isActive)
+            await watcher.wait(after: change)
         }
     }
 

@@ -63,7 +63,6 @@ def test_every_connection_goes_through_the_proxy(cluster, owner, laptop, proxy, 
     with observed(cluster.url(scheme=scheme)) as (url, sources):
         laptop.login(url, "--ca", cluster.env["HOLDFAST_CA"])
         laptop.start()
-        # The agent waits with a long poll at first, and with a WebSocket once it is busy.
         for text in ("first", "second", "third" * 500_000):
             laptop.put(f"{laptop.remote}/plan", text)
             laptop.wait_for_files({"plan": text})

@@ -61,7 +61,7 @@ final class EdgeClient: Sendable {
     private let monitor: EdgeMonitor
     private let turns: Mutex<EdgeRotation>
     /// The source of retry jitter. It is not cryptographically secure.
-    private let jitter: Mutex<SeededGenerator>
+    let jitter: Mutex<SeededGenerator>
     /// Scales pages and batches.
     let sizes = Mutex(LoadScale())
     /// Scales the number of concurrent transfers.

@@ -6,22 +6,24 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// Waits for changes to a remote folder: on a WebSocket while the client is active, by long polling
-/// while it is idle or the WebSocket fails, and by a timer if that fails too.
+/// Waits for changes to a remote folder: on a WebSocket, by long polling while that fails, and by
+/// a timer if that fails too.
 ///
 /// A background task does the listening, so cancelling a wait keeps the connection and loses no
 /// notification. A watcher must be used from its client's event loop, by one task at a time.
 package final class RemoteWatcher: Sendable {
     /// The minimum time between two attempts to open a WebSocket.
     private static let reconnectInterval: Duration = .seconds(30)
-    /// An edge pings an idle WebSocket every 30 to 35 s.
+    /// An edge sends a frame at least every 35 s.
     private static let maxSilence: Duration = .seconds(45)
     /// It is below the idle timeout of most proxies.
     private static let pollSeconds = 55
     /// The time that an edge has to respond, besides the duration of a long poll.
     private static let responseTimeout: Duration = .seconds(10)
-    /// The wait after a long poll has failed.
-    private static let retryInterval: Duration = .seconds(2)
+    /// The least wait after a long poll has failed.
+    private static let retryInterval: Duration = .seconds(1)
+    /// The longest random wait after a failure, so that a dead edge's clients don't return at once.
+    private static let maxJitterMilliseconds: UInt64 = 3_000
 
     private struct State {
         var listener: (task: SpawnedTask, isSocket: Bool)?
@@ -43,11 +45,9 @@ package final class RemoteWatcher: Sendable {
     /// Returns when the folder, or the user's access to it, may have changed, or when the task is
     /// cancelled. The caller should then read the change feed.
     ///
-    /// - Parameters:
-    ///   - change: The folder's change number, as the caller last read it.
-    ///   - isActive: Whether changes are frequent enough to keep a WebSocket open.
-    package func wait(after change: ChangeNumber, isActive: Bool) async {
-        self.listen(after: change, isActive: isActive)
+    /// - Parameter change: The folder's change number, as the caller last read it.
+    package func wait(after change: ChangeNumber) async {
+        self.listen(after: change)
         await withTaskCancellationHandler {
             await withUnsafeContinuation { (waiter: UnsafeContinuation<Void, Never>) in
                 let isDue = self.state.withLock { state in
@@ -70,11 +70,11 @@ package final class RemoteWatcher: Sendable {
     package func close() { self.state.withLock { $0.listener.take() }?.task.cancel() }
 
     /// Starts the right kind of listener, unless it is running or there is nothing to wait for.
-    private func listen(after change: ChangeNumber, isActive: Bool) {
+    private func listen(after change: ChangeNumber) {
         let now = self.edges.loop.now
         let state = self.state.withLock { $0 }
         let mayOpen = state.lastSocketOpened.map { now - $0 >= Self.reconnectInterval } ?? true
-        let isSocket = isActive && (mayOpen || state.listener?.isSocket == true)
+        let isSocket = mayOpen || state.listener?.isSocket == true
         guard !state.mayHaveChanged, state.listener?.isSocket != isSocket else { return }
         self.close()
         let task = self.edges.loop.spawn {
@@ -97,10 +97,12 @@ package final class RemoteWatcher: Sendable {
         waiter?.resume()
     }
 
-    /// Passes on the notifications for the folder's drive, until the WebSocket fails.
+    /// Passes on the notifications for the folder, until the WebSocket fails.
     private func readSocket() async {
         let edge = self.folder.client.options.edges[self.edges.attempts().edge]
-        let request = EdgeRequest(.get, filesAPI: ["notifications"], subject: "notifications")
+        let id = self.folder.id(self.folder.number)
+        let request = EdgeRequest(
+            .get, filesAPI: ["notifications"], query: [("folder", id)], subject: id)
         let loop = self.edges.loop
         do {
             try await self.edges.withOwnConnection(for: request, to: edge) { http, request in
@@ -125,6 +127,7 @@ package final class RemoteWatcher: Sendable {
         } catch {
             // The next wait polls, or tries another edge.
         }
+        await self.pause(atLeast: .zero)
     }
 
     /// Returns `nil` once the WebSocket is closed, or has been silent for too long.
@@ -140,7 +143,7 @@ package final class RemoteWatcher: Sendable {
     }
 
     /// Returns once the folder has changed, or after one long poll.
-    private func poll(after change: ChangeNumber) async {
+    package func poll(after change: ChangeNumber) async {
         let id = self.folder.id(self.folder.number)
         do {
             // This request fails over, and so finds an edge for the long poll.
@@ -164,7 +167,12 @@ package final class RemoteWatcher: Sendable {
                 guard response.head.status.isSuccess else { throw self.folder.malformedResponse }
             }
         } catch {
-            do { try await self.edges.pause(Self.retryInterval) } catch { return }
+            await self.pause(atLeast: Self.retryInterval)
         }
+    }
+
+    private func pause(atLeast span: Duration) async {
+        let jitter = self.edges.jitter.withLock { $0.next() } % Self.maxJitterMilliseconds
+        do { try await self.edges.pause(span + .milliseconds(jitter)) } catch { return }
     }
 }

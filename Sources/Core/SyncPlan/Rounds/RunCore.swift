@@ -16,8 +16,8 @@ public struct RunCore {
         case end(isVerified: Bool)
     }
 
-    /// How long after the last change the run keeps a WebSocket open.
-    public static let activePeriod = Duration.seconds(300)
+    /// How often the run reads the feed although it has had no notification.
+    public static let feedInterval = Duration.seconds(300)
     private static let digestInterval = Duration.seconds(24 * 3_600)
     /// How soon a digest is requested again after the folder changed during the server's walk.
     private static let digestRetryDelay = Duration.seconds(600)
@@ -28,7 +28,6 @@ public struct RunCore {
 
     private let isContinuous: Bool
     private var lastRound: SyncProgress?
-    private var lastActivity: Instant
     private var began: Instant
     private var nextDigest: Instant
     /// How many more times a requested verification may start.
@@ -37,7 +36,6 @@ public struct RunCore {
 
     public init(isContinuous: Bool, digestAge: Duration, now: Instant) {
         self.isContinuous = isContinuous
-        self.lastActivity = now
         self.began = now
         self.nextDigest = now + max(.zero, Self.digestInterval - max(.zero, digestAge))
     }
@@ -59,12 +57,7 @@ public struct RunCore {
         now - self.began >= Self.maxFeedWait ? self.lastRound?.wakeAt : nil
     }
 
-    public mutating func roundEnded(_ progress: SyncProgress, at now: Instant) {
-        self.lastRound = progress
-        if progress.state == .syncing { self.lastActivity = now }
-    }
-
-    public func isActive(at now: Instant) -> Bool { now - self.lastActivity < Self.activePeriod }
+    public mutating func roundEnded(_ progress: SyncProgress) { self.lastRound = progress }
 
     /// Returns whether to compare the remote tree with the server's digest now.
     public mutating func startsDigest(at now: Instant) -> Bool {

@@ -2,7 +2,7 @@
 //
 // The tab that holds a Web Lock is the leader: it reads changes and broadcasts them to the other tabs. When it closes,
 // the next tab takes over from the same cursor. The leader reads after each notification, and falls back to long
-// polling while the WebSocket is closed.
+// polling while the WebSocket is closed, or doesn't report the folder.
 
 import {Problem, sleep, send} from "./client.js";
 
@@ -27,6 +27,7 @@ export class ChangeFeed extends EventTarget {
     #notifications;
     /** The ID of the drive or folder in notifications. */
     #id;
+    #isReported;
     #channel;
     #cursor = null;
     /** The user's role in the folder, or null until the server has reported it. */
@@ -36,9 +37,13 @@ export class ChangeFeed extends EventTarget {
     #mayHaveMissed = false;
     #lifetime = new AbortController();
 
-    /** @param folder a shared folder; defaults to the user's drive */
-    constructor(user, notifications, folder = null) {
+    /**
+     * @param folder a shared folder; defaults to the user's drive
+     * @param isReported returns whether the WebSocket reports the folder, which it doesn't before its share is accepted
+     */
+    constructor(user, notifications, folder = null, isReported = () => true) {
         super();
+        this.#isReported = isReported;
         this.#notifications = notifications;
         this.#id = folder?.id ?? user.drive.id;
         this.#folder = folder?.id;
@@ -93,13 +98,15 @@ export class ChangeFeed extends EventTarget {
         let isGone = false;
         const {signal} = this.#lifetime;
         while (!signal.aborted) {
-            const count = this.#notifications.countFor(this.#id);
-            const mustPoll = this.#notifications.state === "closed";
+            const isReported = this.#isReported();
+            const count = this.#notifications.countFor(isReported ? this.#id : "account");
+            const mustPoll = this.#notifications.state === "closed" || !isReported;
             try {
-                const hasMore = await (mustPoll && mayWait ? this.#longPoll(signal) : this.#next(signal, 0, failures));
+                const waits = mustPoll && mayWait;
+                const hasMore = await (waits ? this.#longPoll(signal) : this.#next(signal, 0, failures));
                 failures = 0;
                 isGone = false;
-                mayWait = mustPoll;
+                mayWait = mustPoll && !(waits && hasMore);
                 this.#setConnected(true);
                 onReady();
                 if (!mustPoll && !hasMore) await this.#notifications.next(this.#id, count, signal);
@@ -112,7 +119,7 @@ export class ChangeFeed extends EventTarget {
                     this.#cursor = null;
                     this.#mayHaveMissed = true;
                     onReady();
-                    await this.#notifications.next(this.#id, count, signal);
+                    await this.#notifications.next(isReported ? this.#id : "account", count, signal);
                     continue;
                 }
                 if (error instanceof Problem && !error.isTransient) this.#cursor = null;
@@ -128,18 +135,22 @@ export class ChangeFeed extends EventTarget {
     }
 
     /**
-     * Waits for changes, but only until the WebSocket is open again. A new role doesn't end a long poll, so its
-     * notification would go unread until the poll timed out.
+     * Waits for changes, but only until the WebSocket opens or reports the account or the folder, and returns whether
+     * that has happened. A new role doesn't end a long poll, so it would go unread until the poll timed out.
      */
     async #longPoll(signal) {
         const poll = new AbortController();
+        const count = () => this.#notifications.countFor("account") + this.#notifications.countFor(this.#id);
+        const known = count();
         this.#notifications.addEventListener("change", () => {
-            if (this.#notifications.state !== "closed") poll.abort();
+            if (this.#notifications.state !== "closed" && count() !== known) poll.abort();
         }, {signal: poll.signal});
         try {
             await this.#next(AbortSignal.any([signal, poll.signal]), longPollSeconds, 0);
+            return false;
         } catch (error) {
             if (!poll.signal.aborted) throw error;
+            return true;
         } finally {
             poll.abort();
         }

@@ -6,6 +6,8 @@ import {sleep} from "./client.js";
 import {checkEdge, currentEdge, edgeEvents} from "./edges.js";
 
 const maxBackoffMilliseconds = 30_000;
+/** When an edge dies, all its sockets close at once. Each client waits for a random part of this before it reacts. */
+const maxJitterMilliseconds = 2_000;
 /** A connection can die silently, so listeners check for changes at least this often. */
 const recheckMilliseconds = 60_000;
 
@@ -67,7 +69,8 @@ export class Notifications extends EventTarget {
             if (await this.#listen(edge, signal)) failures = 0;
             if (signal.aborted) return;
             this.#broadcast({state: "closed"});
-            if (!await checkEdge(edge)) await sleep(Math.min(1000 * 2 ** failures, maxBackoffMilliseconds));
+            const backoff = Math.min(1000 * 2 ** failures, maxBackoffMilliseconds);
+            if (!await checkEdge(edge)) await sleep(backoff * (1 - Math.random() / 2));
         }
     }
 
@@ -89,7 +92,8 @@ export class Notifications extends EventTarget {
                 this.#broadcast({state: "open"});
             };
             socket.onmessage = ({data}) => this.#broadcast({id: JSON.parse(data).id});
-            socket.onclose = () => resolve(wasOpen);
+            socket.onclose = () =>
+                setTimeout(resolve, wasOpen && !signal.aborted ? Math.random() * maxJitterMilliseconds : 0, wasOpen);
             signal.addEventListener("abort", () => socket.close());
         });
     }

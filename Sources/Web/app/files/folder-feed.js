@@ -43,7 +43,8 @@ export class FolderFeed extends EventTarget {
     }
 
     async #listenTo(folder) {
-        const feed = new ChangeFeed(this.#user, this.#notifications, folder);
+        const isAccepted = () => this.#received.shares.some(({id, state}) => id === folder.id && state === "accepted");
+        const feed = new ChangeFeed(this.#user, this.#notifications, folder, isAccepted);
         this.#shared?.stop();
         this.#shared = feed;
         this.#relay(feed);
