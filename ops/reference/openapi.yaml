@@ -3289,9 +3289,14 @@ paths:
         Over a WebSocket, each change is a text message with one entry of `folders`. A message is also sent when the
         session's role on a folder changes, or when it loses access, after which `/v1/changes` returns 404 for it. A
         plain request is a long poll, which returns as soon as the state differs from `since`. Use `/v1/changes` to
-        find out what changed in a folder.
+        find out what changed in a folder. Only accepted shares are reported. An idle WebSocket gets an unsolicited
+        pong every 30 seconds. If the connection fails, or you get 429, wait for a random time before you try again.
       parameters:
         - {name: since, in: query, schema: {type: string}, description: The `state` of the previous response}
+        - name: folder
+          in: query
+          schema: {type: string}
+          description: The ID of the only folder to report, which may be any that you can see
         - name: account
           in: query
           schema: {type: boolean}
@@ -3304,7 +3309,7 @@ paths:
       responses:
         "101": {description: The connection is upgraded to WebSocket (RFC 6455)}
         "200":
-          description: All drives and shared folders, and the number of the last change in each
+          description: All drives and accepted shares, and the number of the last change in each
           content:
             application/json:
               schema:

@@ -6,200 +6,201 @@ import ObjectAccess
 import Primitives
 import Synchronization
 
-/// The requests that are waiting for drives to change. They are woken by the groups' invalidation
-/// streams, so no request has to poll.
+/// Wakes an edge's listeners, its long polls and WebSockets, when what they have read changes.
+///
+/// A listener reads, and then watches the `WatchTopic`s of what it has read. The groups'
+/// invalidation streams wake it, and it checks its credential and reads again. So an idle listener
+/// costs nothing, and a late wakeup delays a notification but never reveals one. See
+/// ops/design/listeners.md.
 package final class DriveWatchers: Sendable {
     private struct State: Sendable {
-        /// The watches of each drive, by their numbers.
+        /// The watches of each topic and group, by their numbers.
         var watches: [NameHash: [UInt64: DriveWatch]] = [:]
+        /// The entries that each watch has in `watches`.
+        var hashes: [UInt64: Set<NameHash>] = [:]
         /// The number of entries that each tenant has in `watches`.
         var counts: [Tenant: Int] = [:]
-        var lastNumber: UInt64 = 0
-        /// The groups that own, or recently owned, the watched drives.
-        var groups: Set<GroupID> = []
+        var history = InvalidationTimes()
+        /// The groups that have watches, with a time up to which those have missed nothing.
+        var groups: [GroupID: Instant] = [:]
         var isSweeping = false
 
-        /// Every watch, in an order that a simulation reproduces.
-        var all: [DriveWatch] {
-            self.watches.values.flatMap(\.values).sorted { $0.number < $1.number }
+        /// Returns the watches in an order that a simulation reproduces.
+        func watches(of hash: NameHash) -> [DriveWatch] {
+            self.watches[hash]?.values.sorted { $0.number < $1.number } ?? []
+        }
+
+        /// Replaces a watch's entries, and returns the new ones.
+        mutating func set(_ hashes: Set<NameHash>, of watch: DriveWatch) -> Set<NameHash> {
+            let old = self.hashes[watch.number] ?? []
+            self.hashes[watch.number] = hashes.isEmpty ? nil : hashes
+            let count = self.counts[watch.tenant, default: 0] + hashes.count - old.count
+            self.counts[watch.tenant] = count == 0 ? nil : count
+            for hash in old.subtracting(hashes) {
+                self.watches[hash]?[watch.number] = nil
+                if self.watches[hash]?.isEmpty == true { self.watches[hash] = nil }
+            }
+            let added = hashes.subtracting(old)
+            for hash in added { self.watches[hash, default: [:]][watch.number] = watch }
+            return added
         }
     }
 
-    /// The most drives that one tenant's requests may watch, counting each once per request.
-    package static let maxPerTenant = 20_000
-    /// The interval between sweeps, which bounds how late a wait can time out.
+    /// The most topics and groups that one tenant's listeners may watch, counted for each listener.
+    package static let maxPerTenant = 50_000
+    /// So many listeners per client loop may arrive, and as many be woken, in each `turnTime`.
+    package static let turnsPerLoop = 25
+    private static let turnTime: Duration = .milliseconds(25)
+    /// Listeners beyond these are refused at once, since a waiting request has a large task.
+    private static let maxArrivals = 500
+    private static let arrivalTimeout: Duration = .seconds(2)
     private static let sweepPeriod: Duration = .seconds(1)
-    /// The number of sweeps between lookups of the drives' groups.
-    private static let sweepsPerRefresh = 5
+    /// How far a stream may lag before its listeners ask for themselves. With `sweepPeriod`, it is
+    /// within the 5 seconds that P2 allows an edge that is cut off.
+    private static let maxLag: Duration = .seconds(3)
 
     private let cluster: ClusterClient
     private let headCache: HeadCache
+    private let arrivals: FairBudget
+    private let wakeups: FairBudget
+    private let lastNumber = Atomic<UInt64>(0)
     private let state = Mutex(State())
 
     init(_ objects: ObjectAccess) {
         self.cluster = objects.metadata.cluster
         self.headCache = objects.headCache
-        self.headCache.watch { [weak self] update, _ in self?.heard(update) }
+        let turns = Self.turnsPerLoop * objects.environment.loopRoles.clients.count
+        self.arrivals = FairBudget(.connections, capacity: turns, maxWaiting: Self.maxArrivals)
+        self.wakeups = FairBudget(capacity: turns)
+        self.headCache.watch { [weak self] update, group in self?.heard(update, of: group) }
     }
 
-    /// Starts watching drives. Every later change is reported until the caller calls `end`.
+    /// Waits for a new listener's turn, so that those of a dead edge don't crowd out requests.
     ///
-    /// - Throws: `ClusterError` if a drive's group can't be determined before the deadline, or
-    ///   `OverloadError` if the tenant watches too many drives.
-    package func watch(_ drives: [BucketName], deadline: Instant) async throws -> DriveWatch {
-        var groups = Set<GroupID>()
-        for drive in drives {
-            groups.insert(try await self.cluster.owner(of: drive.slot, deadline: deadline))
+    /// - Throws: `OverloadError` if too many are waiting.
+    package func admit(on loop: any EventLoop) async throws {
+        let deadline = loop.now + Self.arrivalTimeout
+        guard let ticket = await self.arrivals.take(1, on: loop, by: deadline) else {
+            throw OverloadError(.connections)
         }
-        let hashes = drives.map { (NameHash(changesOf: $0), $0) }
-        let (watch, mustSweep) = try self.state.withLock { state in
-            state.lastNumber += 1
-            let watch = DriveWatch(state.lastNumber, Dictionary(hashes) { first, _ in first })
-            let count = state.counts[watch.tenant, default: 0] + watch.drives.count
-            guard count <= Self.maxPerTenant else { throw OverloadError(.connections) }
-            state.counts[watch.tenant] = count
-            for hash in watch.drives.keys {
-                state.watches[hash, default: [:]][watch.number] = watch
+        self.endTurn(ticket, of: self.arrivals)
+    }
+
+    /// Returns a watch without topics, for the current tenant.
+    package func makeWatch() -> DriveWatch {
+        DriveWatch(self.lastNumber.add(1, ordering: .relaxed).newValue, of: self)
+    }
+
+    /// Wakes every watch at once, so that its request notices that the edge is shutting down.
+    package func wakeAll() {
+        let watches = self.state.withLock { state in
+            state.groups.keys.sorted().flatMap { state.watches(of: NameHash(everythingIn: $0)) }
+        }
+        for watch in watches { watch.wake() }
+    }
+
+    // MARK: For watches
+
+    func subscribe(
+        _ watch: DriveWatch, to topics: [WatchTopic], since start: Instant, deadline: Instant
+    ) async throws {
+        var starts: [NameHash: Instant] = [:]
+        var groups = Set<GroupID>()
+        for topic in topics {
+            let group = try await self.cluster.owner(of: topic.slot, deadline: deadline)
+            groups.insert(group)
+            for hash in [topic.hash, NameHash(everythingIn: group)] {
+                starts[hash] = min(starts[hash] ?? start, start + topic.maxAge * -1)
             }
-            state.groups.formUnion(groups)
-            defer { state.isSweeping = true }
-            return (watch, !state.isSweeping)
+        }
+        let (hashes, now) = (Set(starts.keys), self.cluster.environment.now)
+        let (missed, mustSweep) = try self.state.withLock { state -> (Set<NameHash>, Bool) in
+            let growth = hashes.count - (state.hashes[watch.number]?.count ?? 0)
+            guard state.counts[watch.tenant, default: 0] + growth <= Self.maxPerTenant else {
+                throw OverloadError(.connections)
+            }
+            let (added, history) = (state.set(hashes, of: watch), state.history)
+            for group in groups where state.groups[group] == nil { state.groups[group] = now }
+            let missed = added.filter { history.contains($0, since: starts[$0] ?? start) }
+            return (missed, !exchange(&state.isSweeping, with: true))
         }
         for group in groups.sorted() { self.headCache.follow(group) }
         if mustSweep { self.cluster.environment.loopRoles.background.spawn { await self.sweep() } }
-        return watch
+        let isReset = groups.contains { missed.contains(NameHash(everythingIn: $0)) }
+        if isReset { watch.changed(nil) }
+        for hash in missed { watch.changed(hash) }
     }
 
-    /// Stops a watch.
-    package func end(_ watch: DriveWatch) {
-        self.state.withLock { state in
-            for hash in watch.drives.keys {
-                guard state.watches[hash]?.removeValue(forKey: watch.number) != nil else { return }
-                state.counts[watch.tenant]? -= 1
-                if state.watches[hash]?.isEmpty == true { state.watches[hash] = nil }
-            }
-            if state.counts[watch.tenant] == 0 { state.counts[watch.tenant] = nil }
+    func unsubscribe(_ watch: DriveWatch) { _ = self.state.withLock { $0.set([], of: watch) } }
+
+    /// Wakes a watch when it is its tenant's turn.
+    func enqueue(_ watch: DriveWatch) {
+        let ticket = self.wakeups.newTicket()
+        self.wakeups.claim(1, as: ticket, for: watch.tenant) {
+            watch.wake()
+            self.endTurn(ticket, of: self.wakeups)
         }
     }
 
-    /// Wakes every watch, so that its request notices that the edge is shutting down.
-    package func wakeAll() {
-        for watch in self.state.withLock({ $0.all }) {
-            watch.changed(nil)
+    /// A turn ends by the clock. If it lasted until the listener had responded, a few clients that
+    /// don't read could hold all turns.
+    private func endTurn(_ ticket: FairBudget.Ticket, of budget: FairBudget) {
+        let loop = self.cluster.environment.loopRoles.background
+        loop.spawn {
+            do { try await loop.sleep(for: Self.turnTime) } catch { return }
+            budget.release(ticket)
         }
     }
 
-    private func heard(_ update: InvalidationUpdate) {
-        let due = self.state.withLock { state -> [(DriveWatch, BucketName?)] in
-            guard !state.watches.isEmpty else { return [] }
-            guard case .names(let names, _, _) = update,
-                !names.contains(where: { $0.hash == .everything })
-            else { return state.all.map { ($0, nil) } }
-            var seen = Set<NameHash>()
-            return names.filter { seen.insert($0.hash).inserted }.flatMap { name in
-                (state.watches[name.hash] ?? [:]).values.sorted { $0.number < $1.number }.map {
-                    ($0, $0.drives[name.hash])
+    // MARK: Streams
+
+    private func heard(_ update: InvalidationUpdate, of group: GroupID) {
+        let (all, now) = (NameHash(everythingIn: group), self.cluster.environment.now)
+        var hashes = [all]
+        if case .names(let names, _, _) = update {
+            hashes = names.map { $0.hash == .everything ? all : $0.hash }
+        }
+        let due = self.state.withLock { state -> [(DriveWatch, NameHash?)] in
+            var (due, seen) = ([(DriveWatch, NameHash?)](), Set<NameHash>())
+            for hash in hashes {
+                state.history.record(hash, at: now)
+                guard state.watches[hash] != nil, seen.insert(hash).inserted else { continue }
+                for watch in state.watches(of: hash) {
+                    due.append((watch, hash == all ? nil : hash))
                 }
             }
+            return due
         }
-        for (watch, drive) in due { watch.changed(drive) }
+        for (watch, hash) in due { watch.changed(hash) }
     }
 
-    /// Times out expired waits and keeps following the groups, until no watches remain.
+    /// Confirms that each group's stream is current, until no watches remain. Silence proves
+    /// nothing: a stream that has broken off would hide a revocation.
     private func sweep() async {
-        for round in 1... {
-            do { try await self.cluster.loop.sleep(for: Self.sweepPeriod) } catch { break }
-            let watches = self.state.withLock { $0.all }
-            let now = self.cluster.loop.now
-            for watch in watches { watch.expire(at: now) }
-            if round.isMultiple(of: Self.sweepsPerRefresh) { await self.refreshGroups(watches) }
-            for group in self.state.withLock({ $0.groups }).sorted() {
-                self.headCache.follow(group)
-            }
-            let isOver = self.state.withLock { state in
-                if state.watches.isEmpty {
-                    state.isSweeping = false
-                    state.groups = []
+        while true {
+            do { try await self.cluster.loop.sleep(for: Self.sweepPeriod) } catch { return }
+            let groups = self.state.withLock { state -> [GroupID] in
+                let groups = state.groups.keys.sorted()
+                for group in groups where state.watches[NameHash(everythingIn: group)] == nil {
+                    state.groups[group] = nil
                 }
-                return state.watches.isEmpty
+                state.isSweeping = !state.groups.isEmpty
+                return state.groups.keys.sorted()
             }
-            if isOver { return }
-        }
-        self.state.withLock { $0.isSweeping = false }
-    }
-
-    /// Looks up the drives' groups again, since slots may have moved.
-    private func refreshGroups(_ watches: [DriveWatch]) async {
-        var groups: Set<GroupID> = []
-        for slot in Set(watches.flatMap { $0.drives.values.map(\.slot) }).sorted() {
-            do throws(ClusterError) {
-                groups.insert(
-                    try await self.cluster.owner(
-                        of: slot, deadline: self.cluster.loop.now + Self.sweepPeriod))
-            } catch {
-                // The next refresh retries.
+            guard !groups.isEmpty else { return }
+            for group in groups {
+                let confirmed = self.headCache.confirmedTime(of: [group])
+                let now = self.cluster.environment.now
+                let doubtful = self.state.withLock { state -> [DriveWatch] in
+                    guard let known = state.groups[group] else { return [] }
+                    let current = max(known, confirmed ?? known)
+                    state.groups[group] = current
+                    guard now - current >= Self.maxLag else { return [] }
+                    state.groups[group] = now
+                    return state.watches(of: NameHash(everythingIn: group))
+                }
+                for watch in doubtful { watch.changed(nil) }
             }
         }
-        self.state.withLock { $0.groups.formUnion(groups) }
-    }
-}
-
-/// One request's subscription to changes of drives.
-@Memberwise package final class DriveWatch: Sendable {
-    private struct State: Sendable {
-        /// The drives that may have changed since the last call to `next`.
-        var due: Set<BucketName> = []
-        var waiter: UnsafeContinuation<Void, Never>?
-        var until = Instant(nanoseconds: 0)
-        var action: (@Sendable () -> Void)?
-    }
-
-    @Label("_") let number: UInt64
-    let tenant = TenantContext.current.tenant
-    @Label("_") let drives: [NameHash: BucketName]
-    private let state = Mutex(State())
-
-    /// Returns the drives that may have changed since the last call. If there are none, waits for a
-    /// change until about `deadline`.
-    package func next(until deadline: Instant) async -> Set<BucketName> {
-        await withUnsafeContinuation { (waiter: UnsafeContinuation<Void, Never>) in
-            let isDue = self.state.withLock { state in
-                guard state.due.isEmpty else { return true }
-                state.waiter = waiter
-                state.until = deadline
-                return false
-            }
-            if isDue { waiter.resume() }
-        }
-        return self.state.withLock { exchange(&$0.due, with: []) }
-    }
-
-    /// Calls `action` after the next change, or immediately if there has been one since the last
-    /// call to `next`.
-    package func onChange(_ action: @escaping @Sendable () -> Void) {
-        let isDue = self.state.withLock { state in
-            if state.due.isEmpty { state.action = action }
-            return !state.due.isEmpty
-        }
-        if isDue { action() }
-    }
-
-    /// Records a change to `drive`, or to all drives if it is `nil`.
-    func changed(_ drive: BucketName?) {
-        let (waiter, action) = self.state.withLock { state in
-            if let drive {
-                state.due.insert(drive)
-            } else {
-                state.due.formUnion(self.drives.values)
-            }
-            return (state.waiter.take(), state.action.take())
-        }
-        waiter?.resume()
-        action?()
-    }
-
-    func expire(at now: Instant) {
-        let waiter = self.state.withLock { $0.until <= now ? $0.waiter.take() : nil }
-        waiter?.resume()
     }
 }

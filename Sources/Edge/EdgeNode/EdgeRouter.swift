@@ -103,13 +103,20 @@ final class EdgeRouter: HTTPResponder {
             request, requestClass, transport, id: id, callTimeout: self.callTimeout,
             commonHeaders: headers, bucket: bucket, publicURL: url, compression: self.compression)
         await exchange.serve(meter: self.meter) {
-            defer { self.denials.record(exchange) }
+            defer { if transport.pushSocket == nil { self.denials.record(exchange) } }
             guard let hit else {
                 return await self.route(exchange, host, isStarting: !self.cluster.isStarted)
             }
             do { try await self.leases.serve(hit, to: exchange) } catch { transport.abort() }
         }
-        if !exchange.isHeld { self.record(exchange, began) }
+        if let socket = transport.pushSocket {
+            socket.onClose {
+                self.denials.record(exchange)
+                self.record(exchange, began)
+            }
+        } else if !exchange.isHeld {
+            self.record(exchange, began)
+        }
     }
 
     /// Tries the hot path, and returns the lease if that has begun or completed the response.

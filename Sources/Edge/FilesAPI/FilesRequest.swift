@@ -77,28 +77,6 @@ struct FilesRequest: DriveRequest {
         return request
     }
 
-    /// Parks the request until a watched drive changes or the time is up. It is then dispatched and
-    /// authenticated again from the start. Returns `false` if it must be answered now.
-    func hold(_ watch: DriveWatch, seconds: Int) async -> Bool {
-        let loop = self.exchange.loop
-        let limit = self.exchange.request.heldUntil ?? loop.now + .seconds(Int64(seconds))
-        guard loop.now < limit else { return false }
-        // A revocation between the authentication and the start of the watch wakes nobody.
-        var mayBeRevoked = false
-        if let session = self.signedIn?.session {
-            do {
-                mayBeRevoked = try await self.users.current(session, deadline: self.deadline) == nil
-            } catch {
-                mayBeRevoked = true
-            }
-        }
-        guard let held = self.exchange.hold(until: limit) else { return false }
-        let watchers = self.drives.watchers
-        held.onRelease { watchers.end(watch) }
-        if mayBeRevoked { held.wake() } else { watch.onChange { held.wake() } }
-        return true
-    }
-
     private static func parameters(_ query: ArraySlice<UInt8>?) throws -> [String: String] {
         var parameters: [String: String] = [:]
         for parameter in QueryParameter.split(query ?? []) {

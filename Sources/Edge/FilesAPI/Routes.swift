@@ -161,7 +161,8 @@ extension FilesRoute {
             .get, "changes",
             query: "folder since seen wait limit fields locks ancestors snapshot placeholders "
                 + "restore_generation", ChangeOperations.list),
-        .init(.get, "notifications", query: "since wait account", NotificationOperations.wait),
+        .init(
+            .get, "notifications", query: "since wait account folder", NotificationOperations.wait),
         .init(
             .get, "search", query: "q content type order after before folder limit cursor",
             SearchOperations.search),

@@ -207,9 +207,6 @@ package final class APIExchange {
     /// Whether the request is parked as a long poll, and will be dispatched again.
     package var isHeld: Bool { self.exchange.isHeld }
 
-    /// Parks the request as a long poll. See `HTTPExchange.hold`.
-    package func hold(until limit: Instant) -> HeldRequest? { self.exchange.hold(until: limit) }
-
     /// Confirms the authorization before a response begins. Even an error may reveal what exists.
     /// If it returns `false`, the response must be withheld, and the router sends `replacement`.
     private func mayRespond(_ status: Status) async -> Bool {

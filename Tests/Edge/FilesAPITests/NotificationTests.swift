@@ -39,13 +39,14 @@ import Testing
         }
     }
 
-    @Test func `a WebSocket reports a new share and a new role`() throws {
+    @Test func `a WebSocket reports an accepted share and a new role`() throws {
         try APIClient.run { ada, ben in
             let folder = try await ada.expect(201, "POST folders", ["path": "ada/photos"]).string(
                 "id")
             let socket = try await Self.webSocket(ben.at(2))
             for role in ["viewer", "editor"] {
                 try await ada.grant(role, on: folder, to: "ben")
+                if role == "viewer" { try await ben.accept(folder) }
                 expectEqual(try await Self.notified(socket), [folder])
                 try await ben.at(2).get("changes?folder=\(folder)").has(["role": "\(role)"])
             }
@@ -79,6 +80,7 @@ import Testing
             let folder = try await ada.expect(201, "POST folders", ["path": "ada/photos"]).string(
                 "id")
             try await ada.grant("editor", on: folder, to: "crew")
+            try await ben.accept(folder)
             try await ben.wait(.seconds(2))
             let socket = try await Self.webSocket(ben.at(2))
             let changes = "changes?folder=crew:1"

@@ -64,15 +64,17 @@ import Testing
                                 subject.origin = RequestOrigin(address: "\(number)", label: name)
                                 drives.reads.note(root.item, in: user.drive, by: subject, on: loop)
                                 do {
-                                    _ = try await drives.watchers.watch(
-                                        [user.drive], deadline: deadline)
+                                    try await drives.watchers.makeWatch().follow(
+                                        [.credentials(of: user, maxAge: .zero)], since: loop.now,
+                                        deadline: deadline)
                                 } catch { refused += 1 }
                             }
                             return refused
                         }
                     }
-                    expectEqual(
-                        await use(as: "greedy", times: 50_007), 50_007 - DriveWatchers.maxPerTenant)
+                    // Each watch counts its topic and its group.
+                    let allowed = DriveWatchers.maxPerTenant / 2
+                    expectEqual(await use(as: "greedy", times: 50_007), 50_007 - allowed)
                     expectEqual(await use(as: "victim", times: 100), 0)
                     expectTrue(
                         registry.exposition.contains("\nholdfast_audit_entries_dropped_total 7\n"))

@@ -8,7 +8,7 @@ import Testing
         var index = LeaseIndex(capacityBytes: 1 << 20, epoch: 1)
         var next: UInt64 = 100
         func fillGeneration(at time: UInt64) {
-            for _ in 0..<LeaseIndex.generationHashes {
+            for _ in 0..<InvalidationTimes.generationHashes {
                 next += 1
                 index.invalidate(NameHash(rawValue: next), at: Instant(nanoseconds: time))
             }

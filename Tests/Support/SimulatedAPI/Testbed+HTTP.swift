@@ -12,14 +12,14 @@ import Testing
 extension Testbed {
     /// Creates a user with `APIClient.password`, signs them in, and returns the session's token.
     /// The user `ada` is an administrator.
-    package func signIn(_ user: UserName) async throws -> String {
+    package func signIn(_ user: UserName, lifetimeSeconds: UInt32 = 86_400) async throws -> String {
         let password = APIClient.passwordRecord
         let group = try await self.add(
             user, isAdministrator: user.text == "ada", password: password)
         let secret = BearerToken(.session, in: user.slot, random: Array(user.text.utf8))
         let session = CreateUserSession(
             user: user, token: TokenHash(of: secret.text), label: "test",
-            lifetimeSeconds: 86_400, password: password.sha256)
+            lifetimeSeconds: lifetimeSeconds, password: password.sha256)
         let signedIn = try await self.submit(AnyCommand(session), in: group)
         #expect(signedIn == CommandResult(CreateUserSession.Outcome.signedIn))
         return secret.text

@@ -109,24 +109,11 @@ enum ChangeOperations {
     private static func holds(
         _ request: FilesRequest, for folder: FileReference, after change: VersionID, seconds: Int
     ) async throws -> Bool {
-        let subject = try request.subject
-        let deadline = request.deadline
-        let watchers = request.drives.watchers
-        // Start watching before the lookup, so that no change is missed in between.
-        // The user's own drive reports the revocation of their credentials.
-        let watch = try await watchers.watch(
-            [folder.drive, subject.user.drive], deadline: deadline)
-        let found: FoundItem
-        do {
-            found = try await request.find(folder)
-        } catch {
-            watchers.end(watch)
-            if error is DriveRefusal { return false }
-            throw error
-        }
-        if found.item.change == change, await request.hold(watch, seconds: seconds) { return true }
-        watchers.end(watch)
-        return false
+        try await request.gateway.admitListener(request.exchange)
+        guard let found = try await request.userDrives.watched([folder.start]).first,
+            found.state?.change == change
+        else { return false }
+        return try await request.hold(for: found.topics, seconds: seconds)
     }
 
     private static func respond(

@@ -21,18 +21,12 @@ package struct LeaseIndex: Sendable {
 
     /// A cache node that is further behind gets a gap.
     static let maxPendingDrops = 16_384
-    /// The history has between one and two times as many hashes. Caches keep a value for a second,
-    /// so it serves up to this many invalidations a second.
-    package static let generationHashes = 32_768
 
     let epoch: UInt64
     private var leases: FairCache<Key, IssuedLease>
     /// The reusable leases under each of their hashes, by their numbers.
     private var watched: [NameHash: [UInt64: IssuedLease]] = [:]
-    /// When each hash was last invalidated, in two generations, of which the older is discarded.
-    private var history: (new: [NameHash: Instant], old: [NameHash: Instant]) = ([:], [:])
-    /// When the last invalidation of the old generation, and of the discarded ones, arrived.
-    private var historyEnds: (old: Instant?, discarded: Instant?)
+    private var history = InvalidationTimes()
     private var feeds: [NodeID: Feed] = [:]
     /// The nodes whose feeds have grown, for the caller to take.
     var changedFeeds: Set<NodeID> = []
@@ -78,11 +72,7 @@ package struct LeaseIndex: Sendable {
 
     /// Drops the leases under a hash, and remembers the time for those that are being issued.
     package mutating func invalidate(_ hash: NameHash, at now: Instant) {
-        self.history.new[hash] = now
-        if self.history.new.count >= Self.generationHashes {
-            self.history = ([:], self.history.new)
-            self.historyEnds = (now, self.historyEnds.old)
-        }
+        self.history.record(hash, at: now)
         guard let leases = self.watched[hash]?.values.sorted(by: { $0.number < $1.number }) else {
             return
         }
@@ -91,11 +81,7 @@ package struct LeaseIndex: Sendable {
 
     /// Returns whether any of the hashes may have been invalidated at or after a time.
     package func wasInvalidated(_ hashes: [NameHash], since start: Instant) -> Bool {
-        hashes.contains { hash in
-            let last =
-                self.history.new[hash] ?? self.history.old[hash] ?? self.historyEnds.discarded
-            return last.map { $0 >= start } ?? false
-        }
+        hashes.contains { self.history.contains($0, since: start) }
     }
 
     // MARK: Feeds

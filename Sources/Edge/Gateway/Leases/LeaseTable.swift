@@ -233,7 +233,8 @@ package final class LeaseTable: Sendable {
         let groups = Set(known).sorted()
         return IssuedLease.Options(
             limits: limits, lifetime: lifetime, staleIfError: stale, groups: groups,
-            hashes: groups.map(Self.hash) + reads.map(\.hash), isInBucket: isInBucket,
+            hashes: groups.map(NameHash.init(everythingIn:)) + reads.map(\.hash),
+            isInBucket: isInBucket,
             needsReadIndex: exchange.requestClass.credential == .shareLink)
     }
 
@@ -257,7 +258,8 @@ package final class LeaseTable: Sendable {
         let position = self.update { index in
             let isCurrent = zip(reads, groups).allSatisfy { read, group in
                 group.map {
-                    !index.wasInvalidated([read.hash, Self.hash(of: $0)], since: read.asOf)
+                    !index.wasInvalidated(
+                        [read.hash, NameHash(everythingIn: $0)], since: read.asOf)
                 }
                     ?? false
             }
@@ -272,7 +274,8 @@ package final class LeaseTable: Sendable {
 
     /// See `Basis.History`.
     @Sendable func hasChanged(_ reads: [Basis.Read], since start: Instant) -> Bool {
-        let hashes = reads.map(\.hash) + reads.compactMap(self.group).map(Self.hash)
+        let hashes =
+            reads.map(\.hash) + reads.compactMap(self.group).map(NameHash.init(everythingIn:))
         return self.state.withLock { $0.index.wasInvalidated(hashes, since: start) }
     }
 
@@ -282,10 +285,10 @@ package final class LeaseTable: Sendable {
         let now = self.access.environment.now
         self.update { index in
             switch update {
-            case .reset: index.invalidate(Self.hash(of: group), at: now)
+            case .reset: index.invalidate(NameHash(everythingIn: group), at: now)
             case .names(let names, _, _):
                 for name in names {
-                    let hash = name.hash == .everything ? Self.hash(of: group) : name.hash
+                    let hash = name.hash == .everything ? NameHash(everythingIn: group) : name.hash
                     index.invalidate(hash, at: now)
                 }
             }
@@ -295,11 +298,6 @@ package final class LeaseTable: Sendable {
     func drop(in bucket: BucketName) {
         let now = self.access.environment.now
         self.update { $0.invalidate(NameHash(.access(bucket)), at: now) }
-    }
-
-    /// Returns the hash that stands for everything in a group.
-    private static func hash(of group: GroupID) -> NameHash {
-        NameHash(rawValue: UInt64(group.rawValue))
     }
 
     /// Changes the index, and wakes the polls of the cache nodes that have lost leases.

@@ -19,7 +19,7 @@ package final class UserAuthenticator: Sendable {
     private let passwords: PasswordHashing
     /// Sessions by their tokens' hashes. A revoked one may still work for the cache's lifetime.
     private let known = TTLCache<[UInt8], Result<SignedInUser, Denial>>(
-        lifetime: .seconds(1), maxEntries: 100_000, maxNegativeEntries: 1_000,
+        lifetime: UserAuthenticator.cacheLifetime, maxEntries: 100_000, maxNegativeEntries: 1_000,
         sizeBytes: {
             if case .success(let found) = $0 { 512 + 2 * found.encoded.count } else { 0 }
         },
@@ -28,6 +28,7 @@ package final class UserAuthenticator: Sendable {
     let failures: FailedSignIns
     package let directory: UserDirectory
 
+    static let cacheLifetime: Duration = .seconds(1)
     /// How long a session lasts after its last use, by default.
     package static let lifetimeSeconds: UInt32 = 180 * 86_400
 

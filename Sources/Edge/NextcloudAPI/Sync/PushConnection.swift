@@ -15,9 +15,6 @@ import WebDAV
 struct PushConnection {
     static let path = "/ocs/push"
     private static let authenticationTimeout: Duration = .seconds(15)
-    /// How often an idle connection is checked and reauthenticated.
-    private static let checkInterval: Duration = .seconds(5)
-    private static let pingInterval: Duration = .seconds(30)
     /// The minimum time between notifications, each of which starts a sync run.
     private static let minInterval: Duration = .seconds(1)
     fileprivate static let inboxMessage = "notify_notification"
@@ -34,6 +31,7 @@ struct PushConnection {
     }
 
     static func serve(_ exchange: APIExchange, _ dav: WebDAVAPI) async throws {
+        try await dav.gateway.admitListener(exchange)
         guard let socket = try await exchange.switchToWebSocket() else { return }
         do throws(StreamError) {
             let deadline = exchange.loop.now + Self.authenticationTimeout
@@ -41,7 +39,6 @@ struct PushConnection {
                 let password = try await socket.nextText(by: deadline)
             else { return }
             let tree = TreeWatch(exchange: exchange, dav: dav, name: name, password: password)
-            defer { tree.end() }
             try await self.serve(socket, tree, on: exchange.loop)
         } catch {
             // The client disconnected.
@@ -51,101 +48,84 @@ struct PushConnection {
     private static func serve(
         _ socket: WebSocketConnection, _ tree: TreeWatch, on loop: any EventLoop
     ) async throws(StreamError) {
-        var messages: [String]
-        do { messages = try await tree.next(until: loop.now) } catch {
+        let first: TreeWatch.Update
+        do { first = try await tree.update() } catch {
             // Clients match the first of these messages exactly.
             return try await socket.send(
                 DAVProblem(of: error).status == .unauthorized
                     ? "err: Invalid credentials" : "err: Try again")
         }
-        try await socket.send("authenticated")
-        var lastSent = loop.now
-        var repeatTime: Instant?
         // A client that reconnects doesn't ask for the notifications that it has missed.
-        if messages.contains(Self.inboxMessage) {
-            try await socket.send(Self.inboxMessage)
-            repeatTime = loop.now + Self.repeatDelay
-        }
-        while try await socket.processIncoming() {
-            do {
-                messages = try await tree.next(until: loop.now + Self.checkInterval)
-            } catch {
-                // The session has expired or metadata is unavailable. The client will reconnect.
-                return tree.exchange.noteCut(by: error)
-            }
+        let hasUnread = first.messages.contains(Self.inboxMessage)
+        var repeatTime: Instant? = hasUnread ? loop.now + Self.repeatDelay : nil
+        let checkTime = first.request.credentialCheckTime
+        let due = min(checkTime, repeatTime ?? checkTime)
+        first.request.push(to: socket, on: first.watch, due: due) {
+            let update = try await tree.update()
+            var messages = update.messages
             if messages.contains(Self.inboxMessage) {
                 repeatTime = loop.now + Self.repeatDelay
             } else if let time = repeatTime, time <= loop.now {
                 messages.append(Self.inboxMessage)
                 repeatTime = nil
             }
-            if !messages.isEmpty {
-                for message in messages { try await socket.send(message) }
-                lastSent = loop.now
-                do { try await loop.sleep(for: Self.minInterval) } catch { return }
-            } else if loop.now - lastSent >= Self.pingInterval {
-                try await socket.ping()
-                lastSent = loop.now
-            }
+            for message in messages { try await socket.send(message) }
+            if !messages.isEmpty { try await loop.sleep(for: Self.minInterval) }
+            let checkTime = update.request.credentialCheckTime
+            return min(checkTime, repeatTime ?? checkTime)
         }
+        try await socket.send("authenticated")
+        if hasUnread { try await socket.send(Self.inboxMessage) }
     }
 }
 
-/// Watches all drives in a user's tree, and the user's notifications, for changes.
+/// Watches a user's drive, its mounts, and the user's notifications for changes.
 @Memberwise private final class TreeWatch {
-    private static let stepTimeout: Duration = .seconds(10)
+    struct Update {
+        let request: DAVRequest
+        let watch: DriveWatch
+        /// The messages that announce what has changed since the last update.
+        let messages: [String]
+    }
 
-    let exchange: APIExchange
+    private let exchange: APIExchange
     private let dav: WebDAVAPI
-    /// The client's credentials, which every step checks again.
+    /// The client's credentials, which every update checks again.
     private let name: String
     private let password: String
-    private var watched: Set<BucketName> = []
     private var watch: DriveWatch?
-    private var watchers: DriveWatchers?
     /// The last ETag of the tree's root, which changes with anything below it.
     private var etag: String?
     private var unread: [VersionID] = []
     private var teams: [Membership] = []
 
-    func end() { if let watch { self.watchers?.end(watch) } }
-
-    /// Waits until about `deadline` for a change. Returns the messages that announce what has
-    /// changed since the last call.
-    func next(until deadline: Instant) async throws -> [String] {
-        let due = await self.watch?.next(until: deadline)
+    /// Authenticates the client, reads its tree, and watches that from now on.
+    func update() async throws -> Update {
+        let start = self.exchange.loop.now
+        _ = self.watch?.takeChanges()
         let request = try await self.dav.authenticate(self.exchange, (self.name, self.password))
         let subject = request.signedIn.subject(at: self.exchange.clientAddress)
-        // A new team's drive isn't watched yet, so no change announces it.
-        let hasOtherTeams = subject.teams != self.teams
-        if let due, due.isEmpty, !hasOtherTeams { return [] }
-        self.teams = subject.teams
-        let step = self.exchange.loop.now + Self.stepTimeout
-        // Start watching before reading, so that no change is missed in between.
-        try await self.follow(subject, request, step)
+        let (drives, deadline) = (request.drives, request.deadline)
+        let user = UserDrives(of: subject, drives, deadline: deadline)
+        let list = try await request.mounts.list(of: subject, bypassCache: true, deadline: deadline)
+        let mounts = try await user.watched(list.items.map(\.item))
+        let root = try await drives.find(
+            ItemPath(), in: subject.user.drive, for: subject, deadline: deadline)
+        let found = try await FoundMounts(of: subject, request.mounts, drives, deadline)
         let known = self.etag
-        let root = try await request.drives.find(
-            ItemPath(), in: subject.user.drive, for: subject, deadline: step)
-        let found = try await FoundMounts(of: subject, request.mounts, request.drives, step)
         self.etag = found.etag(of: root.item)
         var messages: [String] = self.etag == known ? [] : ["notify_file", "notify_activity"]
-        guard subject.scope == nil else { return messages }
-        // A change of the inbox counts as one of the user's drive, and so wakes the watch.
-        let unread = try await UserDrives(of: subject, request.drives, deadline: step)
-            .notifications(unreadOnly: true).map(\.entry.id)
-        if unread != self.unread || hasOtherTeams { messages.append(PushConnection.inboxMessage) }
-        self.unread = unread
-        return messages
-    }
-
-    private func follow(_ subject: Subject, _ request: DAVRequest, _ deadline: Instant) async throws
-    {
-        let list = try await request.mounts.list(
-            of: subject, bypassCache: true, deadline: deadline)
-        let drives = Set(list.items.map(\.item.drive)).union([subject.user.drive])
-        guard drives != self.watched else { return }
-        let watch = try await request.drives.watchers.watch(Array(drives), deadline: deadline)
-        self.end()
-        (self.watched, self.watch, self.watchers) = (drives, watch, request.drives.watchers)
+        if subject.scope == nil {
+            let unread = try await user.notifications(unreadOnly: true).map(\.entry.id)
+            if unread != self.unread || subject.teams != self.teams {
+                messages.append(PushConnection.inboxMessage)
+            }
+            (self.unread, self.teams) = (unread, subject.teams)
+        }
+        let watch = self.watch ?? drives.watchers.makeWatch()
+        self.watch = watch
+        let own = WatchTopic.all(in: subject.user.drive) + user.accountTopics
+        try await request.follow(own + mounts.flatMap(\.topics), with: watch, since: start)
+        return Update(request: request, watch: watch, messages: messages)
     }
 }

@@ -1,0 +1,85 @@
+import CachePolicy
+import Catalog
+import ClusterClient
+import ObjectAccess
+import Primitives
+
+/// An invalidation that wakes a listener.
+package struct WatchTopic: Sendable {
+    let hash: NameHash
+    /// The slot whose group announces it.
+    let slot: Slot
+    /// How old the listener's knowledge may have been when it read it from a cache.
+    var maxAge = Duration.zero
+
+    init(_ invalidation: Invalidation, of name: BucketName) {
+        (self.hash, self.slot) = (NameHash(invalidation), name.slot)
+    }
+
+    /// Returns the topic of a user's sessions, state and teams.
+    package static func credentials(of user: UserName, maxAge: Duration) -> WatchTopic {
+        var topic = WatchTopic(.access(user.drive), of: user.drive)
+        topic.maxAge = maxAge
+        return topic
+    }
+
+    /// Returns the topics of everything in a drive.
+    package static func all(in drive: BucketName) -> [WatchTopic] {
+        [WatchTopic(.drive(drive), of: drive), WatchTopic(.bucket(drive), of: drive)]
+    }
+}
+
+/// An item as a listener has read it.
+package struct WatchedItem: Sendable {
+    /// `nil` if the item doesn't exist, or the listener can't see it.
+    package let state: ItemWatch.State?
+    /// What announces any change of `state`.
+    package let topics: [WatchTopic]
+}
+
+extension UserDrives {
+    /// Whether all leaders announce items and accounts. Those of 0.2.0 announce only drives.
+    package var hasNarrowTopics: Bool {
+        self.access.objects.metadata.cluster.isKnownToHaveReached(.thirdRelease)
+    }
+
+    /// The topics of the user's shares, team drives and notifications.
+    package var accountTopics: [WatchTopic] {
+        guard self.hasNarrowTopics else { return WatchTopic.all(in: self.subject.user.drive) }
+        let names = [self.subject.user] + self.subject.teams.map(\.team)
+        return names.map { WatchTopic(.account(of: $0), of: $0.drive) }
+    }
+
+    /// Reads items for a listener, with one call to each group, and returns them in order.
+    package func watched(_ items: [DriveItem]) async throws -> [WatchedItem] {
+        guard self.hasNarrowTopics else {
+            return try zip(items, await self.find(items)).map { item, result in
+                WatchedItem(
+                    state: try Self.found(result).map { ItemWatch.State(of: $0) },
+                    topics: WatchTopic.all(in: item.drive))
+            }
+        }
+        let queries = items.map { ItemWatchQuery($0, for: self.subject) }
+        let results = await self.access.query(all: queries, deadline: self.deadline)
+        return try zip(items, results).map { item, result in
+            let found = try Self.found(result)
+            return WatchedItem(state: found?.state, topics: Self.topics(of: item, found))
+        }
+    }
+
+    private static func topics(of item: DriveItem, _ found: ItemWatch?) -> [WatchTopic] {
+        let drive = item.drive
+        var changes: [Invalidation] = [.bucket(drive)]
+        for number in found?.path ?? [] {
+            changes.append(.placement(of: DriveItem(number, in: drive)))
+        }
+        if found?.state != nil {
+            changes.append(item.number == .root ? .drive(drive) : .contents(of: item))
+        }
+        return changes.map { WatchTopic($0, of: drive) }
+    }
+
+    private static func found<Value>(_ result: Result<Value, any Error>) throws -> Value? {
+        do { return try result.get() } catch is DriveRefusal { return nil }
+    }
+}
