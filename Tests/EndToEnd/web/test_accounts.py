@@ -116,7 +116,7 @@ def test_an_administrator_creates_a_team_adds_a_member_and_deletes_it(user, admi
     admin.key("Escape")
 
     admin.menu_item(team, "Delete").click()
-    admin.page.get_by_label("Transfer files to").select_option("nobody")
+    admin.page.get_by_label("Don’t transfer").check()
     admin.press("Delete")
     expect(admin.text(f"Deleted the team {team}")).to_be_visible()
     expect(admin.page.get_by_role("gridcell", name=team)).to_have_count(0)

@@ -3,7 +3,7 @@
 import {drivesOf} from "../api/cluster.js";
 import {drives} from "../api/drive.js";
 import {
-    allowMemberLinks, createDrive, createTeam, removeMember, removeTeam, renameTeam, setMember, teams,
+    allowMemberLinks, createDrive, createTeam, getTeam, ownTeams, removeMember, removeTeam, renameTeam, setMember,
 } from "../api/teams.js";
 import {showFormDialog, openDialog} from "../components/dialog.js";
 import {field, createForm} from "../components/form.js";
@@ -48,9 +48,9 @@ export function rename(team) {
 export async function changeMembers(team, asAdministrator = false) {
     const dialog = new SavingDialog();
     const load = async () => {
-        const [known, all] = await Promise.all(
-            [teams({mine: !asAdministrator}), asAdministrator ? drivesOf(team.name) : drives()]);
-        const members = known.find(({name}) => name === team.name)?.members ?? [];
+        const [current, all] = await Promise.all(asAdministrator ? [getTeam(team.name), drivesOf(team.name)]
+            : [ownTeams().then(mine => mine.find(({name}) => name === team.name)), drives()]);
+        const members = current?.members ?? [];
         remember(members);
         list.show(members.map(({username: name, role}) => ({name, role})));
         links.checked = all.some(drive => drive.owner === team.name && drive.member_links);
@@ -93,16 +93,16 @@ export async function changeDrives(team) {
     await opened.finished;
 }
 
-/** @param newOwners the users and teams who can receive the files */
-export async function remove(team, newOwners) {
+export async function remove(team) {
+    const owner = newOwnerField(team.name);
     await showFormDialog({
         title: `Permanently delete the team ${team.display_name}?`, action: "Delete", kind: "primary danger",
         content: [
             element("p", {}, "Members will lose access to items shared with the team. This can’t be undone."),
-            newOwnerField("Transfer files to", newOwners),
+            owner.element,
         ],
-        save: async ({newOwner}) => {
-            await removeTeam(team, newOwner);
+        save: async () => {
+            await removeTeam(team, await owner.resolve());
             toast(`Deleted the team ${team.display_name}`);
             return true;
         },

@@ -6,11 +6,12 @@ import {setQuota as limitDrive} from "../api/cluster.js";
 import {edgeURL} from "../api/edges.js";
 import {copyField} from "../components/copy-field.js";
 import {confirmAction, openResultDialog, showFormDialog} from "../components/dialog.js";
-import {checkbox, field, labelled, select} from "../components/form.js";
+import {checkbox, field} from "../components/form.js";
 import {toast, showError} from "../components/toasts.js";
 import {element} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {fullName} from "../core/display-names.js";
+import {recipientPicker} from "../sharing/recipient-picker.js";
 import {profileFields} from "./profile.js";
 
 const bytesPerGB = 1_000_000_000;
@@ -153,24 +154,33 @@ export async function change(user, changes, outcome, question = null) {
     }
 }
 
-/** The field that selects who receives the files of a deleted user or team. */
-export function newOwnerField(label, names) {
-    const owners = names.map(name => ({key: name, title: fullName(name)}));
-    const others = [{key: "", title: "Select…"}, ...owners, {key: "nobody", title: "Don’t transfer: delete all files"}];
-    return labelled(label, select(others, "", {name: "newOwner", required: true}));
+/**
+ * The field that selects who receives the files of a deleted user or team.
+ *
+ * @returns `{element, resolve}`. `resolve()` returns a username or `nobody`, or throws
+ */
+export function newOwnerField(deleted) {
+    const picker = recipientPicker({label: "Transfer files to", teams: false, exclude: ({name}) => name === deleted});
+    const discard = checkbox("Don’t transfer: delete all files", "discard");
+    discard.addEventListener("change", ({target}) => { picker.input.disabled = target.checked; });
+    return {
+        element: element("div", {class: "field"}, picker.element, discard),
+        resolve: async () => picker.input.disabled ? "nobody" : (await picker.resolve()).name,
+    };
 }
 
-/** @param others the users who can receive the drive */
-export async function remove(user, others) {
+export async function remove(user) {
+    const owner = newOwnerField(user.username);
     await showFormDialog({
         title: `Permanently delete ${fullName(user.username)}?`, action: "Delete", kind: "primary danger",
         content: [
             element("p", {}, "The username can’t be reused. This can’t be undone."),
             element("p", {class: "hint"}, "Buckets are transferred or deleted with the files. "
                 + "If object lock prevents deleting one, you become its owner."),
-            newOwnerField("Transfer files to", others.map(({username}) => username)),
+            owner.element,
         ],
-        save: async ({newOwner}) => {
+        save: async () => {
+            const newOwner = await owner.resolve();
             await removeUser(user, newOwner);
             toast(newOwner === "nobody" ? `Deleted ${fullName(user.username)} and their files`
                 : `Deleted ${fullName(user.username)}. ${fullName(newOwner)} can find the files in “Shared with me”`);

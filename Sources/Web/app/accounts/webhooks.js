@@ -4,6 +4,7 @@ import {send} from "../api/client.js";
 import {copyField} from "../components/copy-field.js";
 import {confirmAction, openDialog, openResultDialog, showFormDialog} from "../components/dialog.js";
 import {field} from "../components/form.js";
+import {PagedList, pageSize} from "../components/paged-list.js";
 import {showError, toast} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
@@ -17,6 +18,11 @@ export class WebhookCard {
     element = element("section", {class: "webhooks"});
     #path;
     #isOwn;
+    #webhooks = new PagedList({
+        read: cursor => send("GET", this.#path, {query: this.#isOwn ? {} : {limit: pageSize, cursor}})
+            .then(page => ({...page, items: page.webhooks})),
+        show: webhooks => this.#show(webhooks),
+    });
 
     constructor({ofAllUsers = false} = {}) {
         this.#isOwn = !ofAllUsers;
@@ -25,14 +31,18 @@ export class WebhookCard {
     }
 
     async load() {
-        const {webhooks} = await send("GET", this.#path);
+        await this.#webhooks.reload();
+        return this.#webhooks.items;
+    }
+
+    #show(webhooks) {
+        const {more} = this.#webhooks;
         this.element.replaceChildren(
             element("div", {class: "card-head"}, this.#isOwn ? element("h3", {}, "Webhooks") : element("h2", {}, "All webhooks"),
                 this.#isOwn && button("Add webhook", () => this.#create(), {icon: "plus"})),
             element("p", {class: "hint"}, this.#isOwn ? "A webhook tells another app about the changes in a folder."
-                : `Users have ${format.count(webhooks.length, "webhook")}.`),
-            element("ul", {class: "plain-list"}, webhooks.map(webhook => this.#createRow(webhook))));
-        return webhooks;
+                : `Users have ${more.hidden ? "" : "at least "}${format.count(webhooks.length, "webhook")}.`),
+            element("ul", {class: "plain-list"}, webhooks.map(webhook => this.#createRow(webhook))), more);
     }
 
     #createRow(webhook) {

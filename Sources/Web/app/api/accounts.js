@@ -2,8 +2,12 @@
 
 import {send} from "./client.js";
 
-export function allUsers() {
-    return send("GET", "users").then(response => response.users);
+/**
+ * @param query `limit`, and either `cursor` or the search `q`
+ * @returns `{items, next_cursor, truncated}`
+ */
+export function pageOfUsers(query) {
+    return send("GET", "users", {query}).then(page => ({...page, items: page.users}));
 }
 
 /** @returns the new user's invitation */
@@ -33,9 +37,15 @@ export function resetTwoFactor({username}) {
     return send("DELETE", `users/${username}/two-factor`);
 }
 
-/** @returns the users and teams that match a name or an email address */
-export function searchDirectory(text, signal) {
-    return send("GET", "directory", {query: {q: text}, signal}).then(response => response.results);
+/** @returns `{results, truncated}`: the users and teams that match a name or an email address */
+export function searchDirectory(text, options) {
+    return send("GET", "directory", {query: {q: text}, ...options});
+}
+
+/** @returns the user or team with this whole name or address, if any. It works even while suggestions don't */
+export function lookUp(text) {
+    return send("GET", "directory", {query: {q: text, exact: true}})
+        .then(({results}) => results.find(entry => entry.exact));
 }
 
 export function branding() {

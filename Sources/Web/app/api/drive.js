@@ -129,8 +129,9 @@ export function unlock(lock) {
     return send("DELETE", `files/${lock.file_id}/locks/${lock.id}`);
 }
 
-export function versionsOf(file) {
-    return send("GET", `files/${file.id}/versions`).then(response => response.versions);
+/** @returns `{items, next_cursor}` */
+export function versionsOf(file, query) {
+    return send("GET", `files/${file.id}/versions`, {query}).then(page => ({...page, items: page.versions}));
 }
 
 export function restoreVersion(file, version) {

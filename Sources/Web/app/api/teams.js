@@ -2,9 +2,21 @@
 
 import {send} from "./client.js";
 
-/** Returns the user's teams, or all teams for administrators who don't pass `mine`. */
-export function teams(query = {}) {
-    return send("GET", "teams", {query}).then(response => response.teams);
+export function ownTeams() {
+    return send("GET", "teams", {query: {mine: true}}).then(response => response.teams);
+}
+
+/** @returns `{items, next_cursor}`, of all teams for administrators */
+export function pageOfTeams(query) {
+    return send("GET", "teams", {query}).then(page => ({...page, items: page.teams}));
+}
+
+/** @returns the team, or null if it is gone or the user can't see it */
+export function getTeam(name) {
+    return send("GET", `teams/${name}`).catch(error => {
+        if (error.status !== 404) throw error;
+        return null;
+    });
 }
 
 /** @param team `{name, display_name, quota_bytes}` */

@@ -99,7 +99,7 @@ async function access(file, {share}) {
 
 async function versions(file, {actions}) {
     if (file.kind === "folder") return null;
-    const older = await drive.versionsOf(file);
+    const {items: older} = await drive.versionsOf(file, {limit: maxVersions});
     const control = version => version === file ? element("span", {class: "tag"}, "Current")
         : canEdit(file) && action("Restore", `Restore the version from ${format.exactDate(version.uploaded_at)}`,
             () => restoreVersion(file, version, actions.feed));
@@ -128,9 +128,12 @@ async function properties(file) {
 }
 
 async function activity(file) {
-    const {entries} = await send("GET", `files/${file.id}/activity`);
-    return entries.length > 0 && section("Activity", null, entries.map(({action: verb, username, time}) =>
-        entry(faceOf(username), [`${verbs[verb]} by `, nameOf(username)], [format.fullDate(time)])));
+    const {entries, complete} = await send("GET", `files/${file.id}/activity`);
+    return entries.length > 0 && section("Activity", null, [
+        ...entries.map(({action: verb, username, time}) =>
+            entry(faceOf(username), [`${verbs[verb]} by `, nameOf(username)], [format.fullDate(time)])),
+        !complete && element("p", {class: "hint"}, "Earlier activity isn’t shown"),
+    ]);
 }
 
 function titleOf(file) {

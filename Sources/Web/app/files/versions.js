@@ -2,6 +2,7 @@
 
 import * as drive from "../api/drive.js";
 import {confirmAction, openDialog} from "../components/dialog.js";
+import {PagedList, pageSize} from "../components/paged-list.js";
 import {toast, showError} from "../components/toasts.js";
 import {button, element, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
@@ -13,13 +14,6 @@ import {viewerOf} from "./file-types.js";
 import {retentionNote} from "./retention.js";
 
 export async function showVersions(file, feed) {
-    let versions;
-    try {
-        [file, versions] = await Promise.all([drive.get(file.id), drive.versionsOf(file)]);
-    } catch (error) {
-        showError(error, `Couldn’t load the version history of “${file.name}”`);
-        return;
-    }
     const restore = async version => {
         if (await restoreVersion(file, version, feed)) opened.close(null);
     };
@@ -35,18 +29,31 @@ export async function showVersions(file, feed) {
         opened.close(null);
         await showVersions(file, feed);
     };
-    const latest = createRow(file, element("span", {class: "tag"}, "Current"));
     const viewer = new DriveViewer({onShow: () => {}, onClose: () => viewer.hide()});
-    const older = versions.map(version => createRow(version,
+    const rowOf = version => createRow(version,
         openButton(file, version, viewer),
         canEdit(file) && button("Restore", () => restore(version), {icon: "restore",
             "aria-label": `Restore the version from ${format.exactDate(version.uploaded_at)}`}),
         canShare(file) && iconButton("trash", `Delete the version from ${format.exactDate(version.uploaded_at)}`,
-            () => remove(version))));
+            () => remove(version)));
+    const list = element("ul", {class: "plain-list"});
+    const pages = new PagedList({
+        read: cursor => drive.versionsOf(file, {limit: pageSize, cursor}),
+        show: older => list.replaceChildren(
+            createRow(file, element("span", {class: "tag"}, "Current")), ...older.map(rowOf)),
+    });
+    try {
+        file = await drive.get(file.id);
+        await pages.reload();
+    } catch (error) {
+        showError(error, `Couldn’t load the version history of “${file.name}”`);
+        return;
+    }
+    const versions = pages.items;
     const opened = openDialog({
         title: `Version history of “${file.name}”`, kind: "versions",
         content: [
-            element("ul", {class: "plain-list"}, latest, older),
+            list, pages.more,
             element("p", {class: "hint"}, versions.length === 0
                 ? ["No previous versions. ", retentionNote(time => `Previous versions are kept for ${time}.`)]
                 : canEdit(file) && "When you restore a version, the current one stays in the history."),

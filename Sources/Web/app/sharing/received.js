@@ -2,7 +2,7 @@
 
 import {drives} from "../api/drive.js";
 import {answerShare, inbox, sharedWithMe} from "../api/sharing.js";
-import {teams} from "../api/teams.js";
+import {ownTeams} from "../api/teams.js";
 import {showError, toast} from "../components/toasts.js";
 import * as format from "../core/format.js";
 import {cacheSharedName, isOwn} from "../core/locations.js";
@@ -79,7 +79,7 @@ export async function readShares(options, includesOlder = false) {
     const others = known.filter(({name}) => !isOwn(name));
     const linkable = others.filter(({role, member_links: isAllowed}) => isAllowed && role === "editor");
     const [mine] = await Promise.all(
-        [linkable.length > 0 && teams({mine: true}), loadNames(others.map(({owner}) => owner))]);
+        [linkable.length > 0 && ownTeams(), loadNames(others.map(({owner}) => owner))]);
     setLinkableDrives(linkable.filter(({owner}) => mine.some(({name}) => name === owner)).map(({name}) => name));
     for (const {id, name: path, owner, role, file_bytes: size} of others) {
         const item = items.get(id) ?? {id, role, size, kind: "folder", path, parent_id: null,

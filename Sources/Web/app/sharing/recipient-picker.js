@@ -1,10 +1,12 @@
 // A field that suggests users and teams (the WAI-ARIA combobox pattern).
 
-import {searchDirectory} from "../api/accounts.js";
+import {lookUp, searchDirectory} from "../api/accounts.js";
 import {element, icon, setAttributes} from "../core/dom.js";
 import {displayName, faceOf, identityOf, remember} from "../core/display-names.js";
 
 const typingPauseMilliseconds = 120;
+/** Having a timeout also turns off the retries, which would delay the note that suggestions are unavailable. */
+const timeoutMilliseconds = 5_000;
 let lastNumber = 0;
 
 /**
@@ -26,8 +28,18 @@ export function recipientPicker({label, name = "recipient", teams = true, exclud
         "aria-autocomplete": "list", "aria-controls": id, "aria-expanded": "false",
         oninput: suggest, onkeydown: onKey, onblur: close,
     });
-    const find = async (text, signal) =>
-        (await searchDirectory(text, signal)).filter(entry => teams || entry.kind === "user");
+    const note = element("small", {class: "hint", "aria-live": "polite"});
+    const isOffered = entry => teams || entry.kind === "user";
+
+    /** Never fails, since the field works without suggestions. */
+    async function find(text, signal) {
+        const answer = await searchDirectory(text, {signal, timeoutMilliseconds}).catch(() => null);
+        if (!signal?.aborted) {
+            note.textContent = answer ? "" : "Suggestions aren’t available. Enter a whole username or email address.";
+            setAttributes(list, {"data-note": answer?.truncated ? "Keep typing to see more" : null});
+        }
+        return answer?.results.filter(isOffered) ?? [];
+    }
 
     function suggest() {
         search?.abort();
@@ -36,8 +48,7 @@ export function recipientPicker({label, name = "recipient", teams = true, exclud
         activate(-1);
         setTimeout(async () => {
             if (signal.aborted) return;
-            // The field works without suggestions, and `resolve` reports errors.
-            const found = await find(input.value.trim(), signal).catch(() => []);
+            const found = await find(input.value.trim(), signal);
             // With nothing left to choose, the list would only cover the rest of the form.
             const isComplete = found.length === 1 && found[0].name === input.value;
             if (!signal.aborted) show(isComplete ? [] : found.filter(entry => !exclude(entry)));
@@ -88,18 +99,21 @@ export function recipientPicker({label, name = "recipient", teams = true, exclud
     }
 
     return {
-        element: element("div", {class: "recipient"}, icon("user-plus"), input, list),
+        element: element("div", {class: "recipient"}, icon("user-plus"), input, list, note),
         input,
         async resolve() {
             close();
             const text = input.value.trim();
-            const found = await find(text);
-            const exact = found.find(entry => entry.exact);
-            if (exact) return exact;
+            const exact = await lookUp(text);
+            if (exact && isOffered(exact)) {
+                remember([exact]);
+                return exact;
+            }
             // Even if it is somebody's display name, who would otherwise get what is meant for the address.
             if (/^[^\s@,;<>]+@[^\s@,;<>]+$/.test(text)) {
                 throw Object.assign(new Error(`Couldn’t find “${text}”`), {address: text});
             }
+            const found = await find(text);
             // Anybody can take any display name, so the user has to see whom it stands for.
             input.focus();
             suggest();

@@ -2,7 +2,7 @@
 
 import {changeMembers} from "../accounts/teams.js";
 import {accessTo, grant, revoke} from "../api/sharing.js";
-import {teams} from "../api/teams.js";
+import {ownTeams} from "../api/teams.js";
 import {showFormDialog} from "../components/dialog.js";
 import {field} from "../components/form.js";
 import {RoleList} from "../components/role-list.js";
@@ -31,7 +31,7 @@ export async function usersSection(file, {username: self}, dialog, access, invit
     }
 
     async function show(current) {
-        const mine = file.owner === self && current.grants.length === 0 ? [] : await teams({mine: true});
+        const mine = file.owner === self && current.grants.length === 0 ? [] : await ownTeams();
         ({grants} = current);
         remember([...grants, ...mine, ...mine.flatMap(({members}) => members)]);
         const team = mine.find(({name}) => name === file.owner);

@@ -1,6 +1,6 @@
 // The audit log of a drive, for its managers. Administrators also see the logs of accounts.
 
-import {allUsers} from "../api/accounts.js";
+import {pageOfUsers} from "../api/accounts.js";
 import {audit, auditOfAccount} from "../api/cluster.js";
 import {drives} from "../api/drive.js";
 import {select} from "../components/form.js";
@@ -29,6 +29,8 @@ const icons = {
 
 /** The colon keeps the key distinct from drive names. */
 const allAccounts = {key: "accounts:", title: "All accounts"};
+/** Each account has its own log, so showing them together takes a request for each. */
+const maxAccounts = 500;
 const maxConcurrentRequests = 4;
 
 /** Visitors of links have no account. */
@@ -72,10 +74,16 @@ export class ActivityView {
             this.#grid.element, this.#message);
     }
 
-    async open() {
+    /** The route may name a user, whose account an administrator wants to see. */
+    async open([account]) {
         const managed = (await drives()).filter(canShare);
         const names = managed.map(({name}) => ({key: name, title: titleOfRoot(name)}));
         if (this.#isAdministrator) names.push(allAccounts);
+        if (this.#isAdministrator && account) {
+            this.#drive = allAccounts.key + account;
+            names.push({key: this.#drive, title: `Account of ${account}`});
+        }
+        if (!names.some(({key}) => key === this.#drive)) this.#drive = null;
         this.#choice.replaceChildren(...(names.length < 2 ? [] : [select(names, this.#drive, {"aria-label": "Show",
             onchange: event => this.#choose(event.target.value).catch(error => showError(error))})]));
         await this.#choose(this.#drive ?? names[0]?.key);
@@ -84,8 +92,15 @@ export class ActivityView {
     async #choose(drive) {
         this.#drive = drive;
         this.#entries = [];
-        const names = drive === allAccounts.key ? (await allUsers()).map(({username}) => username) : [drive];
+        const users = drive === allAccounts.key ? await pageOfUsers({limit: maxAccounts}) : null;
         if (this.#drive !== drive) return;
+        if (users?.next_cursor) {
+            this.#cursors = new Map();
+            this.#show("Too many accounts to show together",
+                "In the admin console, choose “Account activity” from a user’s menu.");
+            return;
+        }
+        const names = users?.items.map(({username}) => username) ?? [drive?.replace(allAccounts.key, "")];
         this.#cursors = new Map(names.map(name => [name, null]));
         await this.#load();
     }
@@ -94,7 +109,7 @@ export class ActivityView {
         const cursors = this.#cursors;
         if (this.#loading.has(cursors)) return;
         this.#loading.add(cursors);
-        const read = this.#drive === allAccounts.key ? auditOfAccount : audit;
+        const read = this.#drive?.startsWith(allAccounts.key) ? auditOfAccount : audit;
         const pending = [...cursors];
         const readNext = async () => {
             while (pending.length > 0 && this.#cursors === cursors) {
@@ -112,12 +127,11 @@ export class ActivityView {
         if (this.#cursors === cursors) this.#show();
     }
 
-    #show() {
+    #show(title = "No activity yet", text = "Activity by users and apps is kept for 90 days.") {
         if (this.#drive === allAccounts.key) this.#entries.sort((one, two) => one.time < two.time ? 1 : -1);
         this.#more.hidden = this.#cursors.size === 0;
         this.#grid.show(this.#entries.map((entry, index) => ({...entry, id: `${index}`})));
         this.#message.replaceChildren(...(this.#entries.length > 0 ? [] : [icon("versions"),
-            element("h2", {}, "No activity yet"),
-            element("p", {}, "Activity by users and apps is kept for 90 days.")]));
+            element("h2", {}, title), element("p", {}, text)]));
     }
 }

@@ -1,10 +1,11 @@
 // The list of teams, for administrators.
 
 import * as actions from "../accounts/teams.js";
-import {allUsers} from "../api/accounts.js";
-import {teams} from "../api/teams.js";
+import {searchDirectory} from "../api/accounts.js";
+import {getTeam, pageOfTeams} from "../api/teams.js";
 import {Grid} from "../components/grid.js";
 import {openMenu} from "../components/menu.js";
+import {PagedList, pageSize} from "../components/paged-list.js";
 import {tabs} from "../components/tabs.js";
 import {showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
@@ -13,12 +14,17 @@ import {faceOf, remember} from "../core/display-names.js";
 
 export class TeamsView {
     element;
+    searchLabel = "Search teams";
+    #search;
     #refresh;
     #grid;
-    #users = [];
+    #teams = new PagedList({
+        read: cursor => pageOfTeams({limit: pageSize, cursor}), find: findTeams, show: teams => this.#show(teams),
+    });
     #message = element("div", {class: "message"});
 
-    constructor({refresh, received}) {
+    constructor({refresh, received, search}) {
+        this.#search = search;
         // The navigation lists the teams too.
         this.#refresh = () => refresh().then(() => received.refresh()).catch(showError);
         this.#grid = new Grid({
@@ -34,20 +40,38 @@ export class TeamsView {
             preview: team => faceOf(team.name),
             onMenu: ([team], place) => openMenu(this.#menuItems(team), place),
         });
-        const add = button("New team", () => this.#run(actions.create()), {icon: "plus", kind: "primary"});
+        const add = button("New team", () => this.#add(), {icon: "plus", kind: "primary"});
         this.element = element("div", {class: "view teams"},
-            element("header", {class: "top"}, tabs("teams"), element("div", {class: "tools"}, add)),
-            this.#grid.element, this.#message);
+            element("header", {class: "top"}, tabs("teams"), element("div", {class: "tools"}, this.#teams.more, add)),
+            this.#teams.status, this.#grid.element, this.#message);
     }
 
-    async open() {
-        const [known, users] = await Promise.all([teams(), allUsers()]);
-        this.#users = users;
-        remember([...known, ...users]);
-        this.#grid.show(known.map(team => ({...team, id: team.name})));
-        this.#message.replaceChildren(...(known.length > 0 ? [] : [icon("users"),
+    open() {
+        return this.#teams.reload();
+    }
+
+    submitSearch() {
+        this.#grid.element.focus();
+    }
+
+    find(text) {
+        this.#teams.searchSoon(text);
+    }
+
+    #show(teams) {
+        remember(teams);
+        this.#grid.show(teams.map(team => ({...team, id: team.name})));
+        this.#message.replaceChildren(...(teams.length > 0 || this.#teams.text ? [] : [icon("users"),
             element("h2", {}, "No teams yet"),
             element("p", {}, "Each team has a shared drive, and you can share files with a whole team.")]));
+    }
+
+    async #add() {
+        const name = await actions.create();
+        await this.#refresh();
+        if (!name || this.#teams.items.some(team => team.name === name)) return;
+        this.#search.text = name;
+        await this.#teams.search(name).catch(showError);
     }
 
     async #run(action) {
@@ -65,9 +89,15 @@ export class TeamsView {
                 run: () => this.#run(actions.changeDrives(team))},
             null,
             {text: "Delete", icon: "trash", kind: "danger",
-                run: () => this.#run(actions.remove(team, this.#users.map(({username}) => username)))},
+                run: () => this.#run(actions.remove(team))},
         ];
     }
+}
+
+async function findTeams(text) {
+    const {results, truncated} = await searchDirectory(text);
+    const teams = await Promise.all(results.filter(({kind}) => kind === "team").map(({name}) => getTeam(name)));
+    return {items: teams.filter(Boolean), truncated};
 }
 
 function describe({members}) {

@@ -2,15 +2,17 @@
 
 import {showUserImport} from "../accounts/user-import.js";
 import * as actions from "../accounts/users.js";
-import {allUsers} from "../api/accounts.js";
+import {pageOfUsers} from "../api/accounts.js";
 import {avatar} from "../components/avatar.js";
 import {Grid} from "../components/grid.js";
 import {openMenu} from "../components/menu.js";
+import {PagedList, pageSize} from "../components/paged-list.js";
 import {tabs} from "../components/tabs.js";
+import {showError} from "../components/toasts.js";
 import {button, element} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {fullName, remember} from "../core/display-names.js";
-import {matching} from "../files/sorting.js";
+import {linkTo, navigate} from "../core/route.js";
 
 export class UsersView {
     element;
@@ -18,7 +20,11 @@ export class UsersView {
     #user;
     #refresh;
     #grid;
-    #users = [];
+    #users = new PagedList({
+        read: cursor => pageOfUsers({limit: pageSize, cursor}),
+        find: text => pageOfUsers({limit: pageSize, q: text}),
+        show: users => this.#grid.show(users.map(user => ({...user, id: user.username, name: user.username}))),
+    });
     #search;
 
     constructor({user, refresh, search}) {
@@ -48,33 +54,32 @@ export class UsersView {
         this.element = element("div", {class: "view users"},
             element("header", {class: "top"},
                 tabs("users"),
-                element("div", {class: "tools"}, settings,
+                element("div", {class: "tools"}, this.#users.more, settings,
                     button("Import", () => this.#run(showUserImport()), {icon: "upload"}), add)),
-            this.#grid.element);
+            this.#users.status, this.#grid.element);
     }
 
-    async open() {
-        this.#users = await allUsers();
-        this.find();
+    open() {
+        return this.#users.reload();
     }
 
     submitSearch() {
         this.#grid.element.focus();
     }
 
-    find() {
-        const entries = this.#users.map(user => ({
-            ...user, id: user.username,
-            name: [user.username, user.display_name, user.email].join(" "),
-        }));
-        this.#grid.show(matching(entries, this.#search.text).map(entry => ({...entry, name: entry.id})));
+    find(text) {
+        this.#users.searchSoon(text);
     }
 
     async #add() {
         const username = await actions.add();
+        if (username) this.#search.text = this.#users.text = "";
         await this.#refresh();
         if (!username) return;
-        this.#search.clear();
+        if (!this.#users.items.some(user => user.username === username)) {
+            this.#search.text = username;
+            await this.#users.search(username).catch(showError);
+        }
         this.#grid.reveal({id: username});
     }
 
@@ -86,10 +91,9 @@ export class UsersView {
     /** Administrators can't lock themselves out. */
     #menuItems(user, place) {
         const {username, disabled, administrator} = user;
-        remember(this.#users);
+        remember([user]);
         const name = fullName(username);
         const isOther = username !== this.#user.username;
-        const others = this.#users.filter(other => other.username !== username);
         const change = (text, name, changes, outcome, question) =>
             ({text, icon: name, run: () => this.#run(actions.change(user, changes, outcome, question))});
         const buckets = user.may_create_buckets
@@ -98,6 +102,7 @@ export class UsersView {
         return [
             {text: "Edit profile", icon: "rename", run: () => this.#run(actions.edit(user))},
             {text: "Set quota", icon: "space", run: () => this.#run(actions.setQuota(user))},
+            {text: "Account activity", icon: "versions", run: () => navigate(linkTo("activity", username))},
             isOther && user.may_have_password
                 && {text: "Reset password", icon: "key", run: () => this.#run(actions.resetPassword(user))},
             isOther && user.sso && {text: "Unlink single sign-on", icon: "link", run: () => this.#run(actions.unlink(user))},
@@ -120,7 +125,7 @@ export class UsersView {
             !administrator && {text: "Advanced", icon: "settings", run: () => openMenu([buckets], place, "Advanced")},
             isOther && null,
             isOther && {text: "Delete", icon: "trash", kind: "danger",
-                run: () => this.#run(actions.remove(user, others))},
+                run: () => this.#run(actions.remove(user))},
         ].filter(entry => entry !== false);
     }
 }
