@@ -12,30 +12,48 @@ extension ClusterOperator {
         package let urlKeys: [URLKey]
     }
 
-    /// Returns all URL signing keys, and all access keys that haven't been revoked.
+    /// Returns all URL signing keys, and all access keys that haven't been revoked. Each page of
+    /// them has its own deadline.
     package func keys(skipping: [GroupID] = []) async throws(OperatorError) -> Keys {
-        try await self.mappingErrors { () async throws(ClusterError) in
-            try await self.cluster.refreshTables(by: self.deadline)
-            let keys = try await self.cluster.accessKeys(
-                skipping: skipping, deadline: self.deadline)
-            let names = Set(keys.compactMap { UserName($0.owner.text) }).sorted().filter { name in
-                !UserName.reserved.contains(name.text)
-                    && !skipping.contains { $0 == self.cluster.group(owning: name.slot) }
+        let urlKeys = try await self.urlKeys()
+        var keys: [AccessKey] = []
+        var after: AccessKeyID?
+        repeat {
+            let page = try await self.mappingErrors { () async throws(ClusterError) in
+                try await self.cluster.allAccessKeys(
+                    after: after, skipping: skipping, deadline: self.deadline)
             }
-            var owners: [OwnerID: User] = [:]
-            for batch in names.batches(of: CatalogLimits.usersPage) {
-                let queries = batch.map { UserQuery($0) }
-                for result in await self.cluster.query(all: queries, deadline: self.deadline) {
-                    if let user = try result.get().found { owners[user.name.owner] = user }
-                }
-            }
-            return Keys(
-                accessKeys: keys.filter { !$0.isRevoked(by: owners[$0.owner]) },
-                urlKeys: try await self.cluster.urlKeys(deadline: self.deadline))
+            keys += try await self.unrevoked(page.items, skipping: skipping)
+            after = page.next
+        } while after != nil
+        keys.sort { ($0.owner, $0.id) < ($1.owner, $1.id) }
+        return Keys(accessKeys: keys, urlKeys: urlKeys)
+    }
+
+    /// Returns the access key with this ID, unless there is none or it has been revoked.
+    package func unrevokedKey(_ id: String) async throws(OperatorError) -> AccessKey? {
+        try await self.refreshTables()
+        guard let key = try await self.accessKey(id) else { return nil }
+        return try await self.unrevoked([key], skipping: []).first
+    }
+
+    private func unrevoked(_ keys: [AccessKey], skipping: [GroupID]) async throws(OperatorError)
+        -> [AccessKey]
+    {
+        let owners = keys.compactMap { UserName($0.owner.text) }.filter { name in
+            !UserName.reserved.contains(name.text)
+                && self.cluster.group(owning: name.slot).map(skipping.contains) == false
+        }
+        let users = try await self.mappingErrors { () async throws(ClusterError) in
+            try await self.cluster.users(named: Set(owners), deadline: self.deadline)
+        }
+        return keys.filter { key in
+            !key.isRevoked(by: UserName(key.owner.text).flatMap { users[$0] })
         }
     }
 
-    private func urlKeys() async throws(OperatorError) -> [URLKey] {
+    /// Returns all URL signing keys.
+    package func urlKeys() async throws(OperatorError) -> [URLKey] {
         try await self.refreshTables()
         return try await self.read(URLKeysQuery(), in: .system)
     }

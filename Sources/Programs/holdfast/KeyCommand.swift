@@ -59,8 +59,7 @@ enum KeyCommand {
             let key = try await call.cluster().createAccessKey(for: owner, id: id, scope: scope)
             Self.report((key.id.text, key.secret), owner)
         }.unless(.alreadyExists, identifiedBy: "id") { call in
-            let keys = try await call.cluster().keys().accessKeys
-            let key = keys.first { $0.id.text == call.options.value("id") }
+            let key = try await call.cluster().unrevokedKey(call.options.value("id") ?? "")
             guard let key, key.owner.text == call.operands[0] else { return false }
             // A key with other rights is not the one that was asked for.
             guard let bucket = call.options.value("bucket") else { return key.scope == nil }
@@ -84,9 +83,9 @@ enum KeyCommand {
         ) { call in
             Self.report(try await call.cluster().revokeKey(call.operands[0]), call.operands[0])
         }.unless(.alreadyAbsent) { call in
-            let (keys, id) = (try await call.cluster().keys(), call.operands[0])
-            let ids: [String] = keys.accessKeys.map(\.id.text) + keys.urlKeys.map(\.id)
-            return !ids.contains(id)
+            let (cluster, id) = (try await call.cluster(), call.operands[0])
+            guard try await cluster.unrevokedKey(id) == nil else { return false }
+            return try await cluster.urlKeys().allSatisfy { $0.id != id }
         },
         Verb(
             "rotate-links", "[--replaces ID]", also: "[--dir DIR]",
@@ -99,7 +98,7 @@ enum KeyCommand {
                 json: ["key": key.id, "kind": "links"])
         }.unless(.alreadyExists, identifiedBy: "replaces") { call in
             let old = try Self.replacedKey(call) ?? 0
-            let keys = try await call.cluster().keys().urlKeys
+            let keys = try await call.cluster().urlKeys()
             return keys.compactMap { Int($0.id) }.contains { $0 > old }
         },
     ]

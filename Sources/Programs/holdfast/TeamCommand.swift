@@ -56,7 +56,7 @@ enum TeamCommand {
                 "created team \(team) and its drive; add members with holdfast team add \(team) "
                     + "USER")
         }.unless(.alreadyExists) { call in
-            try await call.drives().teams().contains { $0.name == call.operands[0] }
+            try await call.drives().hasTeam(call.operands[0])
         },
         Verb("rename", "TEAM DISPLAY-NAME") { call in
             try await call.drives().renameTeam(call.operands[0], to: call.operands[1])
@@ -91,7 +91,7 @@ enum TeamCommand {
             let drives = newOwner.map { "transferred its drives to \($0)" } ?? "its drives"
             try OutputLine.report("deleted team \(team) and \(drives)")
         }.unless(.alreadyAbsent) { call in
-            try await call.drives().teams().allSatisfy { $0.name != call.operands[0] }
+            try await !call.drives().hasTeam(call.operands[0])
         },
     ]
 

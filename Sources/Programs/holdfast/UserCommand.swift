@@ -287,11 +287,24 @@ enum UserCommand {
         ]
     }
 
+    /// Prints each page as it arrives, so that neither memory nor a deadline limits the list.
     private static func list(_ call: Invocation) async throws {
-        let header = ["NAME", "USED", "LAST SIGN-IN", "FLAGS", "DISPLAY NAME", "EMAIL"]
         try await call.showAvailable { cluster, silent in
-            let users = try await cluster.withAccounts { try await $0.users(skipping: silent) }
-            try call.list(users, header: header, json: Self.line, cells: Self.row)
+            var header: [String]? = [
+                "NAME", "USED", "LAST SIGN-IN", "FLAGS", "DISPLAY NAME", "EMAIL",
+            ]
+            var after: UserName?
+            repeat {
+                let page = try await cluster.withAccounts {
+                    accounts -> Page<ListedUser, UserName> in
+                    guard silent.isEmpty else {
+                        return Page(try await accounts.users(skipping: silent))
+                    }
+                    return try await accounts.users(after: after, limit: CatalogLimits.usersPage)
+                }
+                try call.list(page.items, header: header, json: Self.line, cells: Self.row)
+                (header, after) = (nil, page.next)
+            } while after != nil
         }
     }
 

@@ -68,13 +68,18 @@ enum WebhookCommand {
             try await call.drives().enableWebhook(call.operands[0])
             try OutputLine.report("enabled webhook \(call.operands[0])")
         },
-        Verb("delete", "ID [--all]") { call in
-            let id = call.operands[0]
-            try await call.drives().deleteWebhook(id, ofAnyUser: call.options.flag("all"))
+        Verb("delete", "ID [--all]", also: "[--if-needed]") { call in
+            let (id, drives) = (call.operands[0], try await call.drives())
+            do throws(FileClientError) {
+                try await drives.deleteWebhook(id, ofAnyUser: call.options.flag("all"))
+            } catch {
+                var failure = CommandError(error)
+                if case .refused(let refusal, _) = error, refusal.code == "no-such-webhook" {
+                    failure.code = .alreadyAbsent
+                }
+                throw failure
+            }
             try OutputLine.report("deleted webhook \(id)")
-        }.unless(.alreadyAbsent) { call in
-            let webhooks = try await call.drives().webhooks(ofAllUsers: call.options.flag("all"))
-            return webhooks.allSatisfy { $0.id != call.operands[0] }
         },
     ]
 

@@ -55,7 +55,7 @@ extension DriveClient {
 
     /// Returns the grants on a file or folder, including those inherited from its ancestors.
     package func grants(on file: FileDocument) async throws(FileClientError) -> [GrantDocument] {
-        try await self.list(["files", file.id, "grants"], about: file.path)
+        try await self.pagedList(["files", file.id, "grants"], hasLimit: false, about: file.path)
     }
 
     /// Returns who has access to a file or folder, as far as the user may see.

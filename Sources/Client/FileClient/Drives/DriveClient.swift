@@ -67,19 +67,32 @@ package struct DriveClient: Sendable {
 
     /// Fetches the pages of a list in order, until `take` returns `false`.
     func pages<Page: PagedDocument>(
-        of path: [String], _ query: [(String, String)], about subject: String,
-        take: (Page) async throws(FileClientError) -> Bool
+        of path: [String], _ query: [(String, String)], hasLimit: Bool = true,
+        about subject: String, take: (Page) async throws(FileClientError) -> Bool
     ) async throws(FileClientError) {
+        let limit = hasLimit ? [("limit", "\(Self.pageEntries)")] : []
         var cursor: String?
         repeat {
             let place = cursor.map { [("cursor", $0)] } ?? []
-            let page: Page = try await self.get(
-                path, query + [("limit", "\(Self.pageEntries)")] + place, about: subject)
+            let page: Page = try await self.get(path, query + limit + place, about: subject)
             guard try await take(page) else { return }
             let next = page.nextCursor
             guard next == nil || next != cursor else { throw .malformedResponse(subject: subject) }
             cursor = next
         } while cursor != nil
+    }
+
+    /// Requests all pages of a list.
+    func pagedList<Element: ListedDocument>(
+        _ path: [String], hasLimit: Bool = true, about subject: String
+    ) async throws(FileClientError) -> [Element] {
+        var elements: [Element] = []
+        try await self.pages(of: path, [], hasLimit: hasLimit, about: subject) {
+            (page: DocumentPage<Element>) async throws(FileClientError) in
+            elements += page.elements
+            return true
+        }
+        return elements
     }
 
     /// Requests a document.
@@ -203,7 +216,7 @@ package struct DriveClient: Sendable {
 
     /// Returns a file's current and previous versions, newest first.
     package func versions(of file: FileDocument) async throws(FileClientError) -> [RemoteVersion] {
-        let versions: [VersionDocument] = try await self.list(
+        let versions: [VersionDocument] = try await self.pagedList(
             ["files", file.id, "versions"], about: file.path)
         let key = file.remotePath.key
         let older = versions.map {

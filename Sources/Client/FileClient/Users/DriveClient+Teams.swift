@@ -4,7 +4,7 @@ import HTTPSyntax
 extension DriveClient {
     /// Returns the user's teams, or all teams for an administrator.
     package func teams() async throws(FileClientError) -> [TeamDocument] {
-        try await self.list(["teams"], about: "list of teams")
+        try await self.pagedList(["teams"], about: "list of teams")
     }
 
     /// Returns a team's drives to an administrator.
@@ -20,6 +20,17 @@ extension DriveClient {
 
     package func team(_ name: String) async throws(FileClientError) -> TeamDocument {
         try await self.get(["teams", name], about: "team \(name)")
+    }
+
+    /// Returns whether `teams` would list a team.
+    package func hasTeam(_ name: String) async throws(FileClientError) -> Bool {
+        do throws(FileClientError) { _ = try await self.team(name) } catch {
+            guard case .refused(let refusal, _) = error, refusal.code == "no-such-team" else {
+                throw error
+            }
+            return false
+        }
+        return true
     }
 
     /// Creates a team and a drive of the same name.

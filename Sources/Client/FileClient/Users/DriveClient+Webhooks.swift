@@ -4,7 +4,8 @@ import HTTPSyntax
 extension DriveClient {
     /// Returns the user's webhooks, or for an administrator those of all users.
     package func webhooks(ofAllUsers: Bool) async throws(FileClientError) -> [WebhookDocument] {
-        try await self.list(Self.webhooksPath(ofAllUsers), about: "list of webhooks")
+        try await self.pagedList(
+            Self.webhooksPath(ofAllUsers), hasLimit: ofAllUsers, about: "list of webhooks")
     }
 
     package func createWebhook(on folder: FileDocument, url: String) async throws(FileClientError)
