@@ -38,6 +38,9 @@ info:
     support it. Only download URLs and the endpoints that an identity provider calls accept any parameter. In a query,
     `+` is a space, and `%2B` is a plus sign.
 
+    A list that can grow has pages: repeat the request with `cursor` until the response has no next cursor. Other lists
+    state their maximum. One that was cut short says so, as with `truncated` or `complete`.
+
     Responses honor `Accept-Encoding` with `zstd` or `gzip`, except for ranges and content that is compressed already.
     A compressed file's ETag ends in `-zstd` or `-gzip`, and works in conditions like the plain one, except with `Range`.
 
@@ -116,6 +119,7 @@ paths:
                 properties:
                   sessions:
                     type: array
+                    maxItems: 200
                     items:
                       type: object
                       required: [id, label, created_at, expires_at, last_used_at, scope, current]
@@ -493,7 +497,7 @@ paths:
       summary: List the user's S3 access keys
       responses:
         "200":
-          description: All keys, without their secrets
+          description: All keys, without their secrets. A user can create 100
           content:
             application/json:
               schema:
@@ -665,7 +669,7 @@ paths:
                 type: object
                 required: [webhooks]
                 properties:
-                  webhooks: {type: array, items: {$ref: "#/components/schemas/Webhook"}}
+                  webhooks: {type: array, maxItems: 20, items: {$ref: "#/components/schemas/Webhook"}}
         default: {$ref: "#/components/responses/Problem"}
     post:
       summary: Create a webhook on a drive or folder that the user can read. Sensitive
@@ -724,15 +728,19 @@ paths:
   /v1/cluster/webhooks:
     get:
       summary: List the webhooks of all users. Administrators only. Sensitive
+      parameters:
+        - {$ref: "#/components/parameters/whole_limit"}
+        - {$ref: "#/components/parameters/cursor"}
       responses:
         "200":
-          description: The webhooks, oldest first, without their URLs and paths
+          description: A page of the webhooks, in no useful order, without their URLs and paths
           content:
             application/json:
               schema:
                 type: object
                 required: [webhooks]
                 properties:
+                  next_cursor: {type: string, nullable: true}
                   webhooks: {type: array, items: {$ref: "#/components/schemas/Webhook"}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/cluster/webhooks/{id}:
@@ -814,16 +822,27 @@ paths:
                   invitation: {$ref: "#/components/schemas/Invitation"}
         default: {$ref: "#/components/responses/Problem"}
     get:
-      summary: List all users. Administrators only
+      summary: List or find users. Administrators only
+      parameters:
+        - name: q
+          in: query
+          schema: {type: string, maxLength: 256}
+          description: >-
+            Each word must begin a word of the username, display name or email address. The response has the first
+            matches, by default up to 100, and no further pages
+        - {$ref: "#/components/parameters/whole_limit"}
+        - {$ref: "#/components/parameters/cursor"}
       responses:
         "200":
-          description: All users
+          description: A page of the users by name, including disabled ones
           content:
             application/json:
               schema:
                 type: object
-                required: [users]
+                required: [users, next_cursor, truncated]
                 properties:
+                  next_cursor: {type: string, nullable: true}
+                  truncated: {type: boolean, description: Whether more users may match `q`}
                   users:
                     type: array
                     items:
@@ -891,6 +910,7 @@ paths:
       description: >-
         Each word of `q` must begin a word of a name or a confirmed email address, ignoring case and accents. If the
         directory is turned off, only the caller's teams match that way, and others only by their whole name or address.
+        While suggestions are unavailable, the response is 503. A request with `exact` may still succeed.
       parameters:
         - {name: q, in: query, schema: {type: string, maxLength: 256}}
         - {name: exact, in: query, schema: {type: boolean}, description: Return only the exact match}
@@ -901,10 +921,12 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [results]
+                required: [results, truncated]
                 properties:
+                  truncated: {type: boolean, description: Whether more may match}
                   results:
                     type: array
+                    maxItems: 11
                     items:
                       type: object
                       required: [kind, name, display_name, email, exact]
@@ -1044,15 +1066,18 @@ paths:
           in: query
           schema: {type: boolean}
           description: List only an administrator's own teams, which isn't sensitive
+        - {$ref: "#/components/parameters/whole_limit"}
+        - {$ref: "#/components/parameters/cursor"}
       responses:
         "200":
-          description: The teams
+          description: A page of the teams by name. With `limit` or `cursor`, it has at most 5,000 members in all
           content:
             application/json:
               schema:
                 type: object
                 required: [teams]
                 properties:
+                  next_cursor: {type: string, nullable: true}
                   teams: {type: array, items: {$ref: "#/components/schemas/Team"}}
         default: {$ref: "#/components/responses/Problem"}
     post:
@@ -1777,15 +1802,18 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/id"}
         - {$ref: "#/components/parameters/restore_generation"}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}}
+        - {$ref: "#/components/parameters/cursor"}
       responses:
         "200":
-          description: The versions that are still kept
+          description: A page of the versions that are still kept
           content:
             application/json:
               schema:
                 type: object
                 required: [versions]
                 properties:
+                  next_cursor: {type: string, nullable: true}
                   versions:
                     type: array
                     items:
@@ -1952,6 +1980,7 @@ paths:
                 properties:
                   locks:
                     type: array
+                    maxItems: 3000
                     items:
                       type: object
                       required: [id, file_id, locked_by, expires_at]
@@ -2045,11 +2074,13 @@ paths:
                   role: {$ref: "#/components/schemas/Role"}
                   grants:
                     type: array
+                    maxItems: 1000
                     description: Direct and inherited grants. Empty unless the user's `role` is manager
                     items: {$ref: "#/components/schemas/Grant"}
-                  links: {type: array, items: {$ref: "#/components/schemas/Link"}}
+                  links: {type: array, maxItems: 100, items: {$ref: "#/components/schemas/Link"}}
                   linked_folders:
                     type: array
+                    maxItems: 64
                     description: The folders above the item that have links other than file requests, nearest first
                     items:
                       type: object
@@ -2059,13 +2090,17 @@ paths:
                         links: {type: array, items: {$ref: "#/components/schemas/Link"}}
                   complete:
                     type: boolean
-                    description: Whether the user manages the whole drive. If not, there may be other grants and links
+                    description: >-
+                      Whether the user manages the whole drive, and the item has fewer than 1,000 grants. If not, there
+                      may be other grants and links
         default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/grants:
     parameters:
       - {$ref: "#/components/parameters/id"}
     get:
       summary: List the grants on an item and on the folders above it. Managers only
+      parameters:
+        - {$ref: "#/components/parameters/cursor"}
       responses:
         "200": {$ref: "#/components/responses/Grants"}
         default: {$ref: "#/components/responses/Problem"}
@@ -2180,6 +2215,7 @@ paths:
                   count: {type: integer}
                   links:
                     type: array
+                    maxItems: 100
                     items:
                       allOf:
                         - {$ref: "#/components/schemas/LinkSettings"}
@@ -2204,6 +2240,7 @@ paths:
                 properties:
                   links:
                     type: array
+                    maxItems: 100
                     items: {$ref: "#/components/schemas/Link"}
         default: {$ref: "#/components/responses/Problem"}
     post:
@@ -2601,6 +2638,7 @@ paths:
                 properties:
                   folders:
                     type: array
+                    maxItems: 200
                     items:
                       allOf:
                         - {$ref: "#/components/schemas/File"}
@@ -2634,8 +2672,8 @@ paths:
                 type: object
                 required: [files, unavailable]
                 properties:
-                  files: {type: array, items: {$ref: "#/components/schemas/File"}}
-                  unavailable: {type: array, items: {type: string}, description: The drives that didn't answer}
+                  files: {type: array, maxItems: 1000, items: {$ref: "#/components/schemas/File"}}
+                  unavailable: {type: array, maxItems: 1000, items: {type: string}, description: The drives that didn't answer}
         default: {$ref: "#/components/responses/Problem"}
   /v1/favorites/{id}:
     parameters: [{$ref: "#/components/parameters/id"}]
@@ -2660,10 +2698,12 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [entries]
+                required: [entries, complete]
                 properties:
+                  complete: {type: boolean, description: Whether the list reaches back to the item's creation}
                   entries:
                     type: array
+                    maxItems: 50
                     items:
                       type: object
                       required: [time, action, username]
@@ -3013,7 +3053,7 @@ paths:
                 type: object
                 required: [jobs]
                 properties:
-                  jobs: {type: array, items: {$ref: "#/components/schemas/Job"}}
+                  jobs: {type: array, maxItems: 100, items: {$ref: "#/components/schemas/Job"}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/jobs/{id}:
     get:
@@ -3729,6 +3769,13 @@ components:
       schema: {type: string}
       example: "ada:5"
       description: A file's ID, or its fingerprint
+    whole_limit:
+      name: limit
+      in: query
+      schema: {type: integer, minimum: 1, maximum: 1000}
+      description: >-
+        The size of a page. Without `limit` and `cursor`, the response is the whole list, or 400 if that doesn't fit
+        into one page of 1,000
     cursor: {name: cursor, in: query, schema: {type: string}, description: "The next_cursor of the previous page. A page may be short or empty: only a null next_cursor ends a listing"}
     snapshot:
       name: snapshot
@@ -3893,13 +3940,14 @@ components:
               id: {type: string}
               user: {type: object, required: [username], properties: {username: {type: string}}}
     Grants:
-      description: The grants
+      description: A page of about 1,000 grants, from the top folder down
       content:
         application/json:
           schema:
             type: object
             required: [grants]
             properties:
+              next_cursor: {type: string, nullable: true}
               grants: {type: array, items: {$ref: "#/components/schemas/Grant"}}
     File:
       description: The file or folder in its current state
@@ -4196,6 +4244,7 @@ components:
         created_at: {type: string, format: date-time}
         members:
           type: array
+          maxItems: 1000
           items:
             type: object
             required: [username, display_name, role]

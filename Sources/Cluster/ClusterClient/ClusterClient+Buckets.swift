@@ -76,14 +76,6 @@ extension ClusterClient {
         return users.sorted { $0.user.name < $1.user.name }
     }
 
-    /// Returns all webhooks, oldest first.
-    package func webhooks(deadline: Instant) async throws(ClusterError) -> [Webhook] {
-        let webhooks = try await self.gather(deadline: deadline) {
-            WebhooksQuery(of: nil, after: $0)
-        }
-        return webhooks.sorted { ($0.created, $0.id.number) < ($1.created, $1.id.number) }
-    }
-
     /// Returns all teams, sorted by name.
     package func teams(deadline: Instant) async throws(ClusterError) -> [Team] {
         let teams = try await self.gather(deadline: deadline) { TeamsQuery(after: $0) }

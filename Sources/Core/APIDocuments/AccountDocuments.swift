@@ -35,13 +35,20 @@ import Primitives
 }
 
 /// A user as administrators see them.
-@Memberwise public struct ManagedUserDocument: ListedDocument {
-    public static let listName = "users"
+@Memberwise public struct ManagedUserDocument: APIDocument {
     @Flattened public var user: UserDocument
     public let twoFactor: Bool
     public let usedBytes: UInt64
     public let quotaBytes: UInt64?
     public let lastSignInAt: String?
+}
+
+/// A page of all users, or the first of those that match a search.
+@Memberwise public struct UsersDocument: PagedDocument {
+    public let users: [ManagedUserDocument]
+    public let nextCursor: String?
+    /// Whether more users may match the search.
+    public let truncated: Bool
 }
 
 /// A new user, who has an invitation unless they were given a password.
@@ -163,9 +170,14 @@ import Primitives
     public let name: String
 }
 
+/// The users and teams that match a text. If it is `truncated`, more may match.
+@Memberwise public struct DirectoryDocument: APIDocument {
+    public let results: [DirectoryEntryDocument]
+    public let truncated: Bool
+}
+
 /// A user or team to share with.
-@Memberwise public struct DirectoryEntryDocument: ListedDocument {
-    public static let listName = "results"
+@Memberwise public struct DirectoryEntryDocument: APIDocument {
     public let kind: String
     public let name: String
     public let displayName: String

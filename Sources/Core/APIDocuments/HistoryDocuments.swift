@@ -64,9 +64,14 @@ import Primitives
     }
 }
 
+/// The latest changes to an item. Unless it is `complete`, there may have been earlier ones.
+@Memberwise public struct ItemActivityDocument: APIDocument {
+    public let entries: [ActivityDocument]
+    public let complete: Bool
+}
+
 /// Who changed an item, and when.
-@Memberwise public struct ActivityDocument: ListedDocument {
-    public static let listName = "entries"
+@Memberwise public struct ActivityDocument: APIDocument {
     public let time: String
     public let action: String
     public let username: String

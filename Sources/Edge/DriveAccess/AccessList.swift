@@ -10,7 +10,8 @@ package struct AccessList: Sendable {
     package fileprivate(set) var links: [DriveAccess.ListedShareLink] = []
     /// The folders whose links cover the item, nearest first.
     package fileprivate(set) var linkedFolders: [LinkedFolder] = []
-    /// Whether the subject manages the whole drive, so that nothing can be hidden from them.
+    /// Whether the subject manages the whole drive, so that nothing can be hidden from them, and
+    /// all grants fit into the list.
     package fileprivate(set) var isComplete = false
 
     package struct LinkedFolder: Sendable {
@@ -25,9 +26,12 @@ extension DriveHandle {
         let located = try await self.find(path).located
         let item = located.item
         var list = AccessList(located: located)
+        var hasAllGrants = true
         if located.role == .manager {
             let now = self.access.clusterTime
-            list.grants = try await self.grants(on: ItemPath(from: item.number)).filter { given in
+            let grants = try await self.grants(on: ItemPath(from: item.number))
+            hasAllGrants = grants.count < CatalogLimits.listPage
+            list.grants = grants.filter { given in
                 if let expires = given.grant.expires, expires <= now { return false }
                 // A folder's uploaders can neither read nor replace the files in it.
                 return item.isFolder || given.grant.role != .uploader
@@ -47,7 +51,7 @@ extension DriveHandle {
                 list.linkedFolders.append(AccessList.LinkedFolder(folder: folder, links: covering))
             }
         }
-        if located.top == .root {
+        if located.top == .root, hasAllGrants {
             list.isComplete = try await self.find(ItemPath()).located.role == .manager
         }
         return list

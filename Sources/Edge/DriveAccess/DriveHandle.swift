@@ -32,7 +32,7 @@ package struct DriveHandle {
             .sorted { $0.id < $1.id }
     }
 
-    /// Returns a file's old versions.
+    /// Returns a file's newest 1,000 old versions.
     package func versions(of path: ItemPath) async throws -> [FileVersion] {
         try await self.all(FileVersionsQuery(of: path, in: self.name, for: self.subject))
     }

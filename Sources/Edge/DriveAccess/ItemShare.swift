@@ -80,11 +80,17 @@ extension DriveHandle {
         let path = ItemPath(from: item.number)
         var shares: [ItemShare] = []
         if located.role == .manager {
-            for found in try await self.grants(on: path)
-            where found.located.item.number == item.number {
-                let access = ItemShare.Access.grant(found.grant, to: found.recipient, on: item)
-                shares.append(ItemShare(access: access, located: located))
-            }
+            // The item's own grants come last, possibly after pages of inherited ones.
+            var query = GrantsQuery(on: path, in: self.name, for: self.subject)
+            let deadline = self.deadline()
+            repeat {
+                let page = try await self.access.query(query, deadline: deadline)
+                for found in page where found.located.item.number == item.number {
+                    let access = ItemShare.Access.grant(found.grant, to: found.recipient, on: item)
+                    shares.append(ItemShare(access: access, located: located))
+                }
+                query.after = page.next
+            } while query.after != nil
         }
         do {
             for listed in try await self.links(to: path) {

@@ -36,7 +36,7 @@ extension FilesRoute {
         .init(.post, "me/two-factor", for: .recentSignIn, setup: true, TwoFactorOperations.propose),
         .init(.put, "me/two-factor", for: .recentSignIn, setup: true, TwoFactorOperations.set),
         .init(.delete, "me/two-factor", for: .recentSignIn, TwoFactorOperations.remove),
-        .init(.get, "teams", for: .users, query: "mine", TeamOperations.list),
+        .init(.get, "teams", for: .users, query: "mine limit cursor", TeamOperations.list),
         .init(.post, "teams", for: .administrators, TeamOperations.create),
         .init(.get, "teams/{}", for: .users, TeamOperations.get),
         .init(.patch, "teams/{}", for: .users, TeamOperations.change),
@@ -44,7 +44,7 @@ extension FilesRoute {
         .init(.put, "teams/{}/members/{}", for: .users, TeamOperations.setMember),
         .init(.delete, "teams/{}/members/{}", for: .users, TeamOperations.removeMember),
         .init(.post, "teams/{}/drives", for: .administrators, TeamOperations.createDrive),
-        .init(.get, "users", for: .administrators, UserOperations.list),
+        .init(.get, "users", for: .administrators, query: "q limit cursor", UserOperations.list),
         .init(.post, "users", for: .administrators, UserOperations.create),
         .init(
             .post, "user-imports", for: .administrators, maxBytes: 2 * UserImport.maxBytes,
@@ -76,7 +76,9 @@ extension FilesRoute {
         .init(.delete, "webhooks/{}", for: .users, WebhookOperations.delete),
         .init(.post, "webhooks/{}/enable", for: .recentSignIn, WebhookOperations.enable),
         .init(.post, "webhooks/{}/test", for: .users, WebhookOperations.test),
-        .init(.get, "cluster/webhooks", for: .administrators, WebhookOperations.listAll),
+        .init(
+            .get, "cluster/webhooks", for: .administrators, query: "limit cursor",
+            WebhookOperations.listAll),
         .init(.delete, "cluster/webhooks/{}", for: .administrators, WebhookOperations.revoke),
 
         .init(.get, "cluster", for: .administrators, ClusterOperations.get),
@@ -108,7 +110,7 @@ extension FilesRoute {
             .get, "files/{}/sums", query: "version_id offset length piece_size", lookup: .content,
             SumOperations.get),
         .init(
-            .get, "files/{}/versions", query: "restore_generation", lookup: .metadata,
+            .get, "files/{}/versions", query: "restore_generation limit cursor", lookup: .metadata,
             VersionOperations.list),
         .init(.delete, "files/{}/versions", for: .recentSignIn, VersionOperations.delete),
         .init(.delete, "files/{}/versions/{}", for: .recentSignIn, VersionOperations.delete),
@@ -183,7 +185,7 @@ extension FilesRoute {
         .init(
             .get, "access", for: .users, query: AccessQuestion.parameters, GrantOperations.explain),
         .init(.get, "files/{}/access", lookup: .metadata, GrantOperations.listAccess),
-        .init(.get, "files/{}/grants", lookup: .metadata, GrantOperations.list),
+        .init(.get, "files/{}/grants", query: "cursor", lookup: .metadata, GrantOperations.list),
         .init(.post, "files/{}/grants", lookup: .sharing, GrantOperations.set),
         .init(.delete, "files/{}/grants/{}", GrantOperations.delete),
         .init(.get, "files/{}/links", lookup: .metadata, ShareLinkOperations.list),

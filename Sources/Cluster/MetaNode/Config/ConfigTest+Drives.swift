@@ -4,7 +4,7 @@ import IORuntime
 import Primitives
 
 extension ConfigTest {
-    private static let maxLinkPages = 50
+    private static let maxPages = 50
     private static let maxListedWebhooks = 10
 
     static func links(_ test: ConfigTest) async throws -> [ConfigFinding] {
@@ -12,7 +12,7 @@ extension ConfigTest {
         let rules = try await cluster.driveRules(deadline: test.deadline).links
         var (total, shortened, blocked) = (0, 0, [String: Int]())
         var after: KeySuffix?
-        for _ in 0..<Self.maxLinkPages {
+        for _ in 0..<Self.maxPages {
             let page = try await cluster.index(deadline: test.deadline).shareLinks(
                 ClusterShareLinksQuery(by: nil, after: after, limit: CatalogLimits.listPage))
             let now = cluster.clock.time
@@ -39,21 +39,21 @@ extension ConfigTest {
     }
 
     static func webhooks(_ test: ConfigTest) async throws -> [ConfigFinding] {
-        let cluster = test.meta.cluster
-        var (all, hasMore) = ([Webhook](), false)
-        for group in cluster.dataGroups {
-            let page = try await cluster.query(
-                WebhooksQuery(of: nil), in: group, freshness: .linearizable, deadline: test.deadline
-            ).found?.rows
-            all += page?.items ?? []
-            hasMore = hasMore || page?.hasMore == true
+        var (total, failing) = (0, [Webhook]())
+        var after: WebhookID?
+        for _ in 0..<Self.maxPages {
+            let page = try await test.meta.cluster.allWebhooks(
+                after: after, limit: CatalogLimits.listPage, deadline: test.deadline)
+            total += page.count
+            failing += page.items.filter { $0.disabled != nil || $0.failures > 0 }
+            after = page.next
+            if after == nil { break }
         }
-        let failing = all.filter { $0.disabled != nil || $0.failures > 0 }
-        let count = (hasMore ? "the first " : "") + "\(all.count)"
+        let checked = after == nil ? "\(total)" : "the first \(total)"
         guard !failing.isEmpty else {
-            return [.ok("No webhook is failing, of \(count)" + (hasMore ? "" : " in all"))]
+            return [.ok("No webhook is failing, of \(checked)\(after == nil ? " in all" : "")")]
         }
-        return [.problem("Failing or disabled: \(failing.count) of \(count) webhooks")]
+        return [.problem("Failing or disabled: \(failing.count) of \(checked) webhooks")]
             + failing.prefix(Self.maxListedWebhooks).map { webhook in
                 let last = webhook.deliveries.first { !$0.succeeded }
                 let reason = last?.problem ?? last?.status.map { "status \($0)" } ?? "disabled"

@@ -20,6 +20,19 @@ extension Accounts {
         return team
     }
 
+    /// Returns a page of a user's teams, sorted by name.
+    package func teams(of user: User, after: UserName?, limit: Int) async throws
+        -> Page<Team, UserName>
+    {
+        let names = user.teams.map(\.team).filter { name in after.map { $0 < name } ?? true }
+            .sorted()
+        let queries = names.prefix(limit).map { TeamQuery($0) }
+        let teams = try await self.cluster.query(all: queries, deadline: self.deadline)
+            .compactMap { try $0.get().found }
+        let next = names.count > limit ? names[limit - 1] : nil
+        return Page(teams.filter { !$0.isRemoved }, next: next)
+    }
+
     /// Returns whether a user or team has this name.
     package func isKnown(_ name: UserName) async throws -> Bool {
         if try await self.exists(name) { return true }

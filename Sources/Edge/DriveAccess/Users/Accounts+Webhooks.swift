@@ -7,16 +7,27 @@ import Primitives
 extension Accounts {
     private static let webhookSecretBytes = 32
 
-    /// Returns a user's webhooks, or everybody's, with their creators. Revoked ones are omitted.
-    package func webhooks(of name: UserName?) async throws -> [(webhook: Webhook, creator: User)] {
+    /// Returns a user's webhooks, each with that user. Revoked ones are omitted.
+    package func webhooks(of name: UserName) async throws -> [(webhook: Webhook, creator: User)] {
         // Read the webhooks first: one that is newer than the user's row would look revoked.
-        let webhooks = try await self.cluster.webhooks(of: name, deadline: self.deadline)
-        var users: [UserName: User] = [:]
-        if let name {
-            users[name] = try await self.find(UserQuery(name))
-        } else {
-            for listed in try await self.users() { users[listed.user.name] = listed.user }
-        }
+        let webhooks = try await self.index.webhooks(of: name)
+        return try await self.withCreators(webhooks)
+    }
+
+    /// Returns a page of all users' webhooks, with their creators. Revoked ones are omitted.
+    package func allWebhooks(after: WebhookID?, limit: Int) async throws
+        -> Page<(webhook: Webhook, creator: User), WebhookID>
+    {
+        let page = try await self.cluster.allWebhooks(
+            after: after, limit: limit, deadline: self.deadline)
+        return Page(try await self.withCreators(page.items), next: page.next)
+    }
+
+    private func withCreators(_ webhooks: [Webhook]) async throws
+        -> [(webhook: Webhook, creator: User)]
+    {
+        let users = try await self.cluster.users(
+            named: Set(webhooks.map(\.creator)), deadline: self.deadline)
         return webhooks.compactMap { webhook in
             users[webhook.creator].flatMap { $0.keyEpoch == webhook.epoch ? (webhook, $0) : nil }
         }

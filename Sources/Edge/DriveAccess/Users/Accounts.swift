@@ -369,22 +369,22 @@ package struct Accounts: Sendable {
         guard try await self.exists(name) else { throw AccountError.noSuchUser(name) }
     }
 
-    /// The number of display names that are looked up concurrently.
-    private static let maxConcurrentLookups = 32
-
     /// Returns the display names of users and teams, omitting those who have none or whose group is
     /// unavailable.
     package func displayNames(of names: Set<UserName>) async -> [UserName: String] {
-        let results = await names.sorted().concurrentResults(limit: Self.maxConcurrentLookups) {
-            name in
-            let user = try await self.find(UserQuery(name))
-            if let user { return (name, user.displayName) }
-            let team = try await self.find(TeamQuery(name))
-            return (name, team?.displayName ?? "")
+        let names = names.sorted()
+        let users = await self.cluster.query(
+            all: names.map { UserQuery($0) }, deadline: self.deadline)
+        var (found, teams) = ([UserName: String](), [TeamQuery]())
+        for case (let name, .success(let result)) in zip(names, users) {
+            found[name] = result.found?.displayName
+            if result.found == nil { teams.append(TeamQuery(name)) }
         }
-        var found: [UserName: String] = [:]
-        for case .success(let (name, text)) in results where !text.isEmpty { found[name] = text }
-        return found
+        let results = await self.cluster.query(all: teams, deadline: self.deadline)
+        for case .success(let result) in results {
+            if let team = result.found { found[team.name] = team.displayName }
+        }
+        return found.filter { !$0.value.isEmpty }
     }
 
     // MARK: Share links

@@ -55,7 +55,8 @@ enum AuditOperations {
             ActivityDocument(
                 time: ISOTime.text($0.time), action: "\($0.action)", username: $0.user.text)
         }
-        await request.respond(.ok, DocumentList(documents))
+        let isComplete = entries.last?.action == .created
+        await request.respond(.ok, ItemActivityDocument(entries: documents, complete: isComplete))
     }
 
     private static func isAboutAccount(_ request: FilesRequest) throws -> Bool {

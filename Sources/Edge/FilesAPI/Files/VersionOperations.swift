@@ -12,8 +12,14 @@ enum VersionOperations {
         let file = try request.file
         try await request.checkRestoreGeneration(
             request.parameter("restore_generation"), of: file.drive)
-        let versions = try await request.drive(file.drive).versions(of: file.path)
-        await request.respond(.ok, DocumentList(versions.map(Self.describe)))
+        let subject = try request.subject
+        let page = try await ListPage<FileVersion, KeySuffix>(request) { after, limit in
+            try await request.query(
+                FileVersionsQuery(
+                    of: file.path, in: file.drive, for: subject, limit: limit, after: after))
+        }
+        let documents = page.items.map(Self.describe)
+        await request.respond(.ok, DocumentPage(documents, nextCursor: page.nextCursor))
     }
 
     private static func describe(_ version: FileVersion) -> VersionDocument {

@@ -12,9 +12,13 @@ enum GrantOperations {
     static func list(_ request: FilesRequest) async throws {
         let file = try request.file
         try await self.checkManager(of: file, request)
-        let grants = try await request.drive(file.drive).grants(on: file.path)
-        let documents = await self.documents(of: grants, in: file.drive, request)
-        await request.respond(.ok, DocumentList(documents))
+        let subject = try request.subject
+        let page = try await ListPage<ItemGrant, KeySuffix>(request) { after, _ in
+            try await request.query(
+                GrantsQuery(on: file.path, in: file.drive, for: subject, after: after))
+        }
+        let documents = await self.documents(of: page.items, in: file.drive, request)
+        await request.respond(.ok, DocumentPage(documents, nextCursor: page.nextCursor))
     }
 
     /// Lists the grants and links that reach an item, as far as the user may see them.

@@ -23,7 +23,8 @@ enum DirectoryOperations {
                 displayName: entry.displayName, email: entry.email,
                 exact: entry.name == found.exact?.name)
         }
-        await request.respond(.ok, DocumentList(results))
+        let document = DirectoryDocument(results: results, truncated: found.isTruncated)
+        await request.respond(.ok, document)
     }
 
     /// Returns the user or team that a body's `username` names, which may be an email address.

@@ -8,6 +8,9 @@ import Primitives
 
 /// Teams. Administrators create them, and their managers choose the members.
 enum TeamOperations {
+    /// A page ends before it has more members, since each needs a lookup of their display name.
+    private static let maxMembersPerPage = 5 * CatalogLimits.usersPerTeam
+
     private static func name(_ request: FilesRequest) throws -> UserName {
         guard let name = UserName(request.captures[0]) else {
             throw Refusal(.notFound, code: "no-such-team", "Invalid team name")
@@ -20,13 +23,22 @@ enum TeamOperations {
         let user = try request.caller.user
         let seesAll = try request.flag("mine") ? false : try await request.actsAsAdministrator()
         let accounts = request.accounts
-        var teams = seesAll ? try await accounts.teams() : []
-        for membership in user.teams where !seesAll {
-            teams.append(try await accounts.team(membership.team))
+        var page = try await ListPage<Team, UserName>(request) { after, limit in
+            if seesAll { return try await accounts.teams(after: after, limit: limit) }
+            return try await accounts.teams(of: user, after: after, limit: limit)
         }
-        let names = await self.displayNames(in: teams, request)
-        let documents = teams.map { self.describe($0, displayNames: names) }
-        await request.respond(.ok, DocumentList(documents))
+        try page.requireWholeOrExpected()
+        var members = 0
+        let fitting = page.items.prefix { team in
+            members += team.members.count
+            return members <= Self.maxMembersPerPage
+        }
+        if page.isExpected, fitting.count < page.items.count {
+            (page.items, page.next) = (Array(fitting), fitting.last?.name)
+        }
+        let names = await self.displayNames(in: page.items, request)
+        let documents = page.items.map { self.describe($0, displayNames: names) }
+        await request.respond(.ok, DocumentPage(documents, nextCursor: page.nextCursor))
     }
 
     static func get(_ request: FilesRequest) async throws {

@@ -54,9 +54,24 @@ enum UserOperations {
 
     // MARK: For administrators
 
+    /// Lists a page of all users, or the first of those that match `q`.
     static func list(_ request: FilesRequest) async throws {
-        let users = try await request.accounts.users()
-        await request.respond(.ok, DocumentList(users.map(self.describe)))
+        if let text = try RequestValue.label(request.parameter("q"), "q"), !text.isEmpty {
+            try RequestValue.refuse(request.parameter("cursor"), "cursor", "with q")
+            let limit = try request.number("limit", in: 1...CatalogLimits.listPage, default: 100)
+            let found = try await request.accounts.users(matching: text, limit: limit)
+            let document = UsersDocument(
+                users: found.users.map(self.describe), nextCursor: nil, truncated: found.isTruncated
+            )
+            return await request.respond(.ok, document)
+        }
+        let page = try await ListPage<ListedUser, UserName>(request) {
+            try await request.accounts.users(after: $0, limit: $1)
+        }
+        try page.requireWholeOrExpected()
+        let document = UsersDocument(
+            users: page.items.map(self.describe), nextCursor: page.nextCursor, truncated: false)
+        await request.respond(.ok, document)
     }
 
     /// Creates a user, and an invitation unless the body has a password.

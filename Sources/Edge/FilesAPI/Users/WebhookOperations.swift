@@ -16,25 +16,32 @@ enum WebhookOperations {
     private static let turnedOff = "An administrator has turned webhooks off"
 
     static func list(_ request: FilesRequest) async throws {
-        try await self.list(of: try request.user, request)
+        let webhooks = try await request.accounts.webhooks(of: try request.user)
+        let folders = try await request.userDrives.locatedItems(of: webhooks.map(\.webhook.item))
+        var urls: [WebhookID: String] = [:]
+        for (webhook, _) in webhooks {
+            urls[webhook.id] = try await request.accounts.url(of: webhook)
+        }
+        let documents = try await self.documents(of: webhooks, folders, urls, request)
+        await request.respond(.ok, DocumentList(documents))
     }
 
     static func listAll(_ request: FilesRequest) async throws {
-        try await self.list(of: nil, request)
+        let page = try await ListPage<(webhook: Webhook, creator: User), WebhookID>(request) {
+            try await request.accounts.allWebhooks(after: $0, limit: $1)
+        }
+        try page.requireWholeOrExpected()
+        // An administrator learns neither the names of folders, nor secrets in the URLs.
+        let documents = try await self.documents(of: page.items, [:], [:], request)
+        await request.respond(.ok, DocumentPage(documents, nextCursor: page.nextCursor))
     }
 
-    private static func list(of user: UserName?, _ request: FilesRequest) async throws {
-        let (webhooks, isOn) = (
-            try await request.accounts.webhooks(of: user), try await self.isOn(request)
-        )
-        // An administrator learns neither the names of folders, nor secrets in the URLs.
-        let folders = try await request.userDrives.locatedItems(
-            of: user == nil ? [] : webhooks.map(\.webhook.item))
-        var urls: [WebhookID: String] = [:]
-        for (webhook, _) in webhooks where user != nil {
-            urls[webhook.id] = try await request.accounts.url(of: webhook)
-        }
-        let documents = webhooks.map { webhook, creator in
+    private static func documents(
+        of webhooks: [(webhook: Webhook, creator: User)], _ folders: [DriveItem: LocatedItem],
+        _ urls: [WebhookID: String], _ request: FilesRequest
+    ) async throws -> [WebhookDocument] {
+        let isOn = try await self.isOn(request)
+        return webhooks.map { webhook, creator in
             let (status, detail) = self.status(of: webhook, by: creator, isOn: isOn)
             let folder = folders[webhook.item]
             return WebhookDocument(
@@ -44,7 +51,6 @@ enum WebhookOperations {
                 createdBy: creator.name.text, createdAt: ISOTime.text(webhook.created),
                 status: status, detail: detail, deliveries: webhook.deliveries.map(self.describe))
         }
-        await request.respond(.ok, DocumentList(documents))
     }
 
     private static func status(of webhook: Webhook, by creator: User, isOn: Bool) -> (

@@ -349,7 +349,15 @@ import WebDAV
         guard self.request.subject.scope == nil else {
             throw DAVProblem(.outsideScope, "A scoped session can't search for users")
         }
-        let found = try await self.request.directory.search(text, by: self.request.signedIn)
+        let (directory, caller) = (self.request.directory, self.request.signedIn)
+        var found: (exact: UserDirectory.Entry?, others: [UserDirectory.Entry], isTruncated: Bool)
+        do { found = try await directory.search(text, by: caller) } catch {
+            // The apps share only with whom they find here, so a whole name must work even while
+            // suggestions are unavailable.
+            found = try await directory.search(text, by: caller, isExact: true)
+            guard found.exact != nil else { throw error }
+            found.isTruncated = true
+        }
         func lists(_ entries: [UserDirectory.Entry]) -> [JSONValue.Member] {
             func list(_ kind: Sharee.Kind) -> JSONValue {
                 .array(
@@ -361,7 +369,8 @@ import WebDAV
                 .map { JSONValue.Member($0, []) }
         }
         let exact = JSONValue.object(lists(found.exact.map { [$0] } ?? []))
-        return .object([.init("exact", exact)] + lists(found.others))
+        let truncated = JSONValue.Member("truncated", .bool(found.isTruncated))
+        return .object([.init("exact", exact)] + lists(found.others) + [truncated])
     }
 
     private static func describe(_ entry: UserDirectory.Entry, as kind: Sharee.Kind) -> JSONValue {
