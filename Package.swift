@@ -359,8 +359,8 @@ let package = Package(
         .executableTarget(
             name: "holdfast-bench",
             dependencies: [
-                "Catalog", "ClusterClient", "Formats", "IORuntime", "Node", "Placement",
-                "Primitives", "Settings",
+                "Catalog", "ClusterClient", "Cryptography", "Formats", "IORuntime", "Node",
+                "Placement", "Primitives", "Settings",
             ], path: "Sources/Testing/holdfast-bench"),
         .executableTarget(
             name: "holdfast-chaos",

@@ -1,6 +1,6 @@
 // holdfast-bench generates load on the metadata groups of a running cluster, bypassing edges and
 // stores. Start with `HoldfastBench`, which joins the cluster as a peer without roles and runs one
-// `MetaWorkload`. ops/bench/README.md explains how to run it.
+// `MetaWorkload` or `UserLoader`. ops/bench/README.md explains how to run it.
 
 import ClusterClient
 import IORuntime
@@ -13,6 +13,8 @@ enum HoldfastBench {
     private static let usage = """
         usage: OP=put|range|mix [CLIENTS=32] [COUNT=10000] [SECS=10] [VALUE=256] [KEYS=10000] \\
                holdfast-bench --identity DIR --authority DIR [--buckets N]
+               OP=users LIST=FILE PASSWORD=TEXT [CLIENTS=256] [SECS=2700] \\
+               holdfast-bench --identity DIR --authority DIR
 
           --identity DIR   the identity directory of any node; only its node.conf is read
           --authority DIR  the cluster's certificate authority (ca.pem, ca.key)
@@ -22,6 +24,10 @@ enum HoldfastBench {
         reads them back linearizably, and mix alternates between the two. Each of CLIENTS has one
         operation in flight. The run ends after COUNT operations or SECS seconds. Missing keys are
         stored before the measurement starts.
+
+        users creates a user with a drive for each line of FILE, which has a user name, and
+        optionally a space and a display name. All get PASSWORD, with a hash that is cheap to check
+        and to crack. If SECS seconds end the run, its count says how many lines are done.
 
         Prints JSON. Exits with 0 on success, 1 if the workload failed, and 2 for a usage error.
 
@@ -50,7 +56,29 @@ enum HoldfastBench {
     private static func run(in environment: RealEnvironment) async throws -> BenchReport {
         let options = try OptionParser(values: ["identity", "authority", "buckets"])
             .parse(ProgramEnvironment.arguments)
-        let workload = try Self.workload(options, ProgramEnvironment.variables)
+        let variables = ProgramEnvironment.variables
+        guard variables["OP"] == "users" else {
+            let workload = try Self.workload(options, variables)
+            let cluster = try await Self.join(options, in: environment)
+            return try await workload.run(by: cluster, in: environment)
+        }
+        guard let path = variables["LIST"], let password = variables["PASSWORD"] else {
+            throw OptionError.missingOperand("LIST or PASSWORD in the environment")
+        }
+        let clients = try Self.number("CLIENTS", 256, MetaWorkload.clientCounts)
+        let seconds = try Self.number("SECS", 2_700, 1...86_400)
+        let list = try await environment.blocking(.disk) { () throws(FileError) in
+            try environment.files.contents(of: path, limit: UserLoader.maxListBytes)
+        }
+        let cluster = try await Self.join(options, in: environment)
+        let loader = try UserLoader(
+            list: list, password: password, cluster: cluster, environment: environment)
+        return try await loader.run(clients: clients, span: .seconds(seconds))
+    }
+
+    private static func join(
+        _ options: ParsedOptions, in environment: RealEnvironment
+    ) async throws -> ClusterClient {
         guard let directory = options.value("identity"), let authority = options.value("authority")
         else { throw OptionError.missingOperand("--identity or --authority") }
         let identity = try await environment.blocking(.disk) { () throws(OperatorError) in
@@ -60,32 +88,36 @@ enum HoldfastBench {
         }
         let cluster = try ClusterOperator(identity, in: environment).cluster
         try await cluster.start()
-        return try await workload.run(by: cluster, in: environment)
+        return cluster
+    }
+
+    /// Returns the number in an environment variable, or `fallback` if that isn't set.
+    private static func number(
+        _ name: String, _ fallback: Int, _ range: ClosedRange<Int>
+    ) throws -> Int {
+        guard let text = ProgramEnvironment.variables[name] else { return fallback }
+        guard let value = Int(text), range.contains(value) else {
+            throw OptionError.unexpectedOperand("\(name)=\(text)")
+        }
+        return value
     }
 
     private static func workload(
         _ options: ParsedOptions, _ variables: [String: String]
     ) throws -> MetaWorkload {
-        func number(_ name: String, _ fallback: Int, _ range: ClosedRange<Int>) throws -> Int {
-            guard let text = variables[name] else { return fallback }
-            guard let value = Int(text), range.contains(value) else {
-                throw OptionError.unexpectedOperand("\(name)=\(text)")
-            }
-            return value
-        }
         guard let kind = MetaWorkload.Kind(rawValue: variables["OP"] ?? "") else {
-            throw OptionError.missingOperand("OP=put|range|mix in the environment")
+            throw OptionError.missingOperand("OP=put|range|mix|users in the environment")
         }
         let buckets = options.value("buckets").map { Int($0) ?? 0 } ?? 1
         guard MetaWorkload.bucketCounts.contains(buckets) else {
             throw OptionError.unexpectedOperand("--buckets \(buckets)")
         }
         return MetaWorkload(
-            kind: kind, clients: try number("CLIENTS", 32, MetaWorkload.clientCounts),
-            count: try number("COUNT", 10_000, 1...Int.max),
-            span: .seconds(try number("SECS", 10, 1...86_400)),
-            valueBytes: try number("VALUE", 256, MetaWorkload.valueSizesBytes),
-            keys: try number("KEYS", 10_000, MetaWorkload.keyCounts), buckets: buckets)
+            kind: kind, clients: try Self.number("CLIENTS", 32, MetaWorkload.clientCounts),
+            count: try Self.number("COUNT", 10_000, 1...Int.max),
+            span: .seconds(try Self.number("SECS", 10, 1...86_400)),
+            valueBytes: try Self.number("VALUE", 256, MetaWorkload.valueSizesBytes),
+            keys: try Self.number("KEYS", 10_000, MetaWorkload.keyCounts), buckets: buckets)
     }
 }
 
