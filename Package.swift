@@ -189,7 +189,7 @@ let package = Package(
             name: "DriveAccess",
             dependencies: [
                 "CachePolicy", "Catalog", "ClusterClient", "Cryptography", "Formats", "IORuntime",
-                "ObjectAccess", "Primitives", "Telemetry", "Wire",
+                "ObjectAccess", "Primitives", "Signing", "Telemetry", "Wire",
             ], path: "Sources/Edge/DriveAccess"),
         .target(
             name: "EdgeNode",

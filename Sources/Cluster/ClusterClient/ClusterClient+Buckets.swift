@@ -1,6 +1,7 @@
 import Catalog
 import IORuntime
 import Primitives
+import Wire
 
 /// Account lookups, and queries to several groups. They throw as `query` does.
 ///

@@ -4,6 +4,7 @@ import Formats
 import IORuntime
 import ObjectAccess
 import Primitives
+import Signing
 
 /// A search across drives. Each drive's group finds its best results, and the edge merges them.
 package struct DriveSearch: Sendable {

@@ -106,7 +106,7 @@ struct NotificationDelivery: DeliveryQueue {
                 return try await cluster.users(deadline: self.deadline).map(\.user.name)
             }
             // Administrators can undo the change, so they get their own copy, which is mailed.
-            let administrators = try await cluster.administrators(deadline: self.deadline)
+            let administrators = try await cluster.index(deadline: self.deadline).administrators()
             return [UserName.everyone] + administrators.map(\.name)
         }
         let query = TeamQuery(notification.recipient)
