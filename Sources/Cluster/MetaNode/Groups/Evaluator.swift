@@ -183,8 +183,9 @@ final class Evaluator {
         var costs: [(tenant: Tenant, isUrgent: Bool, rows: Int)] = []
         while let next = rest.first, next.request.commands.count <= results.count {
             let own = Array(results.prefix(next.request.commands.count))
-            let cost = evaluation.rowCounts[results.startIndex...].prefix(own.count)
-                .reduce(next.sizeBytes / Self.bytesPerRow, +)
+            let rows = evaluation.rowCounts[results.startIndex...].prefix(own.count)
+            meta.costs.proposed(next.request.commands, for: next.tenant, rows: rows)
+            let cost = rows.reduce(next.sizeBytes / Self.bytesPerRow, +)
             costs.append((next.tenant, next.isUrgent, cost))
             batch.waiters.append(
                 .init(ticket: next.ticket, results: own, cost: cost, reply: next.reply))

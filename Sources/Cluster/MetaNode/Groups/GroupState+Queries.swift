@@ -27,7 +27,9 @@ extension GroupState {
     ///
     /// - Parameter maxBytes: The most that it decodes, since it may run on Raft's loop. A bucket's
     ///   row with the most rules takes 8 ms.
-    func answerFromCache(_ query: AnyQuery, maxBytes: Int = 32 << 10) -> CatalogAnswer? {
+    func answerFromCache(_ query: AnyQuery, maxBytes: Int = 32 << 10, costs: CostProbe? = nil)
+        -> CatalogAnswer?
+    {
         guard query.rules.mayAnswerFromMemory else { return nil }
         let reader = CachedReader(store: self.store, maxBytes: maxBytes)
         do throws(StoreError) {
@@ -38,7 +40,9 @@ extension GroupState {
                 // been dropped, after the first read found it owned.
                 guard case .owned = try view.ownership(of: slot) else { return nil }
             }
-            return reader.hasMissed ? nil : answer
+            if reader.hasMissed { return nil }
+            costs?.answered(query, rows: reader.rowsRead)
+            return answer
         } catch {
             return nil
         }
@@ -51,7 +55,8 @@ final class CachedReader: OrderedReader, @unchecked Sendable {
     private let store: any OrderedStore
     private(set) var hasMissed = false
     /// A longer query would hold up the event loop, so it must take its turn in the pool.
-    private var rowsLeft = 256
+    private static let maxRows = 256
+    private(set) var rowsRead = 0
     private var bytesLeft: Int
 
     init(store: any OrderedStore, maxBytes: Int) {
@@ -60,8 +65,8 @@ final class CachedReader: OrderedReader, @unchecked Sendable {
     }
 
     func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
-        self.rowsLeft -= 1
-        guard self.rowsLeft >= 0 else { throw .aborted }
+        self.rowsRead += 1
+        guard self.rowsRead <= Self.maxRows else { throw .aborted }
         switch self.store.getIfCached(family, key) {
         case .found(let value):
             self.bytesLeft -= value.count

@@ -252,7 +252,7 @@ extension MetaNode {
         case .local: break
         case .leaderLocal: try await self.requireLeading(request.group)
         }
-        if let answer = state.answerFromCache(request.query) {
+        if let answer = state.answerFromCache(request.query, costs: self.costs) {
             self.counters.queriesFromCache.add()
             return QueryAnswer(answer, applied: applied)
         }
@@ -362,7 +362,7 @@ extension MetaNode: LocalReplicas {
         // Read the index first, so that it is a lower bound for the answer.
         guard !self.isFenced(group),
             let state = self.states[group], let through = state.feed.through,
-            let answer = state.answerFromCache(query)
+            let answer = state.answerFromCache(query, costs: self.costs)
         else { return nil }
         self.counters.queries.add()
         self.counters.queriesFromCache.add()

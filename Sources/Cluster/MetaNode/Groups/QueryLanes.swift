@@ -21,6 +21,7 @@ final class QueryLanes: Sendable {
     private static let timeout: Duration = .milliseconds(900)
 
     let snapshots = ReaderSnapshots()
+    let costs = CostProbe()
     private let lookups = FairBudget(capacity: 8, reserve: 8)
     private let scans = FairBudget(capacity: 3, reserve: 2)
     /// A scan can't be interrupted, so a tenant has one thread, and the reserve is for the others.
@@ -79,6 +80,7 @@ final class QueryLanes: Sendable {
         self.unanswered.withLock { $0 = nil }
         if let turn { self.indexes.end(turn, charging: rows) }
         if let ticket { budget.release(ticket, charging: rows) }
+        self.costs.answered(query, rows: rows)
         if case .failure(.aborted) = result {
             throw rows > CatalogLimits.rowsPerQuery ? GroupRefusal.overBudget : GroupRefusal.busy
         }
