@@ -349,6 +349,12 @@ let package = Package(
                 "Wire",
             ], path: "Sources/Testing/Simulation"),
         .target(
+            name: "RequestSamples",
+            dependencies: [
+                "Compression", "Cryptography", "FilesAPI", "HTTPSyntax", "IORuntime", "Primitives",
+                "S3API", "Signing", "SimulatedRuntime", "Simulation",
+            ], path: "Sources/Testing/RequestSamples"),
+        .target(
             name: "Workloads",
             dependencies: [
                 "APIDocuments", "APITesting", "Backup", "Catalog", "ClusterClient", "Cryptography",
@@ -371,9 +377,10 @@ let package = Package(
             dependencies: [
                 "APITesting", "Backup", "CFuzzing", "CachePolicy", "Catalog", "ChunkProtocol",
                 "ChunkStore", "ClusterClient", "Compression", "Consensus", "Cryptography", "Delta",
-                "FileClient", "FilesAPI", "Formats", "HTTPSyntax", "HTTPTransport", "Health",
+                "FileClient", "Formats", "HTTPSyntax", "HTTPTransport", "Health",
                 "IORuntime", "MetaNode", "NextcloudAPI", "Node", "ObjectAccess", "OpenID",
-                "OrderedStorage", "PeerTransport", "Placement", "Primitives", "S3API", "Settings",
+                "OrderedStorage", "PeerTransport", "Placement", "Primitives", "RequestSamples",
+                "S3API", "Settings",
                 "Signing", "SimulatedRuntime", "Simulation", "StoreNode", "SyncAgent", "SyncPlan",
                 "Telemetry", "WebDAV", "Wire", "Workloads",
             ], path: "Sources/Testing/holdfast-fuzz"),
@@ -554,7 +561,7 @@ let package = Package(
                 "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "Health", "IORuntime", "Mail",
                 "MetaNode", "Node", "ObjectAccess", "OrderedStorage", "Primitives", "Signing",
                 "SimulatedAPI", "SimulatedRuntime", "Simulation", "Telemetry", "TestSupport",
-                "Wire",
+                "RequestSamples", "Wire",
             ], path: "Tests/Edge/FilesAPITests"),
         .testTarget(
             name: "GatewayTests",
@@ -697,8 +704,8 @@ let commonSettings: [SwiftSetting] = [
 let hotModules: Set = [
     "ChunkProtocol", "Compression", "Consensus", "Cryptography", "Delta", "Exploration", "Formats",
     "HTTPSyntax", "HTTPTransport", "IORuntime", "Linearizability", "OrderedStorage",
-    "PeerTransport", "Placement", "Primitives", "RaftSimulation", "RocksStore", "Signing",
-    "SimulatedRuntime", "Wire",
+    "PeerTransport", "Placement", "Primitives", "RaftSimulation", "RequestSamples", "RocksStore",
+    "Signing", "SimulatedRuntime", "Wire",
 ]
 
 /// Returns the compiler's flags for a target in a debug build.

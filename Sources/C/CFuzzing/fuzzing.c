@@ -142,12 +142,6 @@ long holdfast_fuzz_child_seconds(void) {
     return usage.ru_utime.tv_sec + usage.ru_stime.tv_sec;
 }
 
-long holdfast_fuzz_find(const unsigned char *bytes, long start, long end, const char *text) {
-    if (start >= end) return -1;
-    const unsigned char *found = memmem(bytes + start, (size_t)(end - start), text, strlen(text));
-    return found ? found - bytes : -1;
-}
-
 holdfast_framer holdfast_fuzz_load_framer(const char *path) {
     void *library = dlopen(path, RTLD_NOW);
     if (!library) holdfast_fuzz_fail(dlerror());

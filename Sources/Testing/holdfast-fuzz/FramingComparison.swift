@@ -1,5 +1,6 @@
 import CFuzzing
 import HTTPSyntax
+import RequestSamples
 
 /// Compares where our parsers and llhttp, the parser of Node.js, end a message. If a proxy and a
 /// node disagree about that, a client can smuggle a request past the proxy (RFC 9112 §11.2).

@@ -10,6 +10,7 @@ import NextcloudAPI
 import Node
 import OpenID
 import Primitives
+import RequestSamples
 import S3API
 import Settings
 import Signing

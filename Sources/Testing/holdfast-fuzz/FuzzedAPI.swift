@@ -6,6 +6,7 @@ import MetaNode
 import Node
 import ObjectAccess
 import Primitives
+import RequestSamples
 import SimulatedRuntime
 import Simulation
 import StoreNode
@@ -19,55 +20,10 @@ import Workloads
 /// `@unchecked Sendable`: a target's closure must be `@Sendable` and captures this object, but the
 /// fuzzer runs one input at a time, on one thread.
 final class FuzzedAPI: @unchecked Sendable {
-    /// A response, and what it cost the nodes.
-    struct Reply {
-        /// The first bytes of the response.
-        var start: [UInt8] = []
-        var requestBytes = 0
-        var responseBytes = 0
-        var processorTime = Duration.zero
-        var virtualTime = Duration.zero
-        var peakBytes = 0
-
-        /// The status, or 0 without a response.
-        var status: Int {
-            Int(String(decoding: self.start.dropFirst(9).prefix(3), as: UTF8.self)) ?? 0
-        }
-        var isSuccess: Bool { (200..<300).contains(self.status) }
-        /// What is wrong with it, whatever the request was.
-        var defect: String? {
-            if self.requestBytes > 0, self.responseBytes == 0 { return "no response" }
-            return self.status == 500 ? "status 500: \(self.bodyText)" : nil
-        }
-        var bodyText: String {
-            let body = self.start.dropFirst(4 + (self.start.offset(of: "\r\n\r\n") ?? 0))
-            return String(decoding: body.prefix(250), as: UTF8.self)
-        }
-
-        /// Returns a JSON member, an XML element or a header. Of a URL it returns the target.
-        func value(of name: String) -> [UInt8]? {
-            for (before, ends) in [
-                ("\"\(name)\":\"", "\""), ("\(name)>", "<"), ("\n\(name): ", ";\r"),
-            ] {
-                guard let offset = self.start.offset(of: before) else { continue }
-                let value = Array(
-                    self.start[(offset + before.utf8.count)...].prefix { !ends.utf8.contains($0) })
-                let path = value.starts(with: "http://".utf8) ? value.offset(of: "/", from: 7) : 0
-                return Array(value[(path ?? 0)...])
-            }
-            return nil
-        }
-    }
-
     /// Requests delete what the samples refer to, so the node is replaced after this many.
     private static let requestsPerNode = 250
-    private static let keptBytes = 64 << 10
-    private static let timeout: Duration = .seconds(2)
-    /// The further time for a response to begin. A long poll or an incomplete body takes a minute.
-    private static let responseTimeout: Duration = .seconds(90)
     /// The time for the work that goes on after a response.
     private static let settleTime: Duration = .milliseconds(2)
-    private static let adminPort: UInt16 = 9100
 
     private var user = FuzzedAPI.start()
     private var requestCount = 0
@@ -99,17 +55,11 @@ final class FuzzedAPI: @unchecked Sendable {
         var (requests, problems) = ([[UInt8]](), [String]())
         for line in samples.lines where !line.isLarge {
             requests.append(self.request(of: line))
-            let reply = self.run(line)
-            if !(line.status.map { $0 == reply.status } ?? reply.isSuccess)
-                || line.captures.contains(where: { reply.value(of: $0.source) == nil })
-            {
-                problems.append("sample \(line.name) got \(reply.status): \(reply.bodyText)")
-            }
+            if let problem = line.problem(with: self.run(line)) { problems.append(problem) }
         }
-        let methods = sample(self.send(Array("OPTIONS /dav/".utf8)).value(of: "Allow"))
         problems += APISamples.routes(
-            missingIn: requests.compactMap(FuzzedRequest.init),
-            davMethods: methods.pieces(between: ", ").map { String(decoding: $0, as: UTF8.self) }
+            missingIn: requests.compactMap(SampleRequest.init),
+            options: self.send(Array("OPTIONS /dav/".utf8))
         ).map { "\($0) has no sample in Tests/Fuzzing/requests" }
         if !problems.isEmpty { holdfast_fuzz_fail(problems.joined(separator: "\n")) }
         return requests
@@ -124,79 +74,33 @@ final class FuzzedAPI: @unchecked Sendable {
     /// Returns a line's request, with the values of its variables.
     func request(of line: APISamples.Line) -> [UInt8] {
         self.variables["session"] = Array(self.user.token.utf8)
-        let lines = line.text.pieces(between: "¶")
-        let pieces = lines.dropFirst().reduce(lines[0]) { $0 + [13, 10] + $1 }.pieces(between: "$")
-        return pieces.dropFirst().reduce(pieces[0]) { text, piece in
-            let name = piece.prefix { (UInt8(ascii: "a")...UInt8(ascii: "z")).contains($0) }
-            let value = self.variables[String(decoding: name, as: UTF8.self)]
-            return text
-                + (value.map { $0 + piece[name.endIndex...] } ?? [UInt8(ascii: "$")] + piece)
-        }
+        return line.request(with: self.variables)
     }
 
     /// Sends a line's request, or `replacement`, and stores the variables that the line captures.
     @discardableResult
-    func run(_ line: APISamples.Line, as replacement: [UInt8]? = nil) -> Reply {
+    func run(_ line: APISamples.Line, as replacement: [UInt8]? = nil) -> SampleReply {
         let reply = self.send(replacement ?? self.request(of: line))
-        for (variable, source) in line.captures {
-            if let value = reply.value(of: source) { self.variables[variable] = value }
-        }
+        line.capture(from: reply, into: &self.variables)
         return reply
     }
 
-    private func send(_ input: [UInt8]) -> Reply {
-        guard let request = FuzzedRequest(input) else { return Reply() }
+    private func send(_ input: [UInt8]) -> SampleReply {
+        guard let request = SampleRequest(input) else { return SampleReply() }
         let cluster = self.user.cluster
-        let machine =
-            request.options["@to"] == "cache" ? cluster.caches[0].machine : cluster.machines[0]
-        var address = SimulatedClient.edge(of: machine)
-        if request.options["@to"] == "admin" { address.port = Self.adminPort }
-        var key = (id: cluster.credentials.accessKey, secret: cluster.credentials.secret)
-        if let words = request.options["@as"]?.splitBytes(separator: " "), words.count == 2 {
-            key = (String(words[0]), String(words[1]))
-        }
-        let bytes = request.encoded(
-            host: address.host, token: self.user.token, key: key, at: machine.environment.wallClock)
+        let (bytes, address) = request.encoded(for: cluster, token: self.user.token)
         _ = holdfast_fuzz_take_peak()
         let (start, now) = (holdfast_fuzz_thread_nanoseconds(), cluster.simulator.now)
         var reply =
-            Self.run(in: cluster) { [address] in
-                try await Self.exchange(bytes, with: address, in: cluster.clientEnvironment)
-            } ?? Reply()
+            Self.run(in: cluster) { () -> SampleReply? in
+                let environment = cluster.clientEnvironment
+                let reply = try await SampleReply.exchange(bytes, with: address, in: environment)
+                try await environment.loops[0].sleep(for: Self.settleTime)
+                return reply
+            } ?? SampleReply()
         reply.processorTime = .nanoseconds(holdfast_fuzz_thread_nanoseconds() - start)
         reply.virtualTime = cluster.simulator.now - now
         (reply.peakBytes, reply.requestBytes) = (holdfast_fuzz_take_peak(), bytes.count)
-        return reply
-    }
-
-    /// Uses a bare connection, so that no client's work is measured with the node's.
-    private static func exchange(
-        _ bytes: [UInt8], with address: SocketAddress, in environment: any Environment
-    ) async throws -> Reply {
-        let loop = environment.loops[0]
-        let deadline = loop.now + Self.timeout
-        let stream = try await environment.connect(to: address, on: loop, deadline: deadline)
-        let buffer = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: Self.keptBytes)
-        defer { buffer.deallocate() }
-        var reply = Reply()
-        // A node may respond and close before it has read the whole request.
-        try? await stream.write(bytes, by: deadline)
-        do {
-            while case let count = try stream.readNow(into: .init(buffer)), count != 0 {
-                guard let count else {
-                    try await stream.readable(
-                        by: reply.responseBytes == 0 ? deadline + Self.responseTimeout : deadline)
-                    continue
-                }
-                if reply.responseBytes < Self.keptBytes {
-                    reply.start += UnsafeBufferPointer(rebasing: buffer[..<count])
-                }
-                reply.responseBytes += count
-                if reply.status == 101 { stream.finishWriting() }
-            }
-        } catch {}
-        stream.close()
-        try await loop.sleep(for: Self.settleTime)
         return reply
     }
 

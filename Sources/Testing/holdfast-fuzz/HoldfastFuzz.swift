@@ -6,6 +6,7 @@
 import CFuzzing
 import IORuntime
 import Primitives
+import RequestSamples
 import Settings
 
 @main

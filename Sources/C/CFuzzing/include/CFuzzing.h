@@ -35,9 +35,6 @@ long *holdfast_fuzz_shared_number(void);
 // Returns the processor time of the copies that have ended.
 long holdfast_fuzz_child_seconds(void);
 
-// Returns the offset of `text` between two offsets, or -1. Unoptimized Swift is too slow for that.
-long holdfast_fuzz_find(const unsigned char *bytes, long start, long end, const char *text);
-
 // How llhttp reads the first message of a stream. See Tests/Fuzzing/llhttp-framer.c.
 struct holdfast_framing {
     const char *error;

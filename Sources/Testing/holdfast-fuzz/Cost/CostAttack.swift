@@ -1,4 +1,5 @@
 import Primitives
+import RequestSamples
 import SimulatedRuntime
 
 /// A way to enlarge one word of a sample request. Its number determines it.

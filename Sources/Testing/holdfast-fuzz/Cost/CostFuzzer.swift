@@ -1,6 +1,7 @@
 import CFuzzing
 import IORuntime
 import Primitives
+import RequestSamples
 import SimulatedRuntime
 
 /// Enlarges the sample requests, and reports those that crash a node or exceed `CostLimit`.
@@ -117,7 +118,7 @@ struct CostFuzzer {
             line.text.starts(with: $0.utf8)
         }
         for (position, (attack, size)) in zip(probes.indices, probes) {
-            func judge(_ reply: FuzzedAPI.Reply, _ label: String = "", storedBytes: Int = 0) {
+            func judge(_ reply: SampleReply, _ label: String = "", storedBytes: Int = 0) {
                 let violation = CostLimit.violation(
                     by: reply,
                     timeForItems: attack.timeForItems(size: size, isAccepted: reply.status < 400),
@@ -151,7 +152,7 @@ struct CostFuzzer {
     }
 }
 
-extension FuzzedAPI.Reply {
+extension SampleReply {
     fileprivate var cost: String {
         "\(self.requestBytes) bytes got \(self.status) with \(self.responseBytes) bytes, and took "
             + "\(Int(self.processorTime / .milliseconds(1))) ms and \(self.peakBytes >> 20) MiB"

@@ -1,5 +1,6 @@
 import CFuzzing
 import Primitives
+import RequestSamples
 
 /// What a request may cost the nodes. Times are for a machine on which `calibrate` takes
 /// `referenceTime`, and grow on a slower one.
@@ -20,7 +21,7 @@ enum CostLimit {
     /// Returns what is wrong with a reply, if anything.
     ///
     /// - Parameter storedBytes: The size of an earlier request whose content this one may read.
-    static func violation(by reply: FuzzedAPI.Reply, timeForItems: Duration, storedBytes: Int)
+    static func violation(by reply: SampleReply, timeForItems: Duration, storedBytes: Int)
         -> String?
     {
         if let defect = reply.defect { return defect }

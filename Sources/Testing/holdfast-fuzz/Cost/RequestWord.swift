@@ -1,4 +1,6 @@
-/// A name or a value in the text of a `FuzzedRequest`, or a part of one between punctuation.
+import RequestSamples
+
+/// A name or a value in the text of a `SampleRequest`, or a part of one between punctuation.
 struct RequestWord {
     enum Syntax { case target, header, json, xml, other }
 

@@ -1,25 +1,28 @@
-import CFuzzing
 import Cryptography
+import IORuntime
 import Primitives
 import Signing
+import SimulatedRuntime
+import Simulation
 
 /// A request that is written `METHOD TARGET|Name: value|Name: value||BODY`.
-struct FuzzedRequest {
+package struct SampleRequest: Sendable {
+    private static let adminPort: UInt16 = 9100
     private static let sessionPaths = [
         "/v1", "/dav", "/remote", "/ocs", "/index", "/s/", "/ui", "/files", "/api/", "/dropbox",
     ]
 
-    let method: String
-    let path: [UInt8]
-    let query: [UInt8]
+    package let method: String
+    package let path: [UInt8]
+    package let query: [UInt8]
     private var headers: [SignableRequest.Header] = []
     private var body: [UInt8]
     /// The values of the headers whose names begin with `@`. They say how to send the request.
-    private(set) var options: [String: String] = [:]
+    private var options: [String: String] = [:]
 
     var usesSession: Bool { Self.sessionPaths.contains { self.path.starts(with: $0.utf8) } }
 
-    init?(_ text: [UInt8]) {
+    package init?(_ text: [UInt8]) {
         var plain: [UInt8] = []
         for (index, piece) in text.pieces(between: "`").enumerated() {
             plain += index.isMultiple(of: 2) ? piece : Array(Base64.encode(piece).utf8)
@@ -44,10 +47,24 @@ struct FuzzedRequest {
         }
     }
 
-    /// Returns the request in HTTP/1.1, with the credentials that its API expects.
-    func encoded(host: String, token: String, key: (id: String, secret: String), at now: Timestamp)
-        -> [UInt8]
-    {
+    /// Returns the request in HTTP/1.1, with the credentials that its API expects, and where to
+    /// send it.
+    package func encoded(for cluster: SimulatedCluster, token: String) -> ([UInt8], SocketAddress) {
+        let machine =
+            self.options["@to"] == "cache" ? cluster.caches[0].machine : cluster.machines[0]
+        var address = SimulatedClient.edge(of: machine)
+        if self.options["@to"] == "admin" { address.port = Self.adminPort }
+        var key = (id: cluster.credentials.accessKey, secret: cluster.credentials.secret)
+        if let words = self.options["@as"]?.splitBytes(separator: " "), words.count == 2 {
+            key = (String(words[0]), String(words[1]))
+        }
+        let now = machine.environment.wallClock
+        return (self.encoded(host: address.host, token: token, key: key, at: now), address)
+    }
+
+    private func encoded(
+        host: String, token: String, key: (id: String, secret: String), at now: Timestamp
+    ) -> [UInt8] {
         var request = SignableRequest(
             method: self.method, rawPath: self.path, rawQuery: self.query, headers: self.headers)
         let body = self.signingForm(with: key.secret)
@@ -98,13 +115,16 @@ struct FuzzedRequest {
 }
 
 extension [UInt8] {
-    func offset(of text: String, from start: Int = 0) -> Int? {
-        let offset = holdfast_fuzz_find(self, start, self.count, text)
-        return offset < 0 ? nil : offset
+    /// Returns where a text that isn't empty first occurs.
+    package func offset(of text: String, from start: Int = 0) -> Int? {
+        let word = [UInt8](text.utf8)
+        return stride(from: start, through: self.count - word.count, by: 1).first {
+            self[$0] == word[0] && self[$0...].starts(with: word)
+        }
     }
 
     /// Splits the bytes into at least one piece, and keeps empty ones.
-    func pieces(between separator: String) -> [[UInt8]] {
+    package func pieces(between separator: String) -> [[UInt8]] {
         var (pieces, start) = ([[UInt8]](), 0)
         while let end = self.offset(of: separator, from: start) {
             pieces.append(Array(self[start..<end]))
