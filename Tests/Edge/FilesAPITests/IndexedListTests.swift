@@ -2,6 +2,7 @@ import Catalog
 import ClusterClient
 import Formats
 import IORuntime
+import Node
 import ObjectAccess
 import Primitives
 import SimulatedAPI

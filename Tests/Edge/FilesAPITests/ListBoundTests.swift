@@ -1,5 +1,6 @@
 import APISchema
 import Catalog
+import TestSupport
 import Testing
 
 /// Checks in `openapi.yaml` that no list can grow without bounds.

@@ -2,6 +2,7 @@ import Catalog
 import DriveAccess
 import Formats
 import IORuntime
+import Node
 import ObjectAccess
 import Primitives
 import SimulatedAPI
