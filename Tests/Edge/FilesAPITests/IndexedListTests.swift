@@ -29,7 +29,7 @@ import Testing
             try await ada.expect(201, "POST teams/crew/drives", ["name": "archive"])
             try await ada.expect(204, "PATCH users/ben", ["may_create_buckets": true])
             try await ben.eventually { try await ben.drives().count == 3 }
-            try await ben.expect(201, "POST buckets", ["name": "backups"])
+            try await ben.expect(204, "POST buckets", ["name": "backups"])
             try await ben.expect(201, "POST access-keys", [:])
             for drive in ["ben", "archive"] {
                 try await ben.expect(
