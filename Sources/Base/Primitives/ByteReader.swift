@@ -135,7 +135,7 @@ public struct ByteReader: Sendable {
     ) throws(FormatError) -> String {
         let at = self.offset
         let utf8 = try self.readBytes(field: field, limit: limit)
-        guard let text = String(validating: utf8, as: UTF8.self) else {
+        guard let text = String(validatingBytes: utf8) else {
             throw .invalid(field: field, offset: at)
         }
         return text
@@ -193,5 +193,17 @@ extension ByteReader {
 
     public mutating func readIndex() throws(FormatError) -> LogIndex {
         LogIndex(try self.readCounter(field: "index"))
+    }
+}
+
+extension String {
+    /// Decodes the UTF-8 of a field, or returns `nil` if it is invalid.
+    public init?(validatingBytes bytes: ArraySlice<UInt8>) {
+        // Most text is ASCII, for which the standard library's generic validation is needless.
+        if bytes.allSatisfy({ $0 < 0x80 }) {
+            self.init(decoding: bytes, as: UTF8.self)
+        } else {
+            self.init(validating: bytes, as: UTF8.self)
+        }
     }
 }

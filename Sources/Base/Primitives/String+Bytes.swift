@@ -2,6 +2,9 @@
 ///
 /// The standard library's versions compare `Character`s. A slash followed by a combining mark, or
 /// preceded by a prefix such as U+0600, is one `Character` that is not `"/"`, so they miss it.
+///
+/// Those that requests and listings call most are inlinable, because they are several times slower
+/// if they aren't specialized.
 extension StringProtocol where SubSequence == Substring {
     /// Splits the text at an ASCII separator. The options are those of `Collection.split`.
     public func splitBytes(
@@ -14,12 +17,12 @@ extension StringProtocol where SubSequence == Substring {
     }
 
     /// Whether the text begins with exactly the bytes of `prefix`.
-    public func hasBytePrefix(_ prefix: some StringProtocol) -> Bool {
+    @inlinable public func hasBytePrefix(_ prefix: some StringProtocol) -> Bool {
         self.utf8.starts(with: prefix.utf8)
     }
 
     /// Whether the text ends with exactly the bytes of `suffix`.
-    public func hasByteSuffix(_ suffix: some StringProtocol) -> Bool {
+    @inlinable public func hasByteSuffix(_ suffix: some StringProtocol) -> Bool {
         self[...].utf8.suffix(suffix.utf8.count).elementsEqual(suffix.utf8)
     }
 
@@ -34,7 +37,7 @@ extension StringProtocol where SubSequence == Substring {
     }
 
     /// The position of the last occurrence of an ASCII character, or `nil` if there is none.
-    public func lastByteIndex(of ascii: Unicode.Scalar) -> String.Index? {
+    @inlinable public func lastByteIndex(of ascii: Unicode.Scalar) -> String.Index? {
         self[...].utf8.lastIndex(of: UInt8(ascii: ascii))
     }
 
@@ -45,7 +48,7 @@ extension StringProtocol where SubSequence == Substring {
 
     /// The lowercased text after the last dot of a file name. `nil` if there is no dot, or only a
     /// leading one as in `.profile`.
-    public var fileExtension: String? {
+    @inlinable public var fileExtension: String? {
         guard let dot = self.lastByteIndex(of: "."), dot > self.startIndex else { return nil }
         return Substring(self[dot...].utf8.dropFirst()).lowercased()
     }

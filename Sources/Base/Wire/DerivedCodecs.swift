@@ -70,7 +70,7 @@ extension ByteReader {
     }
 
     public mutating func readUTF8(_ count: Int, field: String) throws(FormatError) -> String {
-        guard let text = String(validating: try self.readRaw(count), as: UTF8.self) else {
+        guard let text = String(validatingBytes: try self.readRaw(count)) else {
             throw .invalid(field: field, offset: self.offset - count)
         }
         return text

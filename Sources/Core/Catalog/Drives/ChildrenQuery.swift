@@ -32,7 +32,7 @@ import Wire
         budget.extraBytesPerElement = page.folder.folders.reduce(folder.name.utf8.count) {
             $0 + $1.name.utf8.count
         }
-        page.children = try budget.page(at: prefix, after: self.after) {
+        page.children = try budget.page(at: prefix, after: self.after, isVerbatim: true) {
             (row) throws(StoreError) in try row.value()
         }
         if access.role < .manager {

@@ -55,7 +55,7 @@ public struct ItemName: Hashable, Sendable, CustomStringConvertible {
         guard CatalogLimits.itemNameBytes.contains(utf8.count),
             CatalogLimits.itemKeyBytes.contains(key.count), ObjectKey.isWellFormed(utf8),
             !utf8.contains(where: { $0 < 0x20 || $0 == 0x7f || $0 == UInt8(ascii: "/") }),
-            utf8 != Array(".".utf8), utf8 != Array("..".utf8)
+            utf8.count > 2 || !utf8.allSatisfy({ $0 == UInt8(ascii: ".") })
         else { return nil }
         self.utf8 = utf8
         self.key = key

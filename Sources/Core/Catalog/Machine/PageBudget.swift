@@ -33,7 +33,11 @@ struct PageBudget {
     var isSpent: Bool { min(self.elementsLeft, self.bytesLeft, self.rowsLeft) <= 0 }
 
     /// Charges for a step, and appends its element if it has one.
-    mutating func step<Element: WireMessage>(adding element: Element?, to items: inout [Element]) {
+    ///
+    /// - Parameter sizeBytes: The element's encoded size, or `nil` to find it by encoding it.
+    mutating func step<Element: WireMessage>(
+        adding element: Element?, sizeBytes: Int? = nil, to items: inout [Element]
+    ) {
         let rowsRead = self.view.rowsRead
         self.rowsLeft -= max(1, rowsRead - (self.rowsRead ?? rowsRead))
         self.rowsRead = rowsRead
@@ -43,15 +47,17 @@ struct PageBudget {
         }
         guard let element else { return }
         self.elementsLeft -= 1
-        self.bytesLeft -= element.row.count + self.extraBytesPerElement
+        self.bytesLeft -= (sizeBytes ?? element.row.count) + self.extraBytesPerElement
         items.append(element)
     }
 
     /// Fills a page, taking a step for each row.
     ///
-    /// - Parameter read: Returns the row's element, or `nil` to skip it, and the cursor after it.
+    /// - Parameters:
+    ///   - isVerbatim: Whether each element is its row's unchanged value, and so has its size.
+    ///   - read: Returns the row's element, or `nil` to skip it, and the cursor after it.
     func page<Element: WireMessage, Cursor, Key, Value>(
-        of rows: TableCursor<Key, Value>,
+        of rows: TableCursor<Key, Value>, isVerbatim: Bool = false,
         _ read: (ScannedRow<Key, Value>) throws(StoreError) -> (Element?, Cursor)
     ) throws(StoreError) -> Page<Element, Cursor> {
         var (budget, page) = (self, Page<Element, Cursor>())
@@ -59,7 +65,8 @@ struct PageBudget {
         while let row = try rows.next() {
             guard !budget.isSpent else { return page }
             let (element, cursor) = try read(row)
-            budget.step(adding: element, to: &page.items)
+            budget.step(
+                adding: element, sizeBytes: isVerbatim ? row.valueBytes : nil, to: &page.items)
             page.next = cursor
         }
         return Page(page.items)
@@ -67,10 +74,11 @@ struct PageBudget {
 
     /// Fills a page from the rows whose keys have a prefix.
     func page<Element: WireMessage, Key, Value>(
-        at rows: RowRange<Key, Value>, after: [UInt8]?,
+        at rows: RowRange<Key, Value>, after: [UInt8]?, isVerbatim: Bool = false,
         _ read: (ScannedRow<Key, Value>) throws(StoreError) -> Element?
     ) throws(StoreError) -> Page<Element, KeySuffix> {
-        try self.page(of: self.view.scan(rows.after(suffix: after))) { (row) throws(StoreError) in
+        try self.page(of: self.view.scan(rows.after(suffix: after)), isVerbatim: isVerbatim) {
+            (row) throws(StoreError) in
             (try read(row), KeySuffix(Array(row.key.bytes[rows.prefix.count...])))
         }
     }

@@ -136,7 +136,18 @@ public struct VersionID: RawRepresentable, Hashable, Comparable, WireMessage,
     }
 
     public static func < (a: Self, b: Self) -> Bool { (a.place, a.history) < (b.place, b.history) }
-    public var description: String { String(self.rawValue, radix: 16) }
+
+    /// `rawValue` in hexadecimal. The standard library takes 2 µs to format a `UInt128`, which
+    /// would be a tenth of the time of a listing.
+    public var description: String {
+        let value = self.rawValue
+        let count = max(1, (UInt128.bitWidth - value.leadingZeroBitCount + 3) / 4)
+        let text = (1...count).map { (place: Int) -> UInt8 in
+            let digit = UInt8(truncatingIfNeeded: value >> (4 * (count - place))) & 15
+            return digit + (digit < 10 ? UInt8(ascii: "0") : UInt8(ascii: "a") - 10)
+        }
+        return String(repairing: text)
+    }
 }
 
 /// Identifies a manifest within its bucket, by the version that first used it.
@@ -148,7 +159,7 @@ public struct ManifestID: RawRepresentable, Hashable, Comparable, WireMessage,
     public var rawValue: UInt128 { self.version.rawValue }
     public init(rawValue: UInt128) { self.init(VersionID(rawValue: rawValue)) }
     public static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
-    public var description: String { String(self.rawValue, radix: 16) }
+    public var description: String { self.version.description }
 }
 
 extension String.UTF8View {

@@ -66,6 +66,9 @@ struct ScannedRow<Key: KeyFormat, Value> {
     let key: RowKey<Value>
     fileprivate let bytes: [UInt8]
 
+    /// The size of the encoded value.
+    var valueBytes: Int { self.bytes.count }
+
     func fields() throws(StoreError) -> Key.Field {
         try self.key.fields(in: Table<Key, Value>(kind: self.key.kind))
     }
