@@ -27,27 +27,34 @@ public enum ISOTime {
 
     /// Formats a time as `2026-11-20T09:00:00Z`.
     public static func textInSeconds(_ time: Timestamp) -> String {
-        String(repairing: Self.seconds(CalendarTime(time)) + [UInt8(ascii: "Z")])
+        var text = Self.seconds(CalendarTime(time))
+        text.append(UInt8(ascii: "Z"))
+        return String(repairing: text)
     }
 
     private static func seconds(_ at: CalendarTime) -> [UInt8] {
         var text: [UInt8] = []
         text.reserveCapacity(30)
         Self.write(at.year, 4, to: &text)
-        for (mark, number) in [
-            ("-", at.month), ("-", at.day), ("T", at.hour), (":", at.minute), (":", at.second),
-        ] as [(Unicode.Scalar, Int)] {
+        func write(_ mark: Unicode.Scalar, _ number: Int) {
             text.append(UInt8(ascii: mark))
             Self.write(number, 2, to: &text)
         }
+        write("-", at.month)
+        write("-", at.day)
+        write("T", at.hour)
+        write(":", at.minute)
+        write(":", at.second)
         return text
     }
 
-    /// Writes a zero-padded number of at most four digits, clamped to 0...9999.
+    /// Writes a zero-padded number of two to four digits, clamped to 0...9999.
     private static func write(_ number: Int, _ width: Int, to text: inout [UInt8]) {
         let number = min(max(number, 0), 9_999)
-        for unit in [1_000, 100, 10, 1].suffix(width) {
-            text.append(UInt8(ascii: "0") + UInt8(number / unit % 10))
-        }
+        func digit(_ number: Int) -> UInt8 { UInt8(ascii: "0") + UInt8(number % 10) }
+        if width > 3 { text.append(digit(number / 1_000)) }
+        if width > 2 { text.append(digit(number / 100)) }
+        text.append(digit(number / 10))
+        text.append(digit(number))
     }
 }

@@ -102,7 +102,7 @@ public struct XMLWriter: Sendable {
 
     /// Writes an element that contains escaped text.
     public mutating func element(_ name: StaticString, _ text: String) {
-        self.element(name, utf8: text.utf8)
+        self.element(name) { $0.text(text) }
     }
 
     public mutating func element(_ name: StaticString, utf8 text: some Sequence<UInt8>) {
@@ -176,16 +176,24 @@ public struct XMLWriter: Sendable {
     }
 
     /// Writes escaped text.
-    public mutating func text(_ text: String) { self.escape(text.utf8) }
+    public mutating func text(_ text: String) {
+        var text = text
+        text.withUTF8 { bytes in
+            // Copy at once what precedes the first byte that `escape` may have to look at.
+            let end = bytes.firstIndex(where: Self.isSpecial) ?? bytes.count
+            self.append(UnsafeBufferPointer(rebasing: bytes[..<end]))
+            self.escape(UnsafeBufferPointer(rebasing: bytes[end...]))
+        }
+    }
 
     /// Writes markup without escaping. It must be well-formed, such as a result of `fragment`.
-    public mutating func raw(_ markup: String) { self.bytes += markup.utf8 }
+    public mutating func raw(_ markup: String) { self.append(utf8Of: markup) }
 
     private mutating func attribute(_ name: String, _ value: String) {
         self.append(" ")
-        self.bytes += name.utf8
+        self.append(utf8Of: name)
         self.append("=\"")
-        self.escape(value.utf8)
+        self.text(value)
         self.append("\"")
     }
 
@@ -207,15 +215,35 @@ public struct XMLWriter: Sendable {
 
     private mutating func append(_ name: String, prefix: String?) {
         if let prefix {
-            self.bytes += prefix.utf8
+            self.append(utf8Of: prefix)
             self.append(":")
         }
-        self.bytes += name.utf8
+        self.append(utf8Of: name)
     }
 
+    private mutating func append(utf8Of text: String) {
+        var text = text
+        text.withUTF8 { self.append($0) }
+    }
+
+    @inline(__always)
     private mutating func append(_ text: StaticString) {
-        self.bytes.append(
-            contentsOf: UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
+        self.append(UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
+    }
+
+    /// Most appends are of one bracket, for which copying a buffer is several times slower.
+    @inline(__always)
+    private mutating func append(_ bytes: UnsafeBufferPointer<UInt8>) {
+        guard bytes.count == 1 else { return self.bytes.append(contentsOf: bytes) }
+        self.bytes.append(bytes[0])
+    }
+
+    /// Returns whether a byte may need escaping, or begins U+FFFE or U+FFFF.
+    private static func isSpecial(_ byte: UInt8) -> Bool {
+        switch byte {
+        case UInt8(ascii: "&"), UInt8(ascii: "<"), UInt8(ascii: ">"), UInt8(ascii: "\""): true
+        default: byte < 0x20 || byte == 0xef
+        }
     }
 
     private mutating func escape(_ text: some Sequence<UInt8>) {

@@ -12,6 +12,7 @@ public enum HTTPDate {
     /// Formats a time as `Sun, 06 Nov 1994 08:49:37 GMT`.
     public static func text(_ time: Timestamp) -> String {
         var bytes: [UInt8] = []
+        bytes.reserveCapacity(29)
         Self.append(time, to: &bytes)
         return String(repairing: bytes)
     }

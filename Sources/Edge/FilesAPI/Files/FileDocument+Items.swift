@@ -6,6 +6,10 @@ import HTTPSyntax
 import Primitives
 
 extension FileDocument {
+    /// Interpolating an enum takes reflection, which is too slow for each item of a listing.
+    private static let roleNames = Dictionary(
+        uniqueKeysWithValues: DriveRole.allCases.map { ($0, "\($0)") })
+
     static func id(_ number: ItemNumber, in drive: BucketName) -> String { "\(drive):\(number)" }
 
     static func make(_ located: LocatedItem, in drive: BucketName) -> Self {
@@ -146,7 +150,7 @@ extension FileDocument {
         if let lock = locks.last { document.add(.lockedBy, .text(lock.holder.text)) }
         if isShared { document.add(.shared, .bool(true)) }
         if hasLinks { document.add(.hasLinks, .bool(true)) }
-        if let role { document.add(.role, .text("\(role)")) }
+        if let role { document.add(.role, .text(Self.roleNames[role] ?? "")) }
         return document
     }
 }

@@ -228,8 +228,11 @@ struct Listing {
     }
 
     private func path(of item: Item, named name: ItemName) -> String {
-        let top = self.href.hasByteSuffix("/") ? self.href : self.href + "/"
-        return top + DAVPath.escaped(name.description) + (item.isFolder ? "/" : "")
+        var path = Array(self.href.utf8)
+        if path.last != UInt8(ascii: "/") { path.append(UInt8(ascii: "/")) }
+        path += PercentCoding.encode(name.utf8)
+        if item.isFolder { path.append(UInt8(ascii: "/")) }
+        return String(repairing: path)
     }
 
     private struct Page {

@@ -147,16 +147,7 @@ struct LiveProperty: Sendable {
         .text(Self.windowsModified) { $0.item.isFolder ? nil : HTTPDate.text($0.item.modified) },
         .text(.dav("creationdate"), isInAllprop: true) { ISOTime.textInSeconds($0.item.created) },
         LiveProperty(.dav("supportedlock"), isInAllprop: true) { _ in
-            .elements { xml in
-                for isShared in [false, true] {
-                    xml.element("d:lockentry") { xml in
-                        xml.element("d:lockscope") {
-                            $0.element(isShared ? "d:shared" : "d:exclusive")
-                        }
-                        xml.element("d:locktype") { $0.element("d:write") }
-                    }
-                }
-            }
+            .elements { $0.raw(Self.supportedLocks) }
         },
         LiveProperty(.dav("lockdiscovery"), isInAllprop: true) { view in
             .elements { [locks = view.locks] xml in
@@ -197,6 +188,17 @@ struct LiveProperty: Sendable {
             return .elements { $0.element("oc:checksum", sums.joined(separator: " ")) }
         },
     ]
+
+    static let inAllprop = Self.all.filter { $0.isInAllprop }
+
+    private static let supportedLocks = XMLWriter.fragment { xml in
+        for isShared in [false, true] {
+            xml.element("d:lockentry") { xml in
+                xml.element("d:lockscope") { $0.element(isShared ? "d:shared" : "d:exclusive") }
+                xml.element("d:locktype") { $0.element("d:write") }
+            }
+        }
+    }
 
     private static let windowsModified = XMLName(
         "urn:schemas-microsoft-com:", "Win32LastModifiedTime")

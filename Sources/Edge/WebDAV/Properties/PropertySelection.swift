@@ -143,7 +143,10 @@ package enum PropertySelection: Equatable {
         switch self {
         case .named(let names): add(names)
         case .all(let others):
-            found = LiveProperty.all.compactMap { $0.isInAllprop ? $0.of(view) : nil }
+            found.reserveCapacity(LiveProperty.inAllprop.count)
+            for live in LiveProperty.inAllprop {
+                if let property = live.of(view) { found.append(property) }
+            }
             found += dead.all.map { DAVProperty(dead: $0) }
             add(
                 others.filter {

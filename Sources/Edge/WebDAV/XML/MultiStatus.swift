@@ -48,17 +48,24 @@ package struct MultiStatus {
         return true
     }
 
+    /// Returns a status line. Every item of a listing has one or both of the literal ones.
+    private static func line(of status: Status) -> String {
+        if status == .ok { return "HTTP/1.1 200 OK" }
+        return status == .notFound ? "HTTP/1.1 404 Not Found" : "HTTP/1.1 \(status)"
+    }
+
     private static func write(_ href: String, _ groups: Groups, to xml: inout XMLWriter) {
-        let filled = groups.filter { !$0.properties.isEmpty }
+        let isEmpty = groups.allSatisfy { $0.properties.isEmpty }
         xml.element("d:response") { xml in
             xml.element("d:href", href)
             // Without any properties, an empty group still says that the item exists.
-            for group in filled.isEmpty ? groups.prefix(1) : filled[...] {
+            for group in groups.prefix(isEmpty ? 1 : .max)
+            where isEmpty || !group.properties.isEmpty {
                 xml.element("d:propstat") { xml in
                     xml.element("d:prop") { xml in
                         for property in group.properties { property.write(to: &xml) }
                     }
-                    xml.element("d:status", "HTTP/1.1 \(group.status)")
+                    xml.element("d:status", Self.line(of: group.status))
                 }
             }
         }
