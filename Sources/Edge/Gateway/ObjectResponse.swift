@@ -109,7 +109,11 @@ import Wire
             return try await delivery.table.serve(
                 try await open(), self, isInBucket: false, audit: audit, by: delivery, to: exchange)
         }
-        try await self.send(version.head, to: exchange, headers: exchange.makeHeaders(), open)
+        try await self.send(version.head, to: exchange, headers: exchange.makeHeaders()) {
+            let reader = try await open()
+            reader.useCacheIfRepeated()
+            return reader
+        }
     }
 
     /// Evaluates the request against a version, and responds.

@@ -125,6 +125,23 @@ struct ReadTests {
         }
     }
 
+    @Test func `a small file is cached at its second download`() throws {
+        let world = try AccessWorld()
+        world.run {
+            let bytes = someBytes(5_000)
+            _ = try await world.put("k", bytes)
+            for expected in [1, 2, 2] {
+                let reader = try await world.access.read(
+                    try AccessWorld.key("k"), in: try AccessWorld.bucket, on: world.loop,
+                    deadline: world.loop.now + .seconds(20))
+                reader.useCacheIfRepeated()
+                let part = try await reader.next()
+                expectEqual(part.map { Array($0) }, bytes)
+                expectEqual(world.cluster.chunkReads.count, expected)
+            }
+        }
+    }
+
     @Test func `the next two blocks are prefetched, but never past the range`()
         throws
     {

@@ -26,6 +26,9 @@ package final class BlockCache: Sendable {
         var loads: [BlockLoad.Key: WeakLoad] = [:]
         /// The blocks that were recently read in part, with a bit for each fetched frame.
         var touched = SieveCache<BlockKey, Int>(capacityBytes: BlockCache.maxTouched)
+        /// The blocks that `blocks` would still hold, had it kept all that `isRepeated` was asked
+        /// about.
+        var requested: SieveCache<BlockKey, Bool>
     }
 
     /// The capacity of `State.touched`, in blocks.
@@ -38,7 +41,10 @@ package final class BlockCache: Sendable {
     private let state: Mutex<State>
 
     init(capacityBytes: Int, budget: FairBudget) {
-        self.state = Mutex(State(blocks: SieveCache(capacityBytes: capacityBytes)))
+        self.state = Mutex(
+            State(
+                blocks: SieveCache(capacityBytes: capacityBytes),
+                requested: SieveCache(capacityBytes: capacityBytes)))
         self.budget = budget
     }
 
@@ -52,6 +58,17 @@ package final class BlockCache: Sendable {
     }
 
     func contains(_ key: BlockKey) -> Bool { self.state.withLock { $0.blocks.contains(key) } }
+
+    /// Records a request for a block, and returns whether it is cached or was recently requested.
+    func isRepeated(_ key: BlockKey, sizeBytes: Int) -> Bool {
+        self.state.withLock { state in
+            if state.blocks.contains(key) || state.requested.contains(key) { return true }
+            // Counting at least a frame bounds the number of entries.
+            state.requested.insert(
+                true, for: key, sizeBytes: max(sizeBytes, SealedLayout.frameBytes))
+            return false
+        }
+    }
 
     /// Adds or replaces a block. It starts as visited, or the next insertion could evict it before
     /// its readers come.

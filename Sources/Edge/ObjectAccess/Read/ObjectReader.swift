@@ -65,6 +65,17 @@ package final class ObjectReader {
         self.held.keep(Array(self.held.take().prefix(1)), of: self.blocks, on: self.loop)
     }
 
+    /// Sets `usesCache` if the content is a single block that was recently opened this way before.
+    /// So a popular file is read and decrypted twice, and a scan of many files evicts nothing.
+    package func useCacheIfRepeated() {
+        guard !self.usesCache, self.head.size <= BlockCache.blockBytes,
+            case .chunks(let source) = self.content, let chunks = source.onlyRun?.chunks,
+            chunks.count == 1
+        else { return }
+        self.usesCache = self.blocks.memory.isRepeated(
+            BlockKey(chunk: chunks[0].name, block: 0), sizeBytes: Int(self.head.size))
+    }
+
     package var remainingBytes: UInt64 { UInt64(self.rest.count) }
 
     /// Returns the next bytes, or `nil` at the end. The caller must be done with the previous part.
