@@ -14,6 +14,11 @@ extension ClusterClient {
     /// The size of the queries in a batch, which must fit into the head of a call.
     private static let maxBatchBytes = 64 << 10
 
+    /// Returns the global index, for an operation with this deadline.
+    package func index(deadline: Instant) -> ClusterIndex {
+        ClusterIndex(cluster: self, deadline: deadline)
+    }
+
     /// Returns the drive whose quota covers an owner's buckets, or `nil` if there is none.
     package func ownDrive(
         of owner: UserName, deadline: Instant

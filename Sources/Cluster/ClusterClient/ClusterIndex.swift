@@ -290,10 +290,3 @@ package struct ClusterIndex: Sendable {
         try await self.cluster.gather(deadline: self.deadline, query)
     }
 }
-
-extension ClusterClient {
-    /// Returns the global index, for an operation with this deadline.
-    package func index(deadline: Instant) -> ClusterIndex {
-        ClusterIndex(cluster: self, deadline: deadline)
-    }
-}

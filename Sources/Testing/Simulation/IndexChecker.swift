@@ -9,7 +9,7 @@ import SimulatedRuntime
 package enum IndexChecker {
     private static let maxAttempts = 60
 
-    /// Describes each list that is still wrong after a minute. Call it after the cluster has healed.
+    /// Describes each list that is still wrong after a minute. Call it once the cluster has healed.
     ///
     /// - Throws: `CancellationError` if the task is canceled.
     package static func violations(of cluster: SimulatedCluster, through machines: [SimulatedNode])

@@ -51,7 +51,7 @@ import Wire
     }
 
     private var queued: [IndexNotice] {
-        get throws { try self.world.group.view.indexNotices(after: nil, limit: 100) }
+        get throws { try IndexNotice.queued(after: nil, limit: 100, in: self.world.group.view) }
     }
 
     private func deliver() throws {
@@ -70,6 +70,7 @@ import Wire
     }
 
     private func add(_ name: String, _ displayName: String) throws {
+        try self.world.group.own([user(name).slot])
         _ = try DriveWorld(self.world.group, owner: user(name))
         try self.world.send(ChangeUser(user(name), UserChanges(displayName: displayName)))
         try self.deliver()
@@ -161,6 +162,20 @@ import Wire
         try expectEqual(
             self.world.send(SetIndexBuild(Self.complete, replacing: Self.complete)),
             .indexBuildChanged)
+    }
+
+    @Test func `a scan starts over when a failed move returns slots that it has skipped`() throws {
+        let (slots, start) = (
+            SlotRange(first: ada.slot, last: ada.slot), IndexBuild.start(after: nil)
+        )
+        try self.world.send(SetIndexBuild(start, replacing: nil))
+        try self.world.send(RetainSlots(slots: slots, epoch: Epoch(2)))
+        try self.world.send(ReleaseSlots(slots: slots, epoch: Epoch(3)))
+        let scanning = unwrap(try self.world.group.view.indexBuild())
+        try self.world.send(SetIndexBuild(scanning.advanced(to: .scanned), replacing: scanning))
+        try expectEqual(
+            self.world.send(RetainSlots(slots: slots, epoch: Epoch(4))), .slotsRetained(Epoch(4)))
+        try expectEqual(self.world.group.view.indexBuild()?.stage, start.stage)
     }
 
     @Test func `the directory finds words in any order, and says when there are more`() throws {

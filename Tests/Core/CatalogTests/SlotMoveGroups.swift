@@ -174,6 +174,10 @@ struct SlotMoveGroups {
             let audit = [QueuedAuditTests.sample.event]
             try self.source.send(ConfigureBucket(name, .lifecycle([rule]), audit: audit))
         }
+        // From now on, commands queue notices for the global index.
+        try self.source.send(SetIndexBuild(.start(after: nil), replacing: nil))
+        try self.source.send(
+            AnnounceEntries([GlobalEntry(Self.names[0], in: .buckets, of: Self.user.owner)]))
         try self.leaveFiles(in: "files-\(number)")
     }
 

@@ -97,10 +97,9 @@ import Testing
 
     @Test(.ci) func `lists stay complete while the index is rebuilt`() throws {
         try Self.run { ada, ben in
-            try await ada.testbed.retry {
-                await $0.withAccess(on: ada.testbed[0]) { access, _, deadline in
-                    try await access.metadata.cluster.index(deadline: deadline).rebuild()
-                }
+            let admin = ada.testbed.cluster.makeOperator()
+            _ = try await ada.testbed.cluster.operate { () async throws(OperatorError) in
+                try await admin.rebuildIndex()
             }
             try await Self.expectLists(ada, ben)
         }

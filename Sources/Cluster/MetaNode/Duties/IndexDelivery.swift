@@ -22,14 +22,16 @@ struct IndexDelivery: DeliveryQueue {
     {
         let last = self.last
         let rows = try await self.lead.read { (view) throws(StoreError) in
-            try view.indexNotices(after: last, limit: Self.rowsPerPage)
+            try IndexNotice.queued(after: last, limit: Self.rowsPerPage, in: view)
         }
         guard let rows else { return DeliveryPage() }
         self.last = rows.count == Self.rowsPerPage ? rows.last : nil
         let batches = Dictionary(grouping: rows) { self.key(of: [$0]).id }.sorted {
             $0.key < $1.key
         }
-        return DeliveryPage(items: batches.map(\.value), hasMore: last != nil || self.last != nil)
+        return DeliveryPage(
+            items: batches.map(\.value), hasMore: last != nil || self.last != nil,
+            pause: .milliseconds(errors.isEmpty && self.last != nil ? 25 : 100))
     }
 
     func key(of batch: [IndexNotice]) -> (id: String, holder: String, target: String) {

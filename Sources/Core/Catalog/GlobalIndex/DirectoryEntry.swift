@@ -90,7 +90,7 @@ public struct DirectoryEntry: Sendable {
     public var slot: Slot? { IndexList(.directory).slot }
 
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Matches> {
-        guard try view.isIndexComplete() else { return .absent }
+        guard try view.indexBuild()?.stage == .complete else { return .absent }
         let (words, rows) = (DirectoryEntry.words(of: self.text), IndexList(.directory).rows)
         // First as a phrase. Then by the longest word, which probably has the fewest keys.
         var starts = [Array(words.joined(separator: [DirectoryEntry.space]))]

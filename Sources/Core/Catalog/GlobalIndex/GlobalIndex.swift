@@ -109,7 +109,7 @@ struct GlobalIndex {
     /// group. After a removal it is short, or every deleted bucket would cost a lookup for a day.
     var lifespan: Lifespan? {
         guard self.state != .confirmed, let announced else { return nil }
-        return Lifespan(from: announced, for: .seconds(self.state == .removed ? 600 : 86_400))
+        return Lifespan(from: announced, for: .seconds(self.state == .removed ? 60 : 86_400))
     }
 }
 

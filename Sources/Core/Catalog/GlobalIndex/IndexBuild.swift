@@ -66,10 +66,18 @@ import Wire
     static func adopt(from source: Self?, in entry: OpenEntry) throws(StoreError) {
         let own = try entry.view.indexBuild()
         guard own != nil || source != nil else { return }
-        let start = Self.start(after: own)
-        entry.put(
-            Tables.indexBuild.key,
-            source?.stage == .complete ? start.advanced(to: .complete) : start)
+        // A group that is rebuilding must still scan the slots that it had.
+        let hasSlots = try entry.view.ownedSlots().count > 0
+        let mustScan = hasSlots && own != nil && own?.stage != .complete
+        let (start, isComplete) = (Self.start(after: own), source?.stage == .complete && !mustScan)
+        entry.put(Tables.indexBuild.key, isComplete ? start.advanced(to: .complete) : start)
+    }
+
+    /// Restarts an unfinished build when the group gains slots. That includes taking them back
+    /// after a failed move: the scan has skipped their rows while they had no owner.
+    static func slotsGained(in entry: OpenEntry) throws(StoreError) {
+        guard let own = try entry.view.indexBuild(), own.stage != .complete else { return }
+        entry.put(Tables.indexBuild.key, Self.start(after: own))
     }
 }
 
@@ -102,12 +110,4 @@ import Wire
     > {
         .found(GroupPage(Page(try view.indexBuild().map { [$0] } ?? []), of: try view.ownedSlots()))
     }
-}
-
-extension CatalogView {
-    public func indexBuild() throws(StoreError) -> IndexBuild? {
-        try self.get(Tables.indexBuild.key)
-    }
-
-    func isIndexComplete() throws(StoreError) -> Bool { try self.indexBuild()?.stage == .complete }
 }

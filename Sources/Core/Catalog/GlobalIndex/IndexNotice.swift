@@ -15,6 +15,14 @@ import Wire
     @Label("at") public let change: VersionID
 
     var key: RowKey<Self> { Tables.indexNotices[self.source, self.entry.rowKey.bytes] }
+
+    /// Returns up to `limit` undelivered notices from the slots that the group owns.
+    public static func queued(after last: Self?, limit: Int, in view: CatalogView)
+        throws(StoreError) -> [Self]
+    {
+        try view.ownedValues(
+            Tables.indexNotices.all.from(last.map { $0.key.bytes + [0] }), limit: limit)
+    }
 }
 
 /// The outcome of a command on entries in several slots.
@@ -24,7 +32,7 @@ public enum IndexOutcome: UInt8, CommandOutcome {
     case slotsMoved = 123
 }
 
-extension OpenEntry {
+extension GlobalIndex {
     /// Calls `update` for each element whose slot the group owns.
     fileprivate func update<Element>(
         _ elements: [Element], in slot: (Element) -> Slot,
@@ -32,7 +40,11 @@ extension OpenEntry {
     ) throws(StoreError) -> IndexOutcome {
         var outcome = IndexOutcome.indexUpdated
         for element in elements {
-            if try self.enter(slot(element)) { try update(element) } else { outcome = .slotsMoved }
+            if try self.entry.enter(slot(element)) {
+                try update(element)
+            } else {
+                outcome = .slotsMoved
+            }
         }
         return outcome
     }
@@ -46,7 +58,7 @@ extension OpenEntry {
     @Label("_") @Limit(IndexNotice.maxPerCommand) public let entries: [GlobalEntry]
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> IndexOutcome {
-        try entry.update(self.entries, in: \.list.slot, entry.globalIndex.announce)
+        try entry.globalIndex.update(self.entries, in: \.list.slot, entry.globalIndex.announce)
     }
 }
 
@@ -58,7 +70,7 @@ extension OpenEntry {
     @Label("_") @Limit(IndexNotice.maxPerCommand) public let notices: [IndexNotice]
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> IndexOutcome {
-        try entry.update(self.notices, in: \.entry.list.slot, entry.globalIndex.record)
+        try entry.globalIndex.update(self.notices, in: \.entry.list.slot, entry.globalIndex.record)
     }
 }
 
@@ -70,19 +82,9 @@ extension OpenEntry {
     @Label("_") @Limit(IndexNotice.maxPerCommand) public let notices: [IndexNotice]
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> IndexOutcome {
-        try entry.update(self.notices, in: \.source) { (notice) throws(StoreError) in
+        try entry.globalIndex.update(self.notices, in: \.source) { (notice) throws(StoreError) in
             // A newer notice may have replaced this one.
             if try entry.view.get(notice.key) == notice { entry.delete(notice.key) }
         }
-    }
-}
-
-extension CatalogView {
-    /// Returns up to `limit` undelivered notices from the slots that the group owns.
-    public func indexNotices(after last: IndexNotice?, limit: Int) throws(StoreError)
-        -> [IndexNotice]
-    {
-        try self.ownedValues(
-            Tables.indexNotices.all.from(last.map { $0.key.bytes + [0] }), limit: limit)
     }
 }

@@ -15,7 +15,7 @@ import Wire
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<
         Page<KeySuffix, KeySuffix>
     > {
-        guard try view.isIndexComplete() else { return .absent }
+        guard try view.indexBuild()?.stage == .complete else { return .absent }
         let rows = self.list.rows
         return .found(
             try PageBudget(self.limit, in: view).page(at: rows, after: self.after?.bytes) {

@@ -160,6 +160,10 @@ public struct CatalogView: Sendable {
         }
     }
 
+    public func indexBuild() throws(StoreError) -> IndexBuild? {
+        try self.get(Tables.indexBuild.key)
+    }
+
     public func bucket(_ name: BucketName) throws(StoreError) -> Bucket? {
         try self.get(Tables.buckets[name])
     }

@@ -21,11 +21,11 @@ import Wire
             page = try budget.page(at: Tables.linksByCreator.prefix(creator), after: after) {
                 (row) throws(StoreError) in
                 let (_, slot, hash) = try row.fields()
-                return try view.named(view.get(Tables.links[slot, hash]))
+                return try NamedShareLink.of(view.get(Tables.links[slot, hash]), in: view)
             }
         } else {
             page = try budget.page(at: Tables.links.all, after: after) { (row) throws(StoreError) in
-                try view.named(row.value())
+                try NamedShareLink.of(row.value(), in: view)
             }
         }
         return .found(GroupPage(page, of: try view.ownedSlots()))
@@ -46,20 +46,21 @@ import Wire
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<NamedShareLink> {
         let key = RowKey<ShareLink>(
             kind: Tables.links.kind, bytes: Tables.links.all.prefix + self.position)
-        return QueryResult(try view.named(view.get(key)))
+        return QueryResult(try NamedShareLink.of(view.get(key), in: view))
     }
 }
 
-extension CatalogView {
+extension NamedShareLink {
     /// Returns a link without its secrets, or `nil` if the group doesn't own its slot.
-    fileprivate func named(_ link: ShareLink?) throws(StoreError) -> NamedShareLink? {
-        guard var link, try self.owns(link.item.drive.slot) else { return nil }
+    fileprivate static func of(_ link: ShareLink?, in view: CatalogView) throws(StoreError) -> Self?
+    {
+        guard var link, try view.owns(link.item.drive.slot) else { return nil }
         link.encryptedSecret = []
         let blank = [UInt8](repeating: 0, count: TokenHash.bytes)
         link.password = link.password.map {
             PasswordRecord(salt: [], costBits: $0.costBits, sha256: blank)
         }
-        let item = try self.drive(link.item.drive).item(link.item.number)
+        let item = try view.drive(link.item.drive).item(link.item.number)
         return NamedShareLink(link: link, name: item?.number == .root ? nil : item?.name)
     }
 }

@@ -23,6 +23,7 @@ struct Slots {
         }
         self.entry.put(Tables.ownedSlots.key, tally)
         try self.entry.chunks.requestScan()
+        try IndexBuild.slotsGained(in: self.entry)
         self.entry.invalidate(.slots(slots))
     }
 }

@@ -14,7 +14,7 @@ import Wire
         let users = try PageBudget(self.limit, in: view).page(of: rows) {
             (pair) throws(StoreError) -> (ListedUser?, UserName) in
             let user = try pair.value()
-            return (try view.owns(user.name.slot) ? view.listed(user) : nil, user.name)
+            return (try view.owns(user.name.slot) ? view.users.listed(user) : nil, user.name)
         }
         return .found(UsersPage(users, of: try view.ownedSlots()))
     }
@@ -33,7 +33,7 @@ import Wire
     public var slot: Slot? { self.name.slot }
 
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<ListedUser> {
-        QueryResult(try view.users.user(self.name).map(view.listed))
+        QueryResult(try view.users.user(self.name).map(view.users.listed))
     }
 
     public static func withoutSecrets(_ answer: ListedUser) -> ListedUser {
@@ -41,12 +41,12 @@ import Wire
     }
 }
 
-extension CatalogView {
+extension UsersView {
     fileprivate func listed(_ user: User) throws(StoreError) -> ListedUser {
-        let drive = self.drive(user.name.drive)
+        let drive = self.view.drive(user.name.drive)
         let row = try drive.row()
         return ListedUser(
-            user: user, hasTwoFactor: try self.users.twoFactor(of: user.name) != nil,
+            user: user, hasTwoFactor: try self.twoFactor(of: user.name) != nil,
             usedBytes: (try drive.item(.root)?.bytes ?? 0) &+ (row?.reservedBytes ?? 0),
             quotaBytes: row?.quotaBytes,
             isUninvited: user.password == nil && user.sessionEpoch == 0 && user.invitation == nil

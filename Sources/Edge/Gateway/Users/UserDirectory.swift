@@ -48,10 +48,14 @@ import Primitives
     private static let maxPolicyAge: Duration = .seconds(86_400)
     private static let listingTimeout: Duration = .seconds(3)
     private static let maxResults = 10
+    /// Each new grantee of a policy is a notice for the global index. This pace keeps them well
+    /// below what a group delivers, so that they delay no other user's.
+    private static let timePerGrantee: Duration = .milliseconds(1)
 
     private let environment: any Environment
     private let cluster: ClusterClient
     private let callTimeout: Duration
+    private let admissions = FairBudget(capacity: 1)
     private let policies = UserDirectory.settingCache(of: AccountPolicy.self)
     private let brands = UserDirectory.settingCache(of: PageBrand.self)
     private let configs = UserDirectory.settingCache(of: ClusterConfig.self)
@@ -122,26 +126,32 @@ import Primitives
         } catch { return name.text }
     }
 
-    /// Prepares for a bucket's new policy, and returns the first of its grantees that is no user,
-    /// team or owner of an access key. Anybody could take such a name at single sign-on.
+    /// Prepares for the grantees that a bucket's policy gains, and returns the first that is no
+    /// user, team or owner of an access key. Anybody could take such a name at single sign-on.
     ///
     /// An owner of keys loses the name with their last key. So the policy is announced under that
     /// name, which keeps it from being taken.
-    package func admit(_ grantees: [OwnerID], to bucket: BucketName, deadline: Instant) async throws
-        -> OwnerID?
-    {
+    package func admit(
+        _ grantees: [OwnerID], to bucket: BucketName, on loop: any EventLoop, deadline: Instant
+    ) async throws -> OwnerID? {
+        guard !grantees.isEmpty else { return nil }
+        guard let turn = await self.admissions.take(1, cost: grantees.count, on: loop, by: deadline)
+        else { throw OverloadError(.commands) }
+        do {
+            defer { self.admissions.release(turn) }
+            try await loop.sleep(for: Self.timePerGrantee * grantees.count)
+        }
         let names = grantees.compactMap { UserName($0.text) }.filter {
             !UserName.reserved.contains($0.text)
         }
         let users = try await self.find(all: names.map { UserQuery($0) }, deadline: deadline)
         var known = Set(users.map(\.name.owner))
         let others = names.filter { !known.contains($0.owner) }.map { TeamQuery($0) }
-        known.formUnion(
-            try await self.find(all: others, deadline: deadline).filter { !$0.isRemoved }.map(
-                \.name.owner))
-        let (owners, index) = (
-            grantees.filter { !known.contains($0) }, self.cluster.index(deadline: deadline)
-        )
+        let teams = try await self.find(all: others, deadline: deadline)
+        known.formUnion(teams.filter { !$0.isRemoved }.map(\.name.owner))
+
+        let owners = grantees.filter { !known.contains($0) }
+        let index = self.cluster.index(deadline: deadline)
         known.formUnion(try await index.accessKeys(of: owners, isOneEnough: true).map(\.owner))
         if let unknown = owners.first(where: { !known.contains($0) }) { return unknown }
         try await index.announce(owners.map { GlobalEntry(bucket, in: .policies, of: $0) })

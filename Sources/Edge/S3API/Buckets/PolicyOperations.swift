@@ -24,8 +24,11 @@ enum PolicyOperations {
             }
             return (text, try BucketPolicy(text, of: name))
         }
+        // Taking access away must not depend on the groups of the grantees who stay.
+        let known = Set(try await request.bucket(name).read().grantees)
         let unknown = try await request.directory.admit(
-            policy.grantees, to: name, deadline: request.deadline)
+            policy.grantees.filter { !known.contains($0) }, to: name, on: request.exchange.loop,
+            deadline: request.deadline)
         if let unknown { throw PolicyError("The principal \(unknown.text) doesn't exist") }
         try await request.configure(.policy(text, isPublic: policy.isPublic), .noContent)
     }
