@@ -43,9 +43,9 @@ def stages_of(tier, logs):
     packages = installs("packages", [], {"short": "check", "full": "test", "long": "long"}[base])
     python = add("python", "installs Python packages", compute, [packages], run("ops/setup/python-environment"),
                  is_setup=True, is_background=False)
-    program = builds("build", "builds the program", [packages], f"--{kind} holdfast holdfast-chaos")
+    program = builds("build", "builds the program", [packages], f"--{kind} holdfast holdfast-chaos holdfast-bench")
     tests = builds("build-tests", "builds the Swift tests and the tools", [program], f"--{kind} --all", is_background=True)
-    add("lint", "Swift, Python, JavaScript and shell", compute, [python], run("ops/lint"))
+    add("lint", "Swift, Python, JavaScript, shell and C", compute, [python], run("ops/lint"))
     add("javascript", "the web app's logic", clock, [packages],
         run("node --test --test-reporter tap Tests/Web", count_tests=counter(r"^# pass (\d+)")))
     add("tour", "README's commands, with a chaos scenario", clock, [python, program], lambda: tour_jobs(kind, logs / "tour"))
