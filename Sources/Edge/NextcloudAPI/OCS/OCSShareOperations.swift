@@ -68,7 +68,7 @@ import WebDAV
         }
         guard let path = form["path"] else {
             let user = self.request.user
-            let shares = try await self.page(in: self.drives(), form) {
+            let shares = try await self.page(in: self.drivesToShareFrom(), form) {
                 $0.item.drive == user.drive || form["reshares"] == "true" || $0.creator == user
             }
             return try await self.reveal(shares)
@@ -100,7 +100,8 @@ import WebDAV
         in folder: LocatedItem, of name: BucketName, _ form: RequestParameters
     ) async throws -> [ItemShare] {
         guard folder.role == .manager else {
-            return try await self.page(in: [name], form) { $0.creator == self.request.user }
+            let drives = try await self.drivesToShareFrom().filter { $0 == name }
+            return try await self.page(in: drives, form) { $0.creator == self.request.user }
                 .filter { $0.located.item.folder == folder.item.number }
         }
         let drive = try self.request.drive(name)
@@ -145,9 +146,13 @@ import WebDAV
         ).items
     }
 
-    /// Returns the drives in the user's tree. One may occur several times.
-    private func drives() async throws -> [BucketName] {
-        try await [self.request.user.drive] + self.mounts(bypassCache: true).map(\.item.drive)
+    /// Returns the drives in which the user may have shared something. Listing a drive's shares
+    /// reads all of them, which the mere recipient of one folder must not pay for.
+    private func drivesToShareFrom() async throws -> [BucketName] {
+        let user = try self.request.userDrives
+        let managed = try await user.acceptedShares().filter { $0.notice.role == .manager }
+        let teamDrives = try await user.teamDrives()
+        return [self.request.user.drive] + teamDrives + managed.map(\.notice.item.drive)
     }
 
     private func locate(_ path: String) async throws -> (LocatedItem, BucketName) {
@@ -166,7 +171,10 @@ import WebDAV
         // Most shares are in the user's own drive, and needn't wait for any other.
         let own = self.request.user.drive
         var shares = try await find(in: [own])
-        if shares.isEmpty { shares = try await find(in: self.drives().filter { $0 != own }) }
+        if shares.isEmpty {
+            let mounted = try await self.mounts(bypassCache: true).map(\.item.drive)
+            shares = try await find(in: mounted.filter { $0 != own })
+        }
         guard shares.count <= 1 else {
             throw DAVProblem(.conflict, "Two shares have this ID. Use the web app")
         }
