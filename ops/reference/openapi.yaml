@@ -1364,7 +1364,7 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [drives, next_cursor]
+                required: [drives]
                 properties:
                   next_cursor: {type: string, nullable: true}
                   drives:
@@ -2853,7 +2853,7 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [uploads, next_cursor]
+                required: [uploads]
                 properties:
                   next_cursor: {type: string, nullable: true}
                   uploads: {type: array, items: {$ref: "#/components/schemas/Upload"}}

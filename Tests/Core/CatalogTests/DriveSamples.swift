@@ -114,8 +114,7 @@ enum DriveSamples {
         let team = user("design")
         return [
             AnyCommand(TouchUserSession(UsersTests.token(1), of: ada)),
-            AnyCommand(self.scopedSignIn),
-            AnyCommand(LoginApprovalTests.pendingSignIn),
+            AnyCommand(self.scopedSignIn), AnyCommand(LoginApprovalTests.pendingSignIn),
             AnyCommand(ApproveLogin(LoginApprovalTests.login, by: ada)),
             AnyCommand(LoginApprovalTests.claim(7)),
             AnyCommand(SetTwoFactor(self.twoFactor, of: ada)),

@@ -223,6 +223,7 @@ import Testing
             try await ben.expect(404, "POST /files/share", share)
             try await Self.upload(Self.pieces, as: "a", ben)
             let id = try await ben.expect(201, "POST /files/share", share).string("share_id")
+            try await ada.accept(try await ben.id("ben/a"))
             try await ada.eventually {
                 try await ada.request("GET /files/\(hash)").json["id"] != nil
             }

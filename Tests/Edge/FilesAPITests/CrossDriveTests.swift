@@ -43,7 +43,7 @@ import Testing
     }
 
     @Test func `a team's share counts only for the members who have accepted it`() throws {
-        try APIClient.run(nodeCount: 1) { ada, ben in
+        try APIClient.run(nodeCount: 1, withSlotsFor: ["cleo"]) { ada, ben in
             let cleo = try await ada.addUser("cleo")
             try await ada.createTeam((ben, "viewer"), (cleo, "viewer"))
             try await ada.grant("viewer", on: "ada:1", to: "crew")
@@ -80,7 +80,7 @@ import Testing
     }
 
     @Test func `pages of drives, uploads and given shares have each entry once`() throws {
-        try APIClient.run(nodeCount: 1) { ada, ben in
+        try APIClient.run(nodeCount: 1, withSlotsFor: ["archive"]) { ada, ben in
             try await ada.createTeam((ben, "manager"))
             try await ada.expect(201, "POST teams/crew/drives", ["name": "archive"])
             try await ben.eventually { try await ben.drives().count == 3 }

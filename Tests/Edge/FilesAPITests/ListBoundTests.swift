@@ -13,8 +13,7 @@ import Testing
         "the cluster's nodes": ["cluster", "edges"],
         "a limit that only the operator and simultaneous requests can exceed": ["access-keys"],
         "the caller's drives and shares": [
-            "drives", "mounts", "uploads", "shares/by-me", "me/notifications", "notifications",
-            "photos/months",
+            "mounts", "me/notifications", "notifications", "photos/months",
         ],
         "the size of one upload": ["uploads/{id}"],
         "merging the closest bursts": ["files/{id}/rewind/activity"],

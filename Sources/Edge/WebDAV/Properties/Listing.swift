@@ -45,8 +45,7 @@ struct Listing {
     private let wantedIfUnlocked: PropertySelection
     /// The locks of the listed files, if the client asks for them.
     private var appLocks: [ItemNumber: AppLock] = [:]
-    private var ownerName: String?
-    private var allowsMemberLink = false
+    private var driveDetails: (ownerName: String?, allowsMemberLink: Bool) = (nil, false)
     private var after: [UInt8]?
     private(set) var isAtEnd = false
     /// The folder's change number at the first of several pages, and the items listed since.
@@ -194,8 +193,8 @@ struct Listing {
     }
 
     private mutating func findDriveDetails(of located: LocatedItem) async throws {
-        self.ownerName = await self.request.ownerName(of: located, for: self.wanted)
-        self.allowsMemberLink = try await self.request.allowsMemberLink(
+        self.driveDetails.ownerName = await self.request.ownerName(of: located, for: self.wanted)
+        self.driveDetails.allowsMemberLink = try await self.request.allowsMemberLink(
             to: located, in: self.drive, for: self.wanted)
     }
 
@@ -295,8 +294,8 @@ struct Listing {
         view.sharees = self.sharees[item.number] ?? []
         view.linkPrefix = self.linkPrefix
         view.availableBytes = self.availableBytes
-        view.ownerName = self.ownerName
-        view.allowsMemberLink = self.allowsMemberLink
+        view.ownerName = self.driveDetails.ownerName
+        view.allowsMemberLink = self.driveDetails.allowsMemberLink
         view.displayName = isSelf ? self.displayName : nil
         if isSelf, !self.isEntry {
             // Clients poll the ETag of their root folder, so a refused change must not alter it.
