@@ -10,11 +10,13 @@ import Testing
 /// What one user stores, offers or searches for doesn't take search from another.
 @Suite struct SearchIsolationTests {
     /// Virtual time doesn't pass while a query computes, so the test sets how long a step takes.
-    @Test(.ci) func `slow searches for a ligature don't delay another user's`() throws {
+    @Test func `slow searches for a ligature don't delay another user's`() throws {
         try APIClient.run(nodeCount: 1) { ada, ben in
             let name = String(repeating: "\u{fdfa}", count: 83)
             try await ada.create((0..<5).map { "\($0)\(name)" }, in: "ada/d")
             try await ben.create("ben/plan")
+            // This builds the indexes, so that each further search is one step.
+            for user in [ada, ben] { try await user.get("search?q=plan").has(["indexing": []]) }
             let step = Duration.milliseconds(800)
             ada.testbed[0].durations.lanes[.search] = step
             let users = [ada, ada, ben]

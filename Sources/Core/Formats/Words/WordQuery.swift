@@ -23,7 +23,7 @@ public struct WordQuery: Sendable {
     /// The bits of the phrases' first and last words.
     private var firstWords: UInt128 = 0
     private var lastWords: UInt128 = 0
-    /// For each bit, the number of words before it in its phrase.
+    /// The position of each bit's word in its phrase.
     private var offsets: [Int] = []
     /// Whether a wanted word can begin with each byte. Stemming never changes the first one.
     private var initials = (0..<256).map { $0 >= 0x80 }
