@@ -54,11 +54,11 @@ import Wire
     func `a new drive needs no command once the upgrade is confirmed`(isConfirmed: Bool) throws {
         let coverage = Coverage(revision: 1, indexesText: true, checksHashes: isConfirmed)
         try self.world.group.apply(operation: AnyCommand(CoverDrive(ada.drive, with: coverage)))
-        let create = CreateDrive(
-            user("more").drive, of: ada, wrappedKey: [1, 2, 3], quotaBytes: nil)
-        try expectEqual(self.world.send(create), .driveCreated)
+        let name = user("more")
+        try self.world.group.own([name.slot])
+        _ = try DriveWorld(self.world.group, owner: name)
         let due = try CoverDrive.due(for: coverage, after: nil, in: self.world.group.view).commands
-        expectEqual(due.contains { $0.drive == create.drive }, !isConfirmed)
+        expectEqual(due.contains { $0.drive == name.drive }, !isConfirmed)
     }
 
     private func report(

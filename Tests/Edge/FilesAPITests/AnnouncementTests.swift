@@ -1,6 +1,7 @@
 import Catalog
 import ClusterClient
 import Formats
+import IORuntime
 import MetaNode
 import Node
 import OrderedStorage
@@ -23,18 +24,21 @@ import Testing
     }
 
     /// Returns the number of notifications in the user's own row.
-    private static func stored(for user: APIClient) throws -> Int? {
+    private static func stored(for user: APIClient) async throws -> Int? {
         let (node, name) = (try user.testbed.node(0), try #require(UserName(user.name)))
         let group = try #require(node.cluster.group(owning: name.slot))
-        let view = CatalogView(try #require(node.meta?.states[group]).store.snapshot())
-        return try InboxQuery(of: name).answer(from: view).found?.entries.count
+        let state = try #require(node.meta?.states[group])
+        return try await user.testbed[0].environment.blocking(.metadata) { () throws -> Int? in
+            let view = CatalogView(state.store.snapshot())
+            return try InboxQuery(of: name).answer(from: view).found?.entries.count
+        }
     }
 
     @Test func `every user sees a changed setting once, although it is stored for none`() throws {
         try APIClient.run(nodeCount: 1, withSlotsFor: ["cleo", "dan"]) { ada, ben in
             let cleo = try await APIClient(ada.testbed, "cleo")
             try await Self.changeServer(to: "one.example", ada.testbed)
-            expectEqual(try Self.stored(for: ben), 0)
+            expectEqual(try await Self.stored(for: ben), 0)
             let dan = try await APIClient(ada.testbed, "dan")
             for user in [ada, ben, cleo] { expectEqual(try await Self.marks(user), [false]) }
             expectEqual(try await Self.marks(dan), [])
@@ -58,7 +62,7 @@ import Testing
         try Testbed(settings).run { testbed in
             let ben = try await APIClient(testbed, "ben")
             try await Self.changeServer(to: "one.example", testbed)
-            expectEqual(try Self.stored(for: ben), 1)
+            expectEqual(try await Self.stored(for: ben), 1)
             expectEqual(try await Self.marks(ben), [false])
         }
     }

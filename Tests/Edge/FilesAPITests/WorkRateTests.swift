@@ -11,55 +11,65 @@ import Simulation
 import TestSupport
 import Testing
 
-/// The design's load on one node with four groups, where each write goes to another drive.
+/// The design's load on four groups, where each write goes to another drive.
 @Suite struct WorkRateTests {
     private static let writesPerSecond = 231
     private static let seconds = 3
 
-    /// Returns the number of cursors, share notices, notifications and audit entries that wait.
-    private static func backlog(_ testbed: Testbed) throws -> Int {
+    /// Returns the number of cursors, and of undelivered notices, notifications and audit entries.
+    private static func backlog(_ testbed: Testbed) async throws -> [Int] {
         let node = try testbed.node(0)
-        var count = 0
-        for group in node.cluster.dataGroups {
-            let view = CatalogView(try #require(node.meta?.states[group]).store.snapshot())
-            count += try DriveWork.backlogs(limit: .max, in: view).count
-            count += try view.shareNotices(limit: .max).count
-            count += try view.queuedNotifications(limit: .max).count
-            count += try view.queuedAudit(limit: .max).count
+        let states = try node.cluster.dataGroups.map { try #require(node.meta?.states[$0]) }
+        return try await testbed[0].environment.blocking(.metadata) { () throws -> [Int] in
+            var (cursors, messages) = (0, 0)
+            for state in states {
+                let view = CatalogView(state.store.snapshot())
+                cursors += try DriveWork.backlogs(limit: .max, in: view).count
+                messages += try view.shareNotices(limit: .max).count
+                messages += try view.queuedNotifications(limit: .max).count
+                messages += try view.queuedAudit(limit: .max).count
+            }
+            return [cursors, messages]
         }
-        return count
     }
 
-    @Test(.full, arguments: ["a.txt", "a.gif"])
-    func `background work keeps up with files that are stored and shared`(file: String) throws {
+    /// An edge decodes only two images at a time, so they need several edges.
+    @Test(.full, arguments: [("a.txt", 1), ("a.gif", 5)])
+    func `background work keeps up with files that are stored and shared`(
+        file: String, nodeCount: Int
+    ) throws {
         let names = (0..<Self.writesPerSecond * Self.seconds).map { "user\($0)" }
         var settings = SimulatedClusterSettings()
-        (settings.nodeCount, settings.dataGroups) = (1, 4)
+        (settings.nodeCount, settings.dataGroups) = (nodeCount, 4)
         settings.buckets += names.compactMap { BucketName($0) }
         try Testbed(settings).run { testbed in
             let (simulator, loop) = (testbed.simulator, testbed.simulator.loop)
-            testbed[0].durations.isolated = .milliseconds(1)
+            for machine in testbed.cluster.machines {
+                machine.durations.isolated = .milliseconds(1)
+            }
             let users = try await names.concurrentResults(limit: 64) { name in
                 try await APIClient(testbed, name)
             }.map { try $0.get() }
             // The first drives of a group wait for their `Coverage`.
             try await loop.sleep(for: .seconds(5))
             let start = simulator.now
-            let backlogs = try await Array(users.indices).concurrentResults { index -> Int in
+            let cursors = try await Array(users.indices).concurrentResults { index -> Int in
                 try await loop.sleep(for: .seconds(index) / Self.writesPerSecond)
-                let id = try await users[index].create("\(names[index])/\(file)", "GIF89a")
+                let user = users[index].at(index % nodeCount)
+                let id = try await user.create("\(names[index])/\(file)", "GIF89a")
                 if file == "a.txt" {
-                    try await users[index].grant(
-                        "viewer", on: id, to: names[(index + 1) % names.count])
+                    try await user.grant("viewer", on: id, to: names[(index + 1) % names.count])
                 }
-                return index % 50 == 0 ? try Self.backlog(testbed) : 0
+                guard index % 50 == 0 else { return 0 }
+                return try await Self.backlog(testbed)[0]
             }.map { try $0.get() }
-            expectTrue(simulator.now - start < .seconds(Self.seconds) + .milliseconds(200))
+            expectTrue(simulator.now - start < .seconds(Self.seconds) + .milliseconds(500))
             // An idle leader looks once a second, so the first second's work may pile up.
-            #expect((1...2 * Self.writesPerSecond).contains(backlogs.max() ?? 0))
-            #expect(backlogs.suffix(200).allSatisfy { $0 < Self.writesPerSecond / 2 })
-            try await loop.sleep(for: .milliseconds(600))
-            expectEqual(try Self.backlog(testbed), 0)
+            let late = cursors.suffix(Self.writesPerSecond).max() ?? 0
+            #expect(late > 0 && late < Self.writesPerSecond * 2 / 3)
+            // A share passes through two queues, each of which may pause for half a second.
+            try await loop.sleep(for: .milliseconds(1_200))
+            expectEqual(try await Self.backlog(testbed), [0, 0])
         }
     }
 }

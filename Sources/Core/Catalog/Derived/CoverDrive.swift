@@ -80,13 +80,6 @@ import Wire
     }
 }
 
-extension CatalogView {
-    /// Returns the coverage that the group last gave to a drive, once that includes `checksHashes`.
-    public func coverageOfNewDrives() throws(StoreError) -> Coverage {
-        try self.get(Tables.coverage.key) ?? Coverage()
-    }
-}
-
 extension DriveView {
     /// Returns the drive's coverage, which is the default if the drive doesn't exist.
     func coverage() throws(StoreError) -> Coverage {

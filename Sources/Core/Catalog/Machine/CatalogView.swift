@@ -207,6 +207,11 @@ public struct CatalogView: Sendable {
         try self.get(Tables.thumbnails[drive, manifest])
     }
 
+    /// Returns the coverage that the group last gave to a drive, once that includes `checksHashes`.
+    public func coverageOfNewDrives() throws(StoreError) -> Coverage {
+        try self.get(Tables.coverage.key) ?? Coverage()
+    }
+
     public func accessKey(_ id: AccessKeyID) throws(StoreError) -> AccessKey? {
         try self.get(Tables.accessKeys[id])
     }
