@@ -161,10 +161,11 @@ export async function change(user, changes, outcome, question = null) {
  */
 export function newOwnerField(deleted) {
     const picker = recipientPicker({label: "Transfer files to", teams: false, exclude: ({name}) => name === deleted});
+    picker.input.placeholder = "Name or email address";
     const discard = checkbox("Don’t transfer: delete all files", "discard");
     discard.addEventListener("change", ({target}) => { picker.input.disabled = target.checked; });
     return {
-        element: element("div", {class: "field"}, picker.element, discard),
+        element: element("div", {class: "field"}, element("span", {}, "Transfer files to"), picker.element, discard),
         resolve: async () => picker.input.disabled ? "nobody" : (await picker.resolve()).name,
     };
 }
