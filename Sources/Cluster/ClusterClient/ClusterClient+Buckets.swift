@@ -48,12 +48,8 @@ extension ClusterClient {
     }
 
     /// Returns all access keys without their secrets, sorted by owner and ID.
-    package func accessKeys(skipping: [GroupID] = [], deadline: Instant) async throws(ClusterError)
-        -> [AccessKey]
-    {
-        let keys = try await self.gather(skipping: skipping, deadline: deadline) {
-            AccessKeysQuery(after: $0)
-        }
+    package func accessKeys(deadline: Instant) async throws(ClusterError) -> [AccessKey] {
+        let keys = try await self.gather(deadline: deadline) { AccessKeysQuery(after: $0) }
         return keys.sorted { ($0.owner, $0.id) < ($1.owner, $1.id) }
     }
 

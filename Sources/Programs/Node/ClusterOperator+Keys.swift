@@ -20,8 +20,8 @@ extension ClusterOperator {
         var after: AccessKeyID?
         repeat {
             let page = try await self.mappingErrors { () async throws(ClusterError) in
-                try await self.cluster.allAccessKeys(
-                    after: after, skipping: skipping, deadline: self.deadline)
+                try await ClusterReport(self.cluster, skipping: skipping, deadline: self.deadline)
+                    .accessKeys(after: after)
             }
             keys += try await self.unrevoked(page.items, skipping: skipping)
             after = page.next
@@ -40,12 +40,11 @@ extension ClusterOperator {
     private func unrevoked(_ keys: [AccessKey], skipping: [GroupID]) async throws(OperatorError)
         -> [AccessKey]
     {
-        let owners = keys.compactMap { UserName($0.owner.text) }.filter { name in
-            !UserName.reserved.contains(name.text)
-                && self.cluster.group(owning: name.slot).map(skipping.contains) == false
-        }
+        let owners = keys.compactMap { UserName($0.owner.text) }
+            .filter { !UserName.reserved.contains($0.text) }
         let users = try await self.mappingErrors { () async throws(ClusterError) in
-            try await self.cluster.users(named: Set(owners), deadline: self.deadline)
+            try await ClusterReport(self.cluster, skipping: skipping, deadline: self.deadline)
+                .users(named: Set(owners))
         }
         return keys.filter { key in
             !key.isRevoked(by: UserName(key.owner.text).flatMap { users[$0] })

@@ -28,8 +28,7 @@ enum DriveSamples {
 
     static let noMounts = MountTable(revision: VersionID(rawValue: 0), mounts: [])
     static let mount = Mount(
-        DriveItem(ItemNumber(rawValue: 5), in: user("bob").drive),
-        named: unwrap(ItemName("Plans")))
+        DriveItem(ItemNumber(rawValue: 5), in: user("bob").drive), named: unwrap(ItemName("Plans")))
 
     static let thumbnail = NewThumbnail(
         size: UInt64(chunk(77).plainLength), etag: tag("p"), contentType: "image/jpeg",

@@ -16,7 +16,8 @@ import Wire
 
     private static func isStoredInPlainText(_ testbed: Testbed) async throws -> Bool? {
         let rows = await testbed.client.withAccess(on: testbed[0]) { access, _, deadline in
-            try await access.metadata.cluster.allWebhooks(after: nil, limit: 1, deadline: deadline)
+            try await ClusterReport(access.metadata.cluster, deadline: deadline)
+                .webhooks(after: nil, limit: 1)
                 .items
         }
         return try rows?.get().first.map { String(repairing: $0.encoded).contains("hush") }

@@ -42,8 +42,8 @@ extension ConfigTest {
         var (total, failing) = (0, [Webhook]())
         var after: WebhookID?
         for _ in 0..<Self.maxPages {
-            let page = try await test.meta.cluster.allWebhooks(
-                after: after, limit: CatalogLimits.listPage, deadline: test.deadline)
+            let page = try await ClusterReport(test.meta.cluster, deadline: test.deadline)
+                .webhooks(after: after, limit: CatalogLimits.listPage)
             total += page.count
             failing += page.items.filter { $0.disabled != nil || $0.failures > 0 }
             after = page.next

@@ -18,16 +18,16 @@ extension Accounts {
     package func allWebhooks(after: WebhookID?, limit: Int) async throws
         -> Page<(webhook: Webhook, creator: User), WebhookID>
     {
-        let page = try await self.cluster.allWebhooks(
-            after: after, limit: limit, deadline: self.deadline)
+        let page = try await ClusterReport(self.cluster, deadline: self.deadline)
+            .webhooks(after: after, limit: limit)
         return Page(try await self.withCreators(page.items), next: page.next)
     }
 
     private func withCreators(_ webhooks: [Webhook]) async throws
         -> [(webhook: Webhook, creator: User)]
     {
-        let users = try await self.cluster.users(
-            named: Set(webhooks.map(\.creator)), deadline: self.deadline)
+        let users = try await ClusterReport(self.cluster, deadline: self.deadline)
+            .users(named: Set(webhooks.map(\.creator)))
         return webhooks.compactMap { webhook in
             users[webhook.creator].flatMap { $0.keyEpoch == webhook.epoch ? (webhook, $0) : nil }
         }

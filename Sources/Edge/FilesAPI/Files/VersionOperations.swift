@@ -13,7 +13,7 @@ enum VersionOperations {
         try await request.checkRestoreGeneration(
             request.parameter("restore_generation"), of: file.drive)
         let subject = try request.subject
-        let page = try await ListPage<FileVersion, KeySuffix>(request) { after, limit in
+        let page = try await RequestedPage<FileVersion, KeySuffix>(request) { after, limit in
             try await request.query(
                 FileVersionsQuery(
                     of: file.path, in: file.drive, for: subject, limit: limit, after: after))

@@ -13,7 +13,7 @@ enum GrantOperations {
         let file = try request.file
         try await self.checkManager(of: file, request)
         let subject = try request.subject
-        let page = try await ListPage<ItemGrant, KeySuffix>(request) { after, _ in
+        let page = try await RequestedPage<ItemGrant, KeySuffix>(request) { after, _ in
             try await request.query(
                 GrantsQuery(on: file.path, in: file.drive, for: subject, after: after))
         }

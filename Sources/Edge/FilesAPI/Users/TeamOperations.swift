@@ -23,7 +23,7 @@ enum TeamOperations {
         let user = try request.caller.user
         let seesAll = try request.flag("mine") ? false : try await request.actsAsAdministrator()
         let accounts = request.accounts
-        var page = try await ListPage<Team, UserName>(request) { after, limit in
+        var page = try await RequestedPage<Team, UserName>(request) { after, limit in
             if seesAll { return try await accounts.teams(after: after, limit: limit) }
             return try await accounts.teams(of: user, after: after, limit: limit)
         }

@@ -65,7 +65,7 @@ enum UserOperations {
             )
             return await request.respond(.ok, document)
         }
-        let page = try await ListPage<ListedUser, UserName>(request) {
+        let page = try await RequestedPage<ListedUser, UserName>(request) {
             try await request.accounts.users(after: $0, limit: $1)
         }
         try page.requireWholeOrExpected()

@@ -27,7 +27,7 @@ enum WebhookOperations {
     }
 
     static func listAll(_ request: FilesRequest) async throws {
-        let page = try await ListPage<(webhook: Webhook, creator: User), WebhookID>(request) {
+        let page = try await RequestedPage<(webhook: Webhook, creator: User), WebhookID>(request) {
             try await request.accounts.allWebhooks(after: $0, limit: $1)
         }
         try page.requireWholeOrExpected()

@@ -3,7 +3,7 @@ import Gateway
 import Wire
 
 /// The page of a list that a request asks for with `limit` and `cursor`.
-struct ListPage<Element, Cursor: WireMessage> {
+struct RequestedPage<Element, Cursor: WireMessage> {
     /// A read can come back short or empty, and so can the page after this many.
     private static var maxReads: Int { 10 }
 
