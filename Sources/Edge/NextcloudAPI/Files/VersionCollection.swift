@@ -77,6 +77,9 @@ struct VersionCollection {
                     DAVProperty(.ownCloud("size"), "\(head.size)"),
                 ], at: top + "\(head.version.rawValue)", in: &response)
         }
+        if versions.count == CatalogLimits.listPage {
+            response.end(withDescription: "Only the newest \(versions.count) versions are listed")
+        }
         try await self.request.respond(response)
     }
 
