@@ -62,9 +62,13 @@ package struct UserDrives: Sendable {
     }
 
     /// Returns the user's notifications, newest first. That of a share ends with the share.
-    package func notifications(unreadOnly: Bool = false) async throws -> [InboxItem] {
+    ///
+    /// - Parameter isWanted: Selects entries before their shares are looked up.
+    package func notifications(
+        unreadOnly: Bool = false, where isWanted: (Inbox.Entry) -> Bool = { _ in true }
+    ) async throws -> [InboxItem] {
         let inbox = try await self.inbox()
-        let entries = inbox.entries.filter { !unreadOnly || !$0.isRead }
+        let entries = inbox.entries.filter { (!unreadOnly || !$0.isRead) && isWanted($0) }
         let shared = entries.map(\.notification).filter { $0.kind == .shared }.map(\.item)
         var states: [DriveItem: ShareState] = [:]
         for share in try await self.shares(of: shared).shares where share.revoked == nil {

@@ -32,7 +32,7 @@ import WebDAV
             guard let entry = try await self.entry(words[1]) else { throw DAVProblem.notFound }
             return await self.describe([entry])[0]
         case ("DELETE", "notifications", 1):
-            try await self.dismiss(self.unread())
+            try await self.dismiss { _ in true }
             try await self.hints.dismiss(self.hints.pending())
         case ("DELETE", "notifications", 2):
             if let mount = try await self.hint(words[1]) { try await self.hints.dismiss([mount]) }
@@ -41,7 +41,7 @@ import WebDAV
                 try self.refuseAction(
                     DAVProblem(.unsupported, "Review this warning in the web app"))
             }
-            try await self.dismiss([entry])
+            try await self.dismiss { $0.id == entry.id }
         // Phones try to register whatever the capabilities say, and work without it.
         case ("POST", "push", 1): throw DAVProblem(.notFound, "Push to phones isn't supported")
         case ("DELETE", "push", 1): break
@@ -51,14 +51,22 @@ import WebDAV
     }
 
     /// Returns the unread notifications. A scoped session has none.
-    func unread() async throws -> [Inbox.Entry] {
+    private func unread(where isWanted: (Inbox.Entry) -> Bool = { _ in true }) async throws
+        -> [Inbox.Entry]
+    {
         guard self.request.subject.scope == nil else { return [] }
-        return try await self.request.userDrives.notifications(unreadOnly: true).map(\.entry)
+        let items = try await self.request.userDrives.notifications(
+            unreadOnly: true, where: isWanted)
+        return items.map(\.entry)
     }
 
-    /// Marks notifications as read, except for warnings.
-    func dismiss(_ entries: [Inbox.Entry]) async throws {
-        let ids = entries.filter { Self.dismissible.contains($0.notification.kind) }.map(\.id)
+    /// Marks some notifications as read, except for warnings. It looks up none of their shares.
+    func dismiss(where isWanted: (Inbox.Entry) -> Bool) async throws {
+        guard self.request.subject.scope == nil else { return }
+        let inbox = try await self.request.query(InboxQuery(of: self.request.user))
+        let ids = inbox.entries.filter {
+            !$0.isRead && Self.dismissible.contains($0.notification.kind) && isWanted($0)
+        }.map(\.id)
         guard !ids.isEmpty else { return }
         try await self.request.userDrives.markNotificationsRead(ids)
     }
@@ -81,7 +89,7 @@ import WebDAV
     }
 
     private func entry(_ id: String) async throws -> Inbox.Entry? {
-        try await self.unread().first { Self.id(of: $0) == UInt64(id) }
+        try await self.unread(where: { Self.id(of: $0) == UInt64(id) }).first
     }
 
     private func list() async throws -> JSONValue {
@@ -101,15 +109,13 @@ import WebDAV
     // MARK: Responses
 
     private func describe(_ entries: [Inbox.Entry]) async -> [JSONValue] {
-        var names: [String: String] = [:]
         // The senders of files have no accounts.
-        for entry in entries where entry.notification.kind != .filesReceived {
-            for actor in entry.notification.actors where names[actor] == nil {
-                guard let user = UserName(actor), user != .system else { continue }
-                // Anybody can take any display name, so the username is shown too.
-                let name = await self.request.directory.displayName(of: user)
-                names[actor] = name == actor ? actor : "\(name) (\(actor))"
-            }
+        let users = entries.map(\.notification).filter { $0.kind != .filesReceived }
+            .flatMap(\.actors).compactMap { UserName($0) }.filter { $0 != .system }
+        var names: [String: String] = [:]
+        for (user, name) in await self.request.displayNames(of: users) where name != user.text {
+            // Anybody can take any display name, so the username is shown too.
+            names[user.text] = "\(name) (\(user.text))"
         }
         return entries.map { entry in
             self.describe(entry, by: entry.notification.actors.map { names[$0] ?? $0 })

@@ -42,14 +42,13 @@ import WebDAV
         // An outdated notification must not remove a folder that was accepted on another device.
         guard share.state != .accepted else { return }
         let item = share.notice.item
-        let entries = try await notifications.unread().filter {
-            $0.notification.kind == .shared && $0.notification.item == item
-        }
         do {
             try await self.request.userDrives.answerShare(of: item, isDeclined: isDeclined)
         } catch DriveRefusal.noSuchItem { return try notifications.refuseAction(gone) }
         // This wakes the user's push connections, even if the answer is in a team's group.
-        try await notifications.dismiss(entries)
+        try await notifications.dismiss {
+            $0.notification.kind == .shared && $0.notification.item == item
+        }
     }
 
     /// Finds a share by an ID, which is too short to name its item. A client has it from a
