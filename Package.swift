@@ -559,9 +559,9 @@ let package = Package(
                 "Compression",
                 "Cryptography", "Delta", "DriveAccess", "EdgeNode", "FileClient", "FilesAPI",
                 "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "Health", "IORuntime", "Mail",
-                "MetaNode", "Node", "ObjectAccess", "OrderedStorage", "Primitives", "Signing",
-                "SimulatedAPI", "SimulatedRuntime", "Simulation", "Telemetry", "TestSupport",
-                "RequestSamples", "Wire",
+                "MetaNode", "Node", "ObjectAccess", "OrderedStorage", "Primitives",
+                "RequestSamples", "Signing", "SimulatedAPI", "SimulatedRuntime", "Simulation",
+                "StoreNode", "Telemetry", "TestSupport", "Wire",
             ], path: "Tests/Edge/FilesAPITests"),
         .testTarget(
             name: "GatewayTests",

@@ -4,6 +4,7 @@ import MetaNode
 import Primitives
 import SimulatedRuntime
 import Synchronization
+import TestSupport
 
 /// Counts a node's queries, commands and rows, by their type and by whom they are done for.
 final class CostMeter: Sendable {
@@ -43,15 +44,20 @@ final class CostMeter: Sendable {
 
     private func record(_ work: CostProbe.Work, for tenant: Tenant, rows: Int) {
         var kind: String
+        var count = 1
         switch work {
-        case .query(let query): kind = "\(type(of: query.query))"
+        case .query(let query):
+            // Which queries share a batch depends on how their slots are spread over the groups.
+            let parts = (query.query as? BatchQuery)?.parts.map(\.query) ?? [query]
+            kind = "\(type(of: (parts.first ?? query).query))"
+            count = parts.count
         case .command(let tag): kind = Self.commandNames[tag] ?? "command \(tag)"
         }
         if tenant == .system { kind += " in the background" }
         if tenant.name.hasPrefix(Self.bystander) { kind += " for bystanders" }
-        self.state.withLock { [kind] state in
+        self.state.withLock { [kind, count] state in
             guard !state.periodic.contains(kind) else { return }
-            state.cost[kind, default: Amount()].count += 1
+            state.cost[kind, default: Amount()].count += count
             state.cost[kind, default: Amount()].rows += rows
             state.eventCount += 1
         }
@@ -63,9 +69,12 @@ final class CostMeter: Sendable {
         try await self.simulator.loop.sleep(for: .seconds(30))
         self.reset()
         try await self.simulator.loop.sleep(for: Self.idleTime)
+        // If idle listeners queried, the queries of woken ones would be ignored too.
+        let idle = self.state.withLock { $0.cost.keys.sorted() }
+        expectEqual(idle.filter { $0.hasSuffix("for bystanders") }, [], "while idle")
         // An idle cluster has no rows to expire yet.
         let expiry = ["ExpireRows in the background"]
-        self.state.withLock { $0 = State(periodic: Set($0.cost.keys).union(expiry)) }
+        self.state.withLock { $0 = State(periodic: Set(idle + expiry)) }
     }
 
     func reset() { self.state.withLock { $0.cost = [:] } }

@@ -121,7 +121,8 @@ final class CostRun {
         try await self.ada.wait(.seconds(2))
         for socket in sockets {
             let text = try await socket.read(for: .milliseconds(10)).text
-            expectTrue(text.contains("\"change\"") || text.contains("notify_file"), text)
+            expectTrue(
+                text.contains("\"change\"") || text.contains("notify_file"), "is silent: \(text)")
         }
     }
 

@@ -4,7 +4,7 @@ import RequestSamples
 import TestSupport
 import Testing
 
-/// No request costs more because the cluster is large. See `ops/design/tenants.md`.
+/// No request costs more because the cluster is large. See `ops/design/global-index.md`.
 ///
 /// The same requests run in a small cluster and in a large one. A request is charged with all
 /// that the cluster does until it is quiet again, such as deliveries and woken listeners.
@@ -13,9 +13,11 @@ import Testing
     private static let exceptions: [String: String] = [
         "GET /status/cluster": "an operator's report on every group",
         "GET /v1/cluster/packages": "an operator's report on every group",
-        "GET /v1/cluster/webhooks": "an administrator's report on all users",
         "GET /v1/links": "an administrator's report on all users",
+        "GET /v1/me/notifications": Self.wholeInbox,
+        "GET /ocs/v2.php/apps/notifications/api/v2/notifications": Self.wholeInbox,
     ]
+    private static let wholeInbox = "its one page is the inbox, which has at most 100 entries"
 
     /// The routes that refuse every request, because the feature doesn't exist.
     private static let alwaysRefused = ["GetBucketReplication", "GetBucketWebsite", "POST push"]

@@ -14,7 +14,7 @@ import Wire
 
     /// A query that belongs to a slot, and needs nothing but a view.
     public struct Part: WireMessage, Equatable {
-        let query: AnyQuery
+        public let query: AnyQuery
 
         public init(_ query: some Query) { self.query = AnyQuery(query) }
 
