@@ -231,7 +231,10 @@ private final class Wakeups: Sendable {
             let session = APIClient(ben.testbed, "cleo", token: token).at(2)
             let (socket, poll) = (try await session.listen(), try await session.poll("cleo:1"))
             expectTrue(try await !socket.read(for: .seconds(3)).isClosed)
-            expectTrue(try await socket.read(for: .seconds(4)).isClosed)
+            // A group judges by the time of its last entry.
+            try await ben.wait(.seconds(2))
+            try await ben.create("ben/a")
+            expectTrue(try await socket.read(for: .seconds(1)).isClosed)
             expectTrue([200, 401].contains(try await poll.read(for: .milliseconds(1)).status))
         }
     }

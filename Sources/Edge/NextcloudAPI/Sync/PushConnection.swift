@@ -102,7 +102,7 @@ struct PushConnection {
     /// Authenticates the client, reads its tree, and watches that from now on.
     func update() async throws -> Update {
         let start = self.exchange.loop.now
-        _ = self.watch?.takeChanges()
+        let changes = self.watch?.takeChanges() ?? .all
         let request = try await self.dav.authenticate(self.exchange, (self.name, self.password))
         let subject = request.signedIn.subject(at: self.exchange.clientAddress)
         let (drives, deadline) = (request.drives, request.deadline)
@@ -115,7 +115,8 @@ struct PushConnection {
         let known = self.etag
         self.etag = found.etag(of: root.item)
         var messages: [String] = self.etag == known ? [] : ["notify_file", "notify_activity"]
-        if subject.scope == nil {
+        let isInboxStale = changes.mayAffect(user.accountTopics) || subject.teams != self.teams
+        if subject.scope == nil, isInboxStale {
             let unread = try await user.notifications(unreadOnly: true).map(\.entry.id)
             if unread != self.unread || subject.teams != self.teams {
                 messages.append(PushConnection.inboxMessage)
