@@ -29,7 +29,7 @@ import Wire
     /// What a client is notified of.
     @Wire public struct State: WireMessage, Equatable {
         public let change: VersionID
-        /// The item's name, or `nil` if it is in the trash.
+        /// `nil` if the item is in the trash, or is the root, whose empty name doesn't decode.
         public let name: ItemName?
         public let role: DriveRole
     }
@@ -43,8 +43,9 @@ import Wire
 
 extension ItemWatch.State {
     public init(of located: LocatedItem) {
+        let hasName = located.isPresent && located.item.number != .root
         self.init(
-            change: located.item.change, name: located.isPresent ? located.item.name : nil,
-            role: located.role)
+            change: located.item.change, name: hasName ? located.item.name : nil, role: located.role
+        )
     }
 }

@@ -67,7 +67,13 @@ struct GlobalIndex {
         row.state = notice.isListed ? .confirmed : .removed
         // An announcement may be for a new row of the same name, whose notice is still to come.
         let isKept = notice.isListed ? try self.isNeeded(notice.entry) : row.announced != nil
-        if isKept ? row != old : old != nil { try self.entry.set(key, to: isKept ? row : nil) }
+        guard isKept ? row != old : old != nil else { return }
+        try self.entry.set(key, to: isKept ? row : nil)
+        // Nothing else tells the listeners of a team's members that it has another drive.
+        let list = notice.entry.list
+        if list.kind == .drives, let owner = list.owner.flatMap({ UserName($0.text) }) {
+            self.entry.announceAccount(of: owner)
+        }
     }
 
     /// Adds an entry for a row that the caller is about to write, or has just written.
