@@ -157,18 +157,17 @@ extension ClusterClient {
         _ = try await self.submitIdempotent(revoke, deadline: deadline)
     }
 
-    /// Returns the drives that a user or team owns, and those of their shares that `member` has
-    /// answered.
-    package func drives(
-        joinedBy member: UserName, through principal: UserName, deadline: Instant
-    ) async throws -> [BucketName] {
+    /// Returns the drives that a user or team owns, and those of their shares.
+    package func drives(reachableBy principal: UserName, deadline: Instant) async throws
+        -> [BucketName]
+    {
         var drives = try await self.index(deadline: deadline)
             .buckets(of: [principal.owner], in: [.drives]).map(\.name)
-        var query = SharesQuery(with: principal, for: member)
-        query.selection = .answered
+        var query = SharesQuery(with: principal)
+        query.selection = .onePerDrive
         repeat {
             let page = try await self.query(query, deadline: deadline).found
-            drives += page?.filter { $0.state != .pending }.map(\.notice.item.drive) ?? []
+            drives += page?.map(\.notice.item.drive) ?? []
             query.after = page?.next
         } while query.after != nil
         var known: Set<BucketName> = []

@@ -207,7 +207,6 @@ import Testing
             let own = try await ada.put("ada/a", "1").string("id")
             try await ada.expect(
                 201, "POST files/\(own)/grants", ["username": "ben", "role": "editor"])
-            try await ben.accept(own)
             try await dav.lock("crew/a", status: 201)
             try await dav.lock(own)
             try await ada.wait(.seconds(2))
@@ -216,18 +215,6 @@ import Testing
             try await ada.put("crew/a", "2")
             try await ada.expect(423, "PUT content/ada/a", text: "2")
             try await ada.expect(204, "PATCH users/ben", ["disabled": true])
-            try await ada.put("ada/a", "2")
-        }
-    }
-
-    @Test func `a disabled user's lock in an unanswered share ends in the background`() throws {
-        try APIClient.run(nodeCount: 1) { ada, ben in
-            let id = try await ada.put("ada/a", "1").string("id")
-            try await ada.expect(
-                201, "POST files/\(id)/grants", ["username": "ben", "role": "editor"])
-            try await DAVClient(ben, root: "/dav/").lock(id)
-            try await ada.expect(204, "PATCH users/ben", ["disabled": true])
-            try await ada.wait(.seconds(15))
             try await ada.put("ada/a", "2")
         }
     }

@@ -158,8 +158,7 @@ extension Accounts {
     /// Releases the locks and uploads that a user's current account and teams no longer allow.
     ///
     /// Revoking access must not depend on the groups of other drives, so errors are ignored. A
-    /// claim that is missed, such as one in a share that the user never answered, can't be used,
-    /// and its group's `ClaimReview` releases it.
+    /// claim that is missed can't be used, and its group's `ClaimReview` releases it.
     ///
     /// - Parameter teams: The teams whose drives and shares to visit, or `nil` to visit those of
     ///   the user and all their teams.
@@ -172,8 +171,7 @@ extension Accounts {
             let principals: [UserName] = teams ?? [name] + (user?.teams.map(\.team) ?? [])
             let lists = await principals.concurrentResults(limit: DriveAccess.maxCalls) {
                 [brief] principal in
-                try await brief.cluster.drives(
-                    joinedBy: name, through: principal, deadline: brief.deadline)
+                try await brief.cluster.drives(reachableBy: principal, deadline: brief.deadline)
             }
             var drives: Set<BucketName> = []
             for case .success(let list) in lists { drives.formUnion(list) }
