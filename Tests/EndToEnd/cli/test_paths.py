@@ -65,13 +65,20 @@ def test_a_name_in_the_drive_that_is_also_a_bucket_or_a_shared_drive_is_refused(
     ada.run("mkdir", "--bucket", bucket)
     bob.run("share", ".", "--with", ada, "--role", "editor")
     ada.find(bob.name)
-    assert "ambiguous" in ada.stderr(FAILED, "put", "password", f"{bob}/")
     ada.run("share", "accept", bob)
     for name in (bucket, bob.name):
         ada.put(f"{name}/file", "there")
         ada.put(f"./{name}/file", "mine")
         assert "ambiguous" in ada.stderr(FAILED, "put", "source", f"{name}/")
         assert ada.run("cat", f"/{name}/file", f"./{name}/file") == "theremine"
+
+
+def test_a_relative_path_never_means_a_drive_that_was_not_accepted(ada, bob):
+    bob.put("file", "theirs")
+    bob.run("share", ".", "--with", ada, "--role", "editor")
+    ada.find(bob.name)
+    ada.put(f"{bob}/file", "mine")
+    assert ada.run("cat", f"/{bob}/file", f"{bob}/file", f"./{bob}/file") == "theirsminemine"
 
 
 def test_ls_lists_names_and_reports_missing_paths(ada, plan):

@@ -5,15 +5,15 @@ import Primitives
 ///
 /// `/` holds the user's drives and buckets, and the working directory is their own drive. The
 /// leading slash can be omitted before an item's ID and before a name in `/`. If the own drive has
-/// an item with that name too, or the user hasn't accepted the drive, the path is refused:
-/// otherwise, sharing a drive called `taxes` with someone would redirect their uploads.
+/// an item with that name too, the path is refused. A drive that the user hasn't accepted needs the
+/// slash: otherwise, sharing a drive called `taxes` with someone would redirect their uploads.
 package struct PathResolver {
     private let drives: DriveClient
-    /// The user's drives, their own first, and the others that earlier paths have named.
-    private var names: [String]
+    /// The user's drives, their own first.
+    private let names: [String]
     private var buckets: [String]?
-    /// The names that were found to be neither a drive nor a bucket.
-    private var missing: Set<String> = []
+    /// The other drives that absolute paths have named.
+    private var opened: Set<String> = []
 
     package init(_ drives: DriveClient) async throws(FileClientError) {
         self.drives = drives
@@ -36,15 +36,18 @@ package struct PathResolver {
         var home = RemotePath(bucket: own)
         home.home = .ownDrive
         if let named, named.bucket == own { return Self.normalized(home.with(key: named.key)) }
-        guard var named, try await self.exists(named.bucket) else {
+        guard var named, try await self.exists(named.bucket, isAbsolute: isAbsolute) else {
             guard !isAbsolute else { throw .noSuchDrive(path: text) }
             return Self.normalized(home.with(key: text))
         }
         if !isAbsolute, try await self.drives.file(at: home.with(key: named.bucket)) != nil {
             throw .ambiguousPath(text)
         }
-        guard self.names.contains(named.bucket) else { return named }
+        guard self.names.contains(named.bucket) || self.opened.contains(named.bucket) else {
+            return named
+        }
         if !isAbsolute {
+            // 0.2.0 lists drives that the user hasn't accepted too.
             let shares = try await self.drives.sharedWithMe().filter {
                 $0.file.path == named.bucket
             }
@@ -54,7 +57,9 @@ package struct PathResolver {
         return Self.normalized(named)
     }
 
-    private mutating func exists(_ name: String) async throws(FileClientError) -> Bool {
+    private mutating func exists(
+        _ name: String, isAbsolute: Bool
+    ) async throws(FileClientError) -> Bool {
         if self.names.contains(name) { return true }
         if self.buckets == nil {
             do throws(FileClientError) {
@@ -63,11 +68,10 @@ package struct PathResolver {
             } catch .refused { self.buckets = [] }
         }
         if self.buckets?.contains(name) == true { return true }
-        guard !self.missing.contains(name), try await self.drives.canOpen(drive: name) else {
-            self.missing.insert(name)
-            return false
-        }
-        self.names.append(name)
+        guard isAbsolute else { return false }
+        if self.opened.contains(name) { return true }
+        guard try await self.drives.canOpen(drive: name) else { return false }
+        self.opened.insert(name)
         return true
     }
 
