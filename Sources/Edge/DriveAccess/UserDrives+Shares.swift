@@ -79,67 +79,88 @@ extension UserDrives {
     ///
     /// The first page begins with the answered shares, and has at most 100 of the others from one
     /// sender, so that a flood doesn't hide everybody else's. Later pages walk through the lists
-    /// that it has cut short. They read it again, to leave out what it had.
+    /// that it has cut short. Their cursor has its bounds, to leave out what it had.
     package func sharePage(
         from cursor: ShareCursor? = nil, limit: Int = CatalogLimits.listPage
     ) async throws -> Page<Share, ShareCursor> {
-        let (first, truncated) = try await self.firstPage(limit: cursor?.firstLimit ?? limit)
-        var page = Page<Share, ShareCursor>(first)
+        var page: Page<Share, ShareCursor>
         if let cursor {
-            page = try await self.laterPage(from: cursor, of: truncated, besides: first, limit)
-        } else if let recipient = truncated.first {
-            page.next = ShareCursor(recipient: recipient, after: nil, firstLimit: limit)
+            page = try await self.laterPage(from: cursor, limit: limit)
+        } else {
+            page = try await self.firstPage(limit: limit)
         }
         // Another share of a pending item may have been answered, and be on another page.
         var others: [Share] = []
-        if !self.subject.teams.isEmpty, !truncated.isEmpty {
+        if !self.subject.teams.isEmpty, cursor != nil || page.hasMore {
             others = try await self.shares(of: page.items.map(\.notice.item)).shares
         }
         page.items = Self.resolving(page.items, by: page.items + others)
         return page
     }
 
-    /// Returns the first page, and in order the recipients that may have further shares.
-    private func firstPage(limit: Int) async throws -> (shares: [Share], truncated: [UserName]) {
-        let queries = self.subject.recipients.map {
-            SharesQuery(with: $0, for: self.subject.user, limit: limit)
+    /// Narrows the page's bounds until all shares within them have been read, and fit.
+    private func firstPage(limit: Int) async throws -> Page<Share, ShareCursor> {
+        let user = self.subject.user
+        let queries = self.subject.recipients.map { SharesQuery(with: $0, for: user, limit: limit) }
+        var (shares, first) = ([Share](), FirstSharePage())
+        for case let read? in try await self.answers(to: queries) {
+            let pending = read.items.filter { $0.state == .pending && $0.revoked == nil }
+            for (sender, run) in Dictionary(grouping: pending, by: \.notice.sharedBy) {
+                guard sender != user, run.count > Self.completeLimit, let last = run.last
+                else { continue }
+                first.cuts.append(self.rank(of: last))
+            }
+            // A key begins with its stage: 1 if anybody has answered, 2 if not, and 3 if revoked.
+            if let stage = read.next?.bytes.first, stage < 3 {
+                let end: String? = read.items.last.map {
+                    FirstSharePage.rank(of: $0, isPending: stage == 2, for: user)
+                }
+                first.end = min(first.end, end ?? "0")
+            }
+            shares += self.received(read.items)
         }
-        var (shares, truncated) = ([Share](), Set<UserName>())
-        for case (let query, let page?) in zip(queries, try await self.answers(to: queries)) {
-            let pending = page.items.filter { $0.state == .pending && $0.revoked == nil }
-            let isFlooded = Dictionary(grouping: pending, by: \.notice.sharedBy).values
-                .contains { $0.count > Self.completeLimit }
-            if page.hasMore || isFlooded { truncated.insert(query.user) }
-            shares += self.received(page.items)
+        let ranks: [String] = shares.map { self.rank(of: $0) }.filter { first.contains($0) }
+        if ranks.count > limit { first.end = ranks.sorted()[limit - 1] }
+        let cuts: [String] = first.cuts.filter { $0 < first.end }.sorted()
+        if cuts.count > FirstSharePage.maxCuts { first.end = cuts[FirstSharePage.maxCuts] }
+        first.cuts = Array(cuts.prefix(FirstSharePage.maxCuts))
+        var page = Page<Share, ShareCursor>(shares.filter { first.contains(self.rank(of: $0)) })
+        page.next = self.recipients(beyond: first).first.map {
+            ShareCursor(recipient: $0, after: nil, first: first)
         }
-        if shares.count > limit {
-            shares = shares.filter { $0.state != .pending } + shares.filter { $0.state == .pending }
-            truncated.formUnion(shares.dropFirst(limit).map(\.notice.recipient))
-        }
-        return (Array(shares.prefix(limit)), truncated.sorted())
+        return page
     }
 
     private func laterPage(
-        from cursor: ShareCursor, of truncated: [UserName], besides first: [Share], _ limit: Int
+        from cursor: ShareCursor, limit: Int
     ) async throws -> Page<Share, ShareCursor> {
-        var recipients = truncated.drop { $0 < cursor.recipient }
+        var recipients = self.recipients(beyond: cursor.first).drop { $0 < cursor.recipient }
         var after = recipients.first == cursor.recipient ? cursor.after : nil
         var page = Page<Share, ShareCursor>()
         for _ in 0..<Self.queriesPerPage where page.count < limit {
             guard let recipient = recipients.first else { break }
-            let known = Set(first.filter { $0.notice.recipient == recipient }.map(\.notice.item))
             let query = SharesQuery(
                 with: recipient, for: self.subject.user, after: after,
                 limit: min(limit - page.count, Self.completeLimit))
             let read = try await self.access.query(query, deadline: self.deadline)
-            page.items += self.received(read.items).filter { !known.contains($0.notice.item) }
+            let shares = self.received(read.items)
+            page.items += shares.filter { !cursor.first.contains(self.rank(of: $0)) }
             after = read.next
             if after == nil { recipients.removeFirst() }
         }
         page.next = recipients.first.map {
-            ShareCursor(recipient: $0, after: after, firstLimit: cursor.firstLimit)
+            ShareCursor(recipient: $0, after: after, first: cursor.first)
         }
         return page
+    }
+
+    /// Returns in order the recipients that may have further shares.
+    private func recipients(beyond first: FirstSharePage) -> [UserName] {
+        self.subject.recipients.filter { !first.covers($0, for: self.subject.user) }.sorted()
+    }
+
+    private func rank(of share: Share) -> String {
+        FirstSharePage.rank(of: share, for: self.subject.user)
     }
 
     // MARK: Combining

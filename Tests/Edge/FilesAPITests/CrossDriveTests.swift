@@ -79,6 +79,31 @@ import Testing
         }
     }
 
+    @Test(arguments: ["revoke", "add", "answer"])
+    func `a change between pages doesn't skip or repeat other shares`(change: String) throws {
+        try APIClient.run(nodeCount: 1) { ada, ben in
+            var ids: [String] = []
+            for name in ["a", "b", "c", "d"] {
+                ids.append(try await Self.share("ada/\(name)", by: ada, with: "ben"))
+                try await ben.wait(.seconds(1))
+            }
+            let target = "shares/with-me?limit=2"
+            var pages = [try await ben.get(target)]
+            switch change {
+            case "revoke": try await ada.expect(204, "DELETE files/\(ids[3])/grants/ben")
+            case "add": _ = try await Self.share("ada/new", by: ada, with: "ben")
+            default: try await ben.accept(ids[0])
+            }
+            try await ben.wait(.seconds(1))
+            while let cursor = pages.last?.value("next_cursor").text {
+                pages.append(try await ben.get("\(target)&cursor=\(cursor)"))
+            }
+            let shares = pages.flatMap { $0.list("shares") }
+            let names: [String] = shares.compactMap { $0["file"]?["name"]?.text }
+            expectEqual(names.filter { $0 != "a" && $0 != "new" }.sorted(), ["b", "c", "d"])
+        }
+    }
+
     @Test func `pages of drives, uploads and given shares have each entry once`() throws {
         try APIClient.run(nodeCount: 1, withSlotsFor: ["archive"]) { ada, ben in
             try await ada.createTeam((ben, "manager"))
