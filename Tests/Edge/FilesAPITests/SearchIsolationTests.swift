@@ -34,6 +34,26 @@ import Testing
         }
     }
 
+    /// With the shorter step Ada's scan yields to Ben, and with the longer one he misses his turn.
+    @Test(arguments: [300, 800])
+    func `a slow search of a common drive doesn't fail another user's`(step: Int) throws {
+        try APIClient.run(nodeCount: 1) { ada, ben in
+            let name = String(repeating: "\u{fdfa}", count: 83)
+            try await ada.create((0..<40).map { "\($0)\(name)" }, in: "ada/d")
+            try await ada.grant("viewer", on: "ada:1", to: "ben")
+            let target = "search?folder=ada:1&q=\u{fdfa}x"
+            let users = [ada, ben]
+            for user in users { try await user.get(target).has(["unavailable": []]) }
+            ada.testbed[0].durations.lanes[.search] = .milliseconds(step)
+            let pages = await Array(users.indices).concurrentResults {
+                (index) async throws -> Int in
+                if index == 1 { try await ben.wait(.milliseconds(50)) }
+                return try await users[index].get(target).list("unavailable").count
+            }
+            expectEqual(try pages.map { try $0.get() }, step == 300 ? [1, 0] : [0, 1])
+        }
+    }
+
     @Test func `a share is searched only while it is accepted, or if it is named`() throws {
         try APIClient.run(nodeCount: 1) { ada, ben in
             try await ben.create("ben/my plan.txt")

@@ -15,7 +15,7 @@ final class QueryLanes: Sendable {
     }
 
     private static let maxWait: Duration = .milliseconds(400)
-    /// The running time after which a page ends.
+    /// The running time after which a page ends, or a search whose drive others wait for.
     private static let pageTime: Duration = .milliseconds(250)
     /// The time after its arrival at which a query is aborted.
     private static let timeout: Duration = .milliseconds(900)
@@ -53,15 +53,20 @@ final class QueryLanes: Sendable {
         if kind == .searches, let search = query.query as? SearchQuery {
             turn = await self.indexes.turn(at: search.drive, on: loop, by: arrival + Self.maxWait)
             guard turn != nil else {
-                if let ticket { budget.release(ticket) }
-                throw GroupRefusal.busy
+                guard let ticket else { throw GroupRefusal.busy }
+                budget.release(ticket)
+                // A tenant's own excess waits for the ticket, so others are to blame for this.
+                return QueryAnswer(CatalogAnswer.skippedSearch, applied: applied, cost: 0)
             }
         }
 
         let (cancellation, start) = (Cancellation(), environment.now)
-        let isOverdue: @Sendable () -> Bool = {
-            cancellation.isRequested.load(ordering: .relaxed)
-                || (isTenant && environment.now - arrival > Self.timeout)
+        let isOverdue: @Sendable () -> Bool = { [turn] in
+            if cancellation.isRequested.load(ordering: .relaxed) { return true }
+            guard isTenant else { return false }
+            let now = environment.now
+            if now - arrival > Self.timeout { return true }
+            return now - start > Self.pageTime && turn?.isAwaited == true
         }
         let advise: @Sendable (Int) -> MeteredReader.Advice = { rows in
             if isTenant, rows > CatalogLimits.rowsPerQuery { return .abort }

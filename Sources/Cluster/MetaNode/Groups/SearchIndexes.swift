@@ -14,6 +14,8 @@ final class SearchIndexes: Sendable {
         fileprivate let drive: BucketName
         fileprivate let budget: FairBudget
         fileprivate let ticket: FairBudget.Ticket
+
+        var isAwaited: Bool { self.budget.hasWaiters }
     }
 
     private let cache: Mutex<SearchCache>

@@ -158,6 +158,15 @@ import Wire
     public fileprivate(set) var undecoded: UInt64 = 0
 }
 
+extension CatalogAnswer {
+    /// The answer to a search that had no time to look at its drive.
+    public static var skippedSearch: CatalogAnswer {
+        var page = SearchPage()
+        page.status = .tooLarge
+        return SearchQuery.erase(.found(page))
+    }
+}
+
 /// What a search in contents has left out, among the files that the user may read.
 @Wire public struct ContentStatus: WireMessage, Equatable {
     /// The number of files whose text hasn't been extracted yet.
