@@ -2629,7 +2629,7 @@ paths:
       summary: List the folders that the user's timeline includes or excludes
       responses:
         "200":
-          description: Those that the user can open and that aren't in the trash
+          description: Those that the user can open and that aren't in the trash. An included one in a share is listed only while that is accepted.
           content:
             application/json:
               schema:

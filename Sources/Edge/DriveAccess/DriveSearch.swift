@@ -200,6 +200,15 @@ package struct DriveSearch: Sendable {
         return page
     }
 
+    /// Returns the chosen folders that a timeline would cover. Throws if that can't be told.
+    package func accepted(among chosen: [DriveItem], deadline: Instant) async throws -> [DriveItem]
+    {
+        var page = Page()
+        let accepted = try await self.accepted(among: chosen, deadline, &page)
+        if let failure = page.failure { throw failure }
+        return accepted
+    }
+
     /// Returns the chosen folders that are in one of `tops`. A choice outlives a declined share.
     private func accepted(
         among chosen: [DriveItem], _ deadline: Instant, _ page: inout Page

@@ -77,6 +77,8 @@ import Testing
                     try await ben.get("search?q=plan").rows("files", "name"),
                     shared + ["my plan.txt"])
                 expectEqual(try await ben.get("photos").rows("files", "name"), shared)
+                expectEqual(
+                    try await ben.get("me/photo-folders").list("folders").count, shared.count)
                 try await ben.get("search?q=plan&folder=\(share)").has(["total": 1])
             }
         }
