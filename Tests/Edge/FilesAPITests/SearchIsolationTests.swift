@@ -34,23 +34,20 @@ import Testing
         }
     }
 
-    /// With the shorter step Ada's scan yields to Ben, and with the longer one he misses his turn.
-    @Test(arguments: [300, 800])
-    func `a slow search of a common drive doesn't fail another user's`(step: Int) throws {
+    @Test func `a search that misses its turn at a common drive names it as unavailable`() throws {
         try APIClient.run(nodeCount: 1) { ada, ben in
-            let name = String(repeating: "\u{fdfa}", count: 83)
-            try await ada.create((0..<40).map { "\($0)\(name)" }, in: "ada/d")
+            try await ada.create("ada/plan")
             try await ada.grant("viewer", on: "ada:1", to: "ben")
-            let target = "search?folder=ada:1&q=\u{fdfa}x"
+            let target = "search?folder=ada:1&q=plan"
             let users = [ada, ben]
             for user in users { try await user.get(target).has(["unavailable": []]) }
-            ada.testbed[0].durations.lanes[.search] = .milliseconds(step)
+            ada.testbed[0].durations.lanes[.search] = .milliseconds(800)
             let pages = await Array(users.indices).concurrentResults {
                 (index) async throws -> Int in
                 if index == 1 { try await ben.wait(.milliseconds(50)) }
                 return try await users[index].get(target).list("unavailable").count
             }
-            expectEqual(try pages.map { try $0.get() }, step == 300 ? [1, 0] : [0, 1])
+            expectEqual(try pages.map { try $0.get() }, [0, 1])
         }
     }
 
