@@ -3336,7 +3336,7 @@ paths:
         - name: folder
           in: query
           schema: {type: string}
-          description: The ID of the only folder to report, which may be any that you can see
+          description: The ID of the only folder to report, which may be any that you can see. Losing it closes the WebSocket
         - name: account
           in: query
           schema: {type: boolean}

@@ -47,9 +47,6 @@ extension NameHash {
         }
     }
 
-    /// Creates the hash that stands for everything in a group, within an edge.
-    package init(everythingIn group: GroupID) { self.init(rawValue: UInt64(group.rawValue)) }
-
     /// Creates the hash for a drive's change feed. It uses the empty key, which no object has.
     package init(changesOf drive: BucketName) {
         self.init(key: [], in: NameHash(bucket: drive.text.utf8))

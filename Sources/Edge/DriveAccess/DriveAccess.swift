@@ -50,7 +50,7 @@ package final class DriveAccess: Sendable {
             objects.bodies.settings, objects.environment, logger: logger)
         self.uploadHashes = TTLCache(
             lifetime: .seconds(3_600), maxEntries: 64)
-        self.announcements = TTLCache(lifetime: .seconds(1), maxEntries: 1)
+        self.announcements = TTLCache(lifetime: Self.announcementLifetime, maxEntries: 1)
         self.watchers = DriveWatchers(objects)
         self.logger = logger
         self.shared = nil
@@ -83,6 +83,7 @@ package final class DriveAccess: Sendable {
     /// The deadline for a step of a long operation, such as one file of a copy, that starts now.
     var stepDeadline: Instant { self.environment.now + Self.stepTimeout }
 
+    static let announcementLifetime: Duration = .seconds(1)
     private static let stepTimeout: Duration = .seconds(30)
 
     /// Runs a query on the group of a drive or user.

@@ -15,19 +15,18 @@ package final class DriveWatch: Sendable {
 
         var isEmpty: Bool { !self.isAll && self.hashes.isEmpty }
 
-        package func mayAffect(_ topics: [WatchTopic]) -> Bool { self.isAll || self.names(topics) }
-
-        /// Returns whether a change of any of the topics has been announced.
-        package func names(_ topics: [WatchTopic]) -> Bool {
-            topics.contains { self.hashes.contains($0.hash) }
+        package func mayAffect(_ topics: [WatchTopic]) -> Bool {
+            self.isAll || topics.contains { self.hashes.contains($0.hash) }
         }
     }
 
     private struct State: Sendable {
         var changes = Changes()
         var action: (@Sendable () -> Void)?
-        /// Whether it waits for its turn to be woken.
-        var isQueued = false
+        /// Its place in the queue, while it waits for its turn to be woken.
+        var ticket: FairBudget.Ticket?
+        /// A hash of the topics that it follows.
+        var digest: UInt64?
     }
 
     let number: UInt64
@@ -48,12 +47,16 @@ package final class DriveWatch: Sendable {
     package func follow(_ topics: [WatchTopic], since start: Instant, deadline: Instant)
         async throws
     {
+        let digest = topics.reduce(UInt64(0)) { StableHash.mix($0 ^ $1.hash.rawValue) }
+        guard self.state.withLock({ $0.digest != digest }) else { return }
         try await self.watchers.subscribe(self, to: topics, since: start, deadline: deadline)
+        self.state.withLock { $0.digest = digest }
     }
 
     package func end() {
         self.watchers.unsubscribe(self)
         self.state.withLock { $0.action = nil }
+        self.leaveQueueIfEnded()
     }
 
     /// Sets what is called, from any thread, when there are changes to take.
@@ -63,28 +66,47 @@ package final class DriveWatch: Sendable {
 
     /// Returns the changes since the last call.
     package func takeChanges() -> Changes {
-        self.state.withLock { exchange(&$0.changes, with: Changes()) }
+        self.state.withLock { state -> Changes in
+            // A slot may have moved, so the same topics may have other groups.
+            if state.changes.isAll { state.digest = nil }
+            return exchange(&state.changes, with: Changes())
+        }
     }
 
-    /// Records a change of one topic, or of all if it is `nil`.
-    func changed(_ hash: NameHash?) {
+    func changed(_ targets: [InvalidationTarget]) {
         self.update { state in
-            if let hash { state.changes.hashes.insert(hash) } else { state.changes.isAll = true }
+            for target in targets {
+                switch target {
+                case .name(let hash): state.changes.hashes.insert(hash)
+                case .group: state.changes.isAll = true
+                }
+            }
         }
     }
 
     private func update(_ change: (inout State) -> Void) {
-        let mustQueue = self.state.withLock { state -> Bool in
+        let ticket = self.state.withLock { state -> FairBudget.Ticket? in
             change(&state)
-            guard state.action != nil, !state.changes.isEmpty else { return false }
-            return !exchange(&state.isQueued, with: true)
+            guard state.action != nil, !state.changes.isEmpty, state.ticket == nil else {
+                return nil
+            }
+            state.ticket = self.watchers.wakeups.newTicket()
+            return state.ticket
         }
-        if mustQueue { self.watchers.enqueue(self) }
+        guard let ticket else { return }
+        self.watchers.enqueue(self, as: ticket)
+        // Another thread may have ended the watch before its ticket was in the queue.
+        self.leaveQueueIfEnded()
+    }
+
+    private func leaveQueueIfEnded() {
+        let ticket = self.state.withLock { $0.action == nil ? $0.ticket : nil }
+        if let ticket { self.watchers.wakeups.release(ticket) }
     }
 
     func wake() {
         let action = self.state.withLock { state -> (@Sendable () -> Void)? in
-            state.isQueued = false
+            state.ticket = nil
             return state.action
         }
         action?()

@@ -15,39 +15,46 @@ import Synchronization
 package final class DriveWatchers: Sendable {
     private struct State: Sendable {
         /// The watches of each topic and group, by their numbers.
-        var watches: [NameHash: [UInt64: DriveWatch]] = [:]
-        /// The entries that each watch has in `watches`.
-        var hashes: [UInt64: Set<NameHash>] = [:]
-        /// The number of entries that each tenant has in `watches`.
+        var watches: [InvalidationTarget: [UInt64: DriveWatch]] = [:]
+        /// The entries that each watch has in `watches`, and what it counts in `counts`.
+        var entries: [UInt64: (targets: Set<InvalidationTarget>, count: Int)] = [:]
+        /// How much of `maxPerTenant` each tenant uses.
         var counts: [Tenant: Int] = [:]
         var history = InvalidationTimes()
         /// The groups that have watches, with a time up to which those have missed nothing.
         var groups: [GroupID: Instant] = [:]
         var isSweeping = false
+        /// The announcements to all users for which listeners were last woken.
+        var announcements: [VersionID] = []
+        var mayHaveAnnouncement = false
 
         /// Returns the watches in an order that a simulation reproduces.
-        func watches(of hash: NameHash) -> [DriveWatch] {
-            self.watches[hash]?.values.sorted { $0.number < $1.number } ?? []
+        func watches(of target: InvalidationTarget) -> [DriveWatch] {
+            self.watches[target]?.values.sorted { $0.number < $1.number } ?? []
         }
 
         /// Replaces a watch's entries, and returns the new ones.
-        mutating func set(_ hashes: Set<NameHash>, of watch: DriveWatch) -> Set<NameHash> {
-            let old = self.hashes[watch.number] ?? []
-            self.hashes[watch.number] = hashes.isEmpty ? nil : hashes
-            let count = self.counts[watch.tenant, default: 0] + hashes.count - old.count
-            self.counts[watch.tenant] = count == 0 ? nil : count
-            for hash in old.subtracting(hashes) {
-                self.watches[hash]?[watch.number] = nil
-                if self.watches[hash]?.isEmpty == true { self.watches[hash] = nil }
+        mutating func set(
+            _ targets: Set<InvalidationTarget>, counting count: Int, of watch: DriveWatch
+        ) -> Set<InvalidationTarget> {
+            let old = self.entries[watch.number] ?? (targets: [], count: 0)
+            self.entries[watch.number] = targets.isEmpty ? nil : (targets: targets, count: count)
+            let total = self.counts[watch.tenant, default: 0] + count - old.count
+            self.counts[watch.tenant] = total == 0 ? nil : total
+            for target in old.targets.subtracting(targets) {
+                self.watches[target]?[watch.number] = nil
+                if self.watches[target]?.isEmpty == true { self.watches[target] = nil }
             }
-            let added = hashes.subtracting(old)
-            for hash in added { self.watches[hash, default: [:]][watch.number] = watch }
+            let added = targets.subtracting(old.targets)
+            for target in added { self.watches[target, default: [:]][watch.number] = watch }
             return added
         }
     }
 
     /// The most topics and groups that one tenant's listeners may watch, counted for each listener.
+    /// A topic counts for each item that has it, since the listener stores it as often.
     package static let maxPerTenant = 50_000
+    private static let announcements = InvalidationTarget.name(WatchTopic.announcements.hash)
     /// So many listeners per client loop may arrive, and as many be woken, in each `turnTime`.
     package static let turnsPerLoop = 25
     private static let turnTime: Duration = .milliseconds(25)
@@ -62,7 +69,7 @@ package final class DriveWatchers: Sendable {
     private let cluster: ClusterClient
     private let headCache: HeadCache
     private let arrivals: FairBudget
-    private let wakeups: FairBudget
+    let wakeups: FairBudget
     private let lastNumber = Atomic<UInt64>(0)
     private let state = Mutex(State())
 
@@ -94,7 +101,7 @@ package final class DriveWatchers: Sendable {
     /// Wakes every watch at once, so that its request notices that the edge is shutting down.
     package func wakeAll() {
         let watches = self.state.withLock { state in
-            state.groups.keys.sorted().flatMap { state.watches(of: NameHash(everythingIn: $0)) }
+            state.groups.keys.sorted().flatMap { state.watches(of: .group($0)) }
         }
         for watch in watches { watch.wake() }
     }
@@ -104,38 +111,46 @@ package final class DriveWatchers: Sendable {
     func subscribe(
         _ watch: DriveWatch, to topics: [WatchTopic], since start: Instant, deadline: Instant
     ) async throws {
-        var starts: [NameHash: Instant] = [:]
-        var groups = Set<GroupID>()
+        var starts: [InvalidationTarget: Instant] = [:]
+        var owners: [Slot: GroupID] = [:]
         for topic in topics {
-            let group = try await self.cluster.owner(of: topic.slot, deadline: deadline)
-            groups.insert(group)
-            for hash in [topic.hash, NameHash(everythingIn: group)] {
-                starts[hash] = min(starts[hash] ?? start, start + topic.maxAge * -1)
+            var targets = [InvalidationTarget.name(topic.hash)]
+            // Otherwise trouble in the group of the announcements would wake everybody.
+            if targets[0] != Self.announcements {
+                if owners[topic.slot] == nil {
+                    let group = try await self.cluster.owner(of: topic.slot, deadline: deadline)
+                    owners[topic.slot] = group
+                }
+                if let group = owners[topic.slot] { targets.append(.group(group)) }
+            }
+            for target in targets {
+                starts[target] = min(starts[target] ?? start, start + topic.maxAge * -1)
             }
         }
-        let (hashes, now) = (Set(starts.keys), self.cluster.environment.now)
-        let (missed, mustSweep) = try self.state.withLock { state -> (Set<NameHash>, Bool) in
-            let growth = hashes.count - (state.hashes[watch.number]?.count ?? 0)
+        let (groups, now) = (Set(owners.values).sorted(), self.cluster.environment.now)
+        let (targets, count) = (Set(starts.keys), topics.count + groups.count)
+        let (missed, mustSweep) = try self.state.withLock {
+            state -> (Set<InvalidationTarget>, Bool) in
+            let growth = count - (state.entries[watch.number]?.count ?? 0)
             guard state.counts[watch.tenant, default: 0] + growth <= Self.maxPerTenant else {
                 throw OverloadError(.connections)
             }
-            let (added, history) = (state.set(hashes, of: watch), state.history)
+            let (added, history) = (state.set(targets, counting: count, of: watch), state.history)
             for group in groups where state.groups[group] == nil { state.groups[group] = now }
             let missed = added.filter { history.contains($0, since: starts[$0] ?? start) }
             return (missed, !exchange(&state.isSweeping, with: true))
         }
-        for group in groups.sorted() { self.headCache.follow(group) }
+        for group in groups { self.headCache.follow(group) }
         if mustSweep { self.cluster.environment.loopRoles.background.spawn { await self.sweep() } }
-        let isReset = groups.contains { missed.contains(NameHash(everythingIn: $0)) }
-        if isReset { watch.changed(nil) }
-        for hash in missed { watch.changed(hash) }
+        if !missed.isEmpty { watch.changed(Array(missed)) }
     }
 
-    func unsubscribe(_ watch: DriveWatch) { _ = self.state.withLock { $0.set([], of: watch) } }
+    func unsubscribe(_ watch: DriveWatch) {
+        _ = self.state.withLock { $0.set([], counting: 0, of: watch) }
+    }
 
     /// Wakes a watch when it is its tenant's turn.
-    func enqueue(_ watch: DriveWatch) {
-        let ticket = self.wakeups.newTicket()
+    func enqueue(_ watch: DriveWatch, as ticket: FairBudget.Ticket) {
         self.wakeups.claim(1, as: ticket, for: watch.tenant) {
             watch.wake()
             self.endTurn(ticket, of: self.wakeups)
@@ -155,23 +170,49 @@ package final class DriveWatchers: Sendable {
     // MARK: Streams
 
     private func heard(_ update: InvalidationUpdate, of group: GroupID) {
-        let (all, now) = (NameHash(everythingIn: group), self.cluster.environment.now)
-        var hashes = [all]
-        if case .names(let names, _, _) = update {
-            hashes = names.map { $0.hash == .everything ? all : $0.hash }
+        let targets = update.targets(in: group)
+        if targets.contains(Self.announcements) || targets.contains(.group(group)) {
+            self.state.withLock { $0.mayHaveAnnouncement = true }
         }
-        let due = self.state.withLock { state -> [(DriveWatch, NameHash?)] in
-            var (due, seen) = ([(DriveWatch, NameHash?)](), Set<NameHash>())
-            for hash in hashes {
-                state.history.record(hash, at: now)
-                guard state.watches[hash] != nil, seen.insert(hash).inserted else { continue }
-                for watch in state.watches(of: hash) {
-                    due.append((watch, hash == all ? nil : hash))
-                }
+        self.wake(targets.filter { $0 != Self.announcements })
+    }
+
+    private func wake(_ targets: [InvalidationTarget]) {
+        let now = self.cluster.environment.now
+        let due = self.state.withLock { state -> [(DriveWatch, InvalidationTarget)] in
+            var (due, seen) = ([(DriveWatch, InvalidationTarget)](), Set<InvalidationTarget>())
+            for target in targets {
+                state.history.record(target, at: now)
+                guard state.watches[target] != nil, seen.insert(target).inserted else { continue }
+                for watch in state.watches(of: target) { due.append((watch, target)) }
             }
             return due
         }
-        for (watch, hash) in due { watch.changed(hash) }
+        for (watch, target) in due { watch.changed([target]) }
+    }
+
+    /// Wakes the listeners of the announcements if those have really changed. The invalidation
+    /// alone won't do, since any user can write a key with the same hash.
+    private func checkAnnouncements() async {
+        guard self.state.withLock({ $0.watches[Self.announcements] != nil }) else { return }
+        // This keeps their group's stream open.
+        if let group = self.cluster.group(owning: UserName.everyone.slot) {
+            _ = self.headCache.confirmedTime(of: [group])
+        }
+        guard self.state.withLock({ exchange(&$0.mayHaveAnnouncement, with: false) }) else {
+            return
+        }
+        let deadline = self.cluster.environment.now + Self.sweepPeriod
+        do {
+            let result = try await self.cluster.query(InboxQuery(of: .everyone), deadline: deadline)
+            let ids = result.found?.entries.map(\.id) ?? []
+            guard self.state.withLock({ exchange(&$0.announcements, with: ids) }) != ids else {
+                return
+            }
+            // The clients may ask any edge next, so all cached copies must have expired.
+            try await self.cluster.loop.sleep(for: DriveAccess.announcementLifetime)
+            self.wake([Self.announcements])
+        } catch { self.state.withLock { $0.mayHaveAnnouncement = true } }
     }
 
     /// Confirms that each group's stream is current, until no watches remain. Silence proves
@@ -181,13 +222,14 @@ package final class DriveWatchers: Sendable {
             do { try await self.cluster.loop.sleep(for: Self.sweepPeriod) } catch { return }
             let groups = self.state.withLock { state -> [GroupID] in
                 let groups = state.groups.keys.sorted()
-                for group in groups where state.watches[NameHash(everythingIn: group)] == nil {
+                for group in groups where state.watches[.group(group)] == nil {
                     state.groups[group] = nil
                 }
                 state.isSweeping = !state.groups.isEmpty
                 return state.groups.keys.sorted()
             }
             guard !groups.isEmpty else { return }
+            self.cluster.environment.loopRoles.background.spawn { await self.checkAnnouncements() }
             for group in groups {
                 let confirmed = self.headCache.confirmedTime(of: [group])
                 let now = self.cluster.environment.now
@@ -197,9 +239,9 @@ package final class DriveWatchers: Sendable {
                     state.groups[group] = current
                     guard now - current >= Self.maxLag else { return [] }
                     state.groups[group] = now
-                    return state.watches(of: NameHash(everythingIn: group))
+                    return state.watches(of: .group(group))
                 }
-                for watch in doubtful { watch.changed(nil) }
+                for watch in doubtful { watch.changed([.group(group)]) }
             }
         }
     }

@@ -16,6 +16,10 @@ package struct WatchTopic: Sendable {
         (self.hash, self.slot) = (NameHash(invalidation), name.slot)
     }
 
+    /// The topic of the announcements to all users.
+    package static let announcements = WatchTopic(
+        .account(of: .everyone), of: UserName.everyone.drive)
+
     /// Returns the topic of a user's sessions, state and teams.
     package static func credentials(of user: UserName, maxAge: Duration) -> WatchTopic {
         var topic = WatchTopic(.access(user.drive), of: user.drive)

@@ -43,14 +43,22 @@ extension DriveRequest {
         return true
     }
 
+    /// Sends messages while the credential is valid. Reading them may have taken seconds.
+    package func send(_ messages: [String], to socket: WebSocketConnection) async throws {
+        for message in messages {
+            try await self.exchange.authorization.confirm(by: self.deadline)
+            try await socket.send(message)
+        }
+    }
+
     /// Keeps the request's WebSocket open after the API has returned, and ends the watch with it.
     ///
     /// - Parameter step: Runs after each change. It must authenticate the client again before it
-    ///   sends anything, and returns when it must run again at the latest. If it throws, the
-    ///   connection is closed, and the client reconnects.
+    ///   sends anything, and returns when it must run again at the latest. If it throws or returns
+    ///   `nil`, the connection is closed.
     package func push(
         to socket: WebSocketConnection, on watch: DriveWatch, due: Instant,
-        step: @escaping () async throws -> Instant
+        step: @escaping () async throws -> Instant?
     ) {
         let exchange = self.exchange
         let pushing = exchange.exchange.push(to: socket, due: due) {

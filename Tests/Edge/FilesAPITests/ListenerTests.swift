@@ -182,6 +182,34 @@ private final class Wakeups: Sendable {
             try await ada.expect(204, "DELETE files/\(id)/grants/ben")
             try await ada.wait(.seconds(1))
             expectEqual(Set(try await socket.messages()), ["account"])
+            let last = try await named.read(for: .seconds(1))
+            expectTrue(last.isClosed && !last.bytes.isEmpty)
+        }
+    }
+
+    @Test func `the sender of a declined share can't wake its recipient`() throws {
+        try APIClient.run { ada, ben in
+            try await ada.create("ada/offer/a")
+            let id = try await ada.share("ada/offer", with: ben)
+            try await ben.expect(204, "PATCH shares/with-me/\(id)", ["state": "declined"])
+            let socket = try await ben.at(2).listen("?account=true")
+            _ = try await socket.read(for: .seconds(2))
+            try await ada.grant("editor", on: id, to: "ben")
+            try await ada.wait(.seconds(1))
+            expectEqual(try await socket.messages(), [])
+        }
+    }
+
+    @Test func `an announcement to all users wakes a listener of the account`() throws {
+        try MailFixture.run { world in
+            let ben = world.ben
+            ben.testbed.simulator.network.names["other.example"] = ["93.184.216.7"]
+            let socket = try await ben.listen("?account=true")
+            try await ben.wait(.seconds(4))
+            _ = try await socket.messages()
+            try await world.ada.expect(200, "PATCH config/mail", ["host": "other.example"])
+            try await ben.wait(.seconds(4))
+            expectEqual(try await socket.messages(), ["account"])
         }
     }
 

@@ -71,7 +71,9 @@ struct GlobalIndex {
         try self.entry.set(key, to: isKept ? row : nil)
         // Nothing else tells the listeners of a team's members that it has another drive.
         let list = notice.entry.list
-        if list.kind == .drives, let owner = list.owner.flatMap({ UserName($0.text) }) {
+        if list.kind == .drives, let owner = list.owner.flatMap({ UserName($0.text) }),
+            notice.entry.key != Array(owner.drive.text.utf8)
+        {
             self.entry.announceAccount(of: owner)
         }
     }

@@ -31,7 +31,10 @@ import Wire
             revoked: notice.role == nil ? entry.now : nil, state: current?.state ?? .pending,
             answers: current?.answers ?? [])
         try entry.set(key, to: share)
-        entry.announceAccount(of: notice.recipient)
+        // Whoever has declined a share isn't woken by its sender's changes.
+        if share.state != .declined || share.revoked != nil || !share.answers.isEmpty {
+            entry.announceAccount(of: notice.recipient)
+        }
         if current == nil, notice.role != nil {
             try entry.notifications.queue(
                 .shared, for: notice.recipient, about: notice.item, named: notice.name,

@@ -43,8 +43,8 @@ enum NotificationOperations {
             let current = try await request.renewed()
             let messages = try await view.update(after: changes, current)
             try await current.follow(view.topics, with: watch, since: start)
-            for message in messages { try await socket.send(String(repairing: message.line)) }
-            return current.credentialCheckTime
+            try await current.send(messages.map { String(repairing: $0.line) }, to: socket)
+            return view.hasLostFolder ? nil : current.credentialCheckTime
         }
     }
 }
@@ -70,6 +70,7 @@ private final class ChangeView {
 
     /// The only item to follow, if the request or its session's scope names one.
     private let only: DriveItem?
+    private let isNamed: Bool
     private let followsAccount: Bool
     private var places: [Place] = []
     private var teams: [Membership] = []
@@ -84,11 +85,14 @@ private final class ChangeView {
             try FileReference(id: $0, field: "folder").start
         }
         self.only = named ?? scope?.item
+        self.isNamed = named != nil
         self.followsAccount = followsAccount && scope == nil
         _ = try await self.update(after: .all, request)
-        if named != nil, self.folders.isEmpty { throw DriveRefusal.noSuchItem }
+        if self.hasLostFolder { throw DriveRefusal.noSuchItem }
     }
 
+    /// Whether the request names a folder that the session can't see.
+    var hasLostFolder: Bool { self.isNamed && self.folders.isEmpty }
     var folders: [FolderChangesDocument.Folder] { self.places.compactMap(\.document) }
     var topics: [WatchTopic] { self.accountTopics + self.places.flatMap(\.found.topics) }
 
@@ -117,8 +121,8 @@ private final class ChangeView {
         let teams = try request.subject.teams
         // With other teams, the user's role may differ anywhere.
         let changes = teams == self.teams ? changes : .all
-        // A share that isn't accepted is never read, so only its announcement shows its change.
-        let isAnnounced = user.hasNarrowTopics && changes.names(self.accountTopics)
+        // A share that isn't accepted is never read, so any change of the account may be its own.
+        let isAnnounced = user.hasNarrowTopics && changes.mayAffect(self.accountTopics)
         var items = known.map(\.item)
         if changes.mayAffect(self.accountTopics) { items = try await self.readAccount(request) }
         self.teams = teams
@@ -147,6 +151,7 @@ private final class ChangeView {
         let (subject, user) = (try request.subject, try request.userDrives)
         if self.only == nil || self.followsAccount { self.accountTopics = user.accountTopics }
         if self.followsAccount {
+            self.accountTopics.append(.announcements)
             self.inbox = try await request.query(InboxQuery(of: subject.user))
         }
         if let only { return [only] }

@@ -15,10 +15,10 @@ final class IssuedLease: Sendable {
         let lifetime: Duration
         /// See `ContentLease.Reuse`.
         let staleIfError: Duration
-        /// The groups whose streams announce `hashes`.
+        /// The groups whose streams announce `targets`.
         let groups: [GroupID]
         /// The invalidations that drop the lease. There is at least one.
-        let hashes: [NameHash]
+        let targets: [InvalidationTarget]
         /// Whether the content is an object, and not a file of a drive.
         let isInBucket: Bool
         /// Whether an edge asks the groups for a read index before each reuse. Cache nodes never

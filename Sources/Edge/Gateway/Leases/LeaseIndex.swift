@@ -24,8 +24,8 @@ package struct LeaseIndex: Sendable {
 
     let epoch: UInt64
     private var leases: FairCache<Key, IssuedLease>
-    /// The reusable leases under each of their hashes, by their numbers.
-    private var watched: [NameHash: [UInt64: IssuedLease]] = [:]
+    /// The reusable leases under each of their targets, by their numbers.
+    private var watched: [InvalidationTarget: [UInt64: IssuedLease]] = [:]
     private var history = InvalidationTimes()
     private var feeds: [NodeID: Feed] = [:]
     /// The nodes whose feeds have grown, for the caller to take.
@@ -45,22 +45,22 @@ package struct LeaseIndex: Sendable {
             lease, for: lease.key, sizeBytes: lease.sizeBytes, of: lease.tenant.name,
             at: lease.issued)
         for old in evicted { self.drop(old) }
-        for hash in lease.options?.hashes ?? [] {
-            self.watched[hash, default: [:]][lease.number] = lease
+        for target in lease.options?.targets ?? [] {
+            self.watched[target, default: [:]][lease.number] = lease
         }
     }
 
     /// Returns whether a lease is reusable and hasn't been dropped.
     func isWatched(_ lease: IssuedLease) -> Bool {
-        lease.options?.hashes.first.flatMap { self.watched[$0]?[lease.number] } != nil
+        lease.options?.targets.first.flatMap { self.watched[$0]?[lease.number] } != nil
     }
 
     /// Ends the reuse of a lease. That of a cache node remains for its transfers in progress.
     mutating func drop(_ lease: IssuedLease) {
         guard self.isWatched(lease) else { return }
-        for hash in lease.options?.hashes ?? [] {
-            self.watched[hash]?[lease.number] = nil
-            if self.watched[hash]?.isEmpty == true { self.watched[hash] = nil }
+        for target in lease.options?.targets ?? [] {
+            self.watched[target]?[lease.number] = nil
+            if self.watched[target]?.isEmpty == true { self.watched[target] = nil }
         }
         switch lease.key {
         case .request: self.leases.remove(lease.key)
@@ -70,18 +70,18 @@ package struct LeaseIndex: Sendable {
 
     // MARK: Invalidations
 
-    /// Drops the leases under a hash, and remembers the time for those that are being issued.
-    package mutating func invalidate(_ hash: NameHash, at now: Instant) {
-        self.history.record(hash, at: now)
-        guard let leases = self.watched[hash]?.values.sorted(by: { $0.number < $1.number }) else {
+    /// Drops the leases under a target, and remembers the time for those that are being issued.
+    package mutating func invalidate(_ target: InvalidationTarget, at now: Instant) {
+        self.history.record(target, at: now)
+        guard let leases = self.watched[target]?.values.sorted(by: { $0.number < $1.number }) else {
             return
         }
         for lease in leases { self.drop(lease) }
     }
 
-    /// Returns whether any of the hashes may have been invalidated at or after a time.
-    package func wasInvalidated(_ hashes: [NameHash], since start: Instant) -> Bool {
-        hashes.contains { self.history.contains($0, since: start) }
+    /// Returns whether any of the targets may have been invalidated at or after a time.
+    package func wasInvalidated(_ targets: [InvalidationTarget], since start: Instant) -> Bool {
+        targets.contains { self.history.contains($0, since: start) }
     }
 
     // MARK: Feeds

@@ -233,9 +233,15 @@ package final class LeaseTable: Sendable {
         let groups = Set(known).sorted()
         return IssuedLease.Options(
             limits: limits, lifetime: lifetime, staleIfError: stale, groups: groups,
-            hashes: groups.map(NameHash.init(everythingIn:)) + reads.map(\.hash),
+            targets: Self.targets(of: reads, in: groups),
             isInBucket: isInBucket,
             needsReadIndex: exchange.requestClass.credential == .shareLink)
+    }
+
+    private static func targets(
+        of reads: [Basis.Read], in groups: [GroupID]
+    ) -> [InvalidationTarget] {
+        groups.map(InvalidationTarget.group) + reads.map { InvalidationTarget.name($0.hash) }
     }
 
     /// Returns the group that announces a change to what was read.
@@ -259,7 +265,7 @@ package final class LeaseTable: Sendable {
             let isCurrent = zip(reads, groups).allSatisfy { read, group in
                 group.map {
                     !index.wasInvalidated(
-                        [read.hash, NameHash(everythingIn: $0)], since: read.asOf)
+                        [.name(read.hash), .group($0)], since: read.asOf)
                 }
                     ?? false
             }
@@ -274,9 +280,8 @@ package final class LeaseTable: Sendable {
 
     /// See `Basis.History`.
     @Sendable func hasChanged(_ reads: [Basis.Read], since start: Instant) -> Bool {
-        let hashes =
-            reads.map(\.hash) + reads.compactMap(self.group).map(NameHash.init(everythingIn:))
-        return self.state.withLock { $0.index.wasInvalidated(hashes, since: start) }
+        let targets = Self.targets(of: reads, in: reads.compactMap(self.group))
+        return self.state.withLock { $0.index.wasInvalidated(targets, since: start) }
     }
 
     // MARK: Invalidations
@@ -284,20 +289,13 @@ package final class LeaseTable: Sendable {
     private func heard(_ update: InvalidationUpdate, of group: GroupID) {
         let now = self.access.environment.now
         self.update { index in
-            switch update {
-            case .reset: index.invalidate(NameHash(everythingIn: group), at: now)
-            case .names(let names, _, _):
-                for name in names {
-                    let hash = name.hash == .everything ? NameHash(everythingIn: group) : name.hash
-                    index.invalidate(hash, at: now)
-                }
-            }
+            for target in update.targets(in: group) { index.invalidate(target, at: now) }
         }
     }
 
     func drop(in bucket: BucketName) {
         let now = self.access.environment.now
-        self.update { $0.invalidate(NameHash(.access(bucket)), at: now) }
+        self.update { $0.invalidate(.name(NameHash(.access(bucket))), at: now) }
     }
 
     /// Changes the index, and wakes the polls of the cache nodes that have lost leases.

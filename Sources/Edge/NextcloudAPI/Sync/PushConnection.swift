@@ -49,7 +49,11 @@ struct PushConnection {
         _ socket: WebSocketConnection, _ tree: TreeWatch, on loop: any EventLoop
     ) async throws(StreamError) {
         let first: TreeWatch.Update
-        do { first = try await tree.update() } catch {
+        do {
+            first = try await tree.update()
+            try await first.request.exchange.authorization.confirm(by: first.request.deadline)
+        } catch {
+            tree.end()
             // Clients match the first of these messages exactly.
             return try await socket.send(
                 DAVProblem(of: error).status == .unauthorized
@@ -69,7 +73,7 @@ struct PushConnection {
                 messages.append(Self.inboxMessage)
                 repeatTime = nil
             }
-            for message in messages { try await socket.send(message) }
+            try await update.request.send(messages, to: socket)
             if !messages.isEmpty { try await loop.sleep(for: Self.minInterval) }
             let checkTime = update.request.credentialCheckTime
             return min(checkTime, repeatTime ?? checkTime)
@@ -99,6 +103,8 @@ struct PushConnection {
     private var unread: [VersionID] = []
     private var teams: [Membership] = []
 
+    func end() { self.watch?.end() }
+
     /// Authenticates the client, reads its tree, and watches that from now on.
     func update() async throws -> Update {
         let start = self.exchange.loop.now
@@ -115,7 +121,8 @@ struct PushConnection {
         let known = self.etag
         self.etag = found.etag(of: root.item)
         var messages: [String] = self.etag == known ? [] : ["notify_file", "notify_activity"]
-        let isInboxStale = changes.mayAffect(user.accountTopics) || subject.teams != self.teams
+        let isInboxStale =
+            changes.mayAffect(user.accountTopics + [.announcements]) || subject.teams != self.teams
         if subject.scope == nil, isInboxStale {
             let unread = try await user.notifications(unreadOnly: true).map(\.entry.id)
             if unread != self.unread || subject.teams != self.teams {
@@ -125,7 +132,8 @@ struct PushConnection {
         }
         let watch = self.watch ?? drives.watchers.makeWatch()
         self.watch = watch
-        let own = WatchTopic.all(in: subject.user.drive) + user.accountTopics
+        var own = WatchTopic.all(in: subject.user.drive) + user.accountTopics
+        if subject.scope == nil { own.append(.announcements) }
         try await request.follow(own + mounts.flatMap(\.topics), with: watch, since: start)
         return Update(request: request, watch: watch, messages: messages)
     }
