@@ -5,6 +5,7 @@ import Primitives
 import SimulatedRuntime
 import Synchronization
 import TestSupport
+import Testing
 
 /// Counts a node's queries, commands and rows, by their type and by whom they are done for.
 final class CostMeter: Sendable {

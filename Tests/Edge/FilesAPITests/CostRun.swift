@@ -42,6 +42,8 @@ final class CostRun {
 
     /// The size of a page where the request can choose it. Even the small cluster fills it.
     private static let pageSize = 5
+    /// How long an announcement to all users keeps Nextcloud's listeners busy.
+    private static let announcementTime: Duration = .seconds(20)
 
     private let testbed: Testbed
     private let ada: APIClient
@@ -158,7 +160,7 @@ final class CostRun {
 
     private func measureSignOn() async throws {
         let provider = try await ForgingProvider(self.ada)
-        try await self.ada.wait(.seconds(6))
+        try await self.ada.wait(Self.announcementTime)
         try await self.measure("POST /v1/me/sso") { _ = try await provider.begin(as: self.ada) }
         let flow = try await self.measure("POST /v1/sso/sign-ins") { try await provider.begin() }
         let code = try provider.authorize(flow, ["sub": "z", "preferred_username": "zoe"])
@@ -186,7 +188,7 @@ final class CostRun {
             if (100..<400).contains(try await self.send(line).status) {
                 self.outcome.successes.append(request)
             }
-            await self.record(String(decoding: name, as: UTF8.self), from: line.name)
+            try await self.record(String(decoding: name, as: UTF8.self), from: line.name)
         }
     }
 
@@ -198,12 +200,16 @@ final class CostRun {
         self.meter.reset()
         let value = try await request()
         self.outcome.successes.append(try #require(SampleRequest(Array(name.utf8))))
-        await self.record(name, from: "CostRun")
+        try await self.record(name, from: "CostRun")
         return value
     }
 
-    private func record(_ name: String, from source: String) async {
-        let cost = await self.meter.settledCost()
+    private func record(_ name: String, from source: String) async throws {
+        let isAnnounced = name == "PATCH /v1/config/mail"
+        if isAnnounced { try await self.ada.wait(Self.announcementTime) }
+        var cost = await self.meter.settledCost()
+        // Every user may see an announcement, so it rightly wakes their listeners.
+        if isAnnounced { cost = cost?.filter { !$0.key.hasSuffix("for bystanders") } }
         expectTrue(cost != nil, "the cluster is still busy a minute after \(name)")
         self.outcome.measurements.append(Measurement(name: name, source: source, cost: cost ?? [:]))
     }

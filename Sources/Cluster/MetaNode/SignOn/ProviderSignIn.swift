@@ -284,8 +284,7 @@ struct ProviderSignIn {
                 try await Self.audit(event, in: team, cluster, deadline)
             }
             for old in before.teams where teams?.contains(old) == false {
-                let drives = try await cluster.drives(
-                    joinedBy: name, through: old.team, deadline: deadline)
+                let drives = try await cluster.drives(reachableBy: old.team, deadline: deadline)
                 for drive in drives {
                     try await cluster.revokeClaims(
                         of: name, in: drive, keeping: teams, deadline: deadline)
