@@ -43,10 +43,16 @@ extension DriveRequest {
         return true
     }
 
-    /// Sends messages while the credential is valid. Reading them may have taken seconds.
+    /// Throws a `Denial` if the credential was revoked while the listener read, which may have
+    /// taken seconds.
+    package func confirmCredential() async throws {
+        try await self.exchange.authorization.confirm(by: self.deadline)
+    }
+
+    /// Sends messages while the credential is valid.
     package func send(_ messages: [String], to socket: WebSocketConnection) async throws {
         for message in messages {
-            try await self.exchange.authorization.confirm(by: self.deadline)
+            try await self.confirmCredential()
             try await socket.send(message)
         }
     }

@@ -99,7 +99,7 @@ final class CostRun {
             guard number.isMultiple(of: 4) else { continue }
             // They are recipients through a team, so that ada has one grant whatever their number.
             try await self.ada.expect(
-                204, "PUT teams/audience/members/\(user.name)", ["role": "viewer"])
+                204, "PUT teams/watchers/members/\(user.name)", ["role": "viewer"])
             listeners.append(user)
         }
         var sockets: [OpenRequest] = []

@@ -13,9 +13,9 @@ enum CostSamples {
         accepted=id POST /v1/folders|Authorization: Bearer $cleo||{"path":"/cleo/joint"}
         PUT /v1/content/cleo/joint/a|Authorization: Bearer $cleo||a
         POST /v1/files/$accepted/grants|Authorization: Bearer $cleo||{"username":"ada","role":"editor"}
-        POST /v1/teams||{"name":"audience"}
+        POST /v1/teams||{"name":"watchers"}
         watched=id PUT /v1/content/ada/watched||w
-        POST /v1/files/$watched/grants||{"username":"audience","role":"viewer"}
+        POST /v1/files/$watched/grants||{"username":"watchers","role":"viewer"}
         POST /v1/folders||{"path":"/ada/media"}
         """
 

@@ -142,7 +142,8 @@ import Testing
     private static func stalledDownloads(_ users: Users) async throws -> Contention {
         let (width, step) = (24, 512 << 10)
         try await users.greedy.put("film", bytes(width * step))
-        try await users.victim.put("a", bytes(30_000))
+        // An edge would cache a file of one block, and then need no memory to read it.
+        try await users.victim.put("a", bytes(2 << 20))
         return Contention(
             width: width,
             greedy: { number in
@@ -153,7 +154,10 @@ import Testing
                 try await users.loop.sleep(for: .seconds(2) + .milliseconds(number % width * 30))
                 try await request.close()
             },
-            victim: { _ in try await users.victim.send("GET", "content/\(users.victim.name)/a") })
+            victim: { _ in
+                try await users.victim.send(
+                    "GET", "content/\(users.victim.name)/a", headers: [("Range", "bytes=0-29999")])
+            })
     }
 
     /// Many compressed downloads, beside one that must be compressed too. That one is too short to

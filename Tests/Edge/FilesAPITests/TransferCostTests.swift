@@ -49,6 +49,7 @@ extension APIClient {
             let metrics = [Self.calls, Self.queries, Self.hashed, syncs]
             // The first request fills the edge's caches, and the stores open their segments.
             let files = (0..<80).map { (path: "ben/a/\($0)", bytes: bytes(10_000, UInt64($0))) }
+            try await ben.awaitIndex()
             _ = try await ben.putAll(Array(files[..<40]))
             let before = metrics.map { ben.total($0) }
             let stored = try await ben.putAll(Array(files[40...]))

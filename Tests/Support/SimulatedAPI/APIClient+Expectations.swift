@@ -1,6 +1,7 @@
 import Formats
 import HTTPSyntax
 import Primitives
+import Simulation
 import TestSupport
 import Testing
 
@@ -82,6 +83,14 @@ extension APIClient {
         }
         Issue.record("the condition never held", sourceLocation: sourceLocation)
         throw Stop()
+    }
+
+    /// Waits until a new cluster has built its global index and delivered the first notices, which
+    /// a test that counts or slows calls would otherwise see.
+    package func awaitIndex() async throws {
+        let cluster = self.testbed.cluster
+        expectEqual(try await IndexChecker.violations(of: cluster, through: cluster.running), [])
+        try await self.wait(.seconds(2))
     }
 
     /// Accepts a share as soon as it has arrived.

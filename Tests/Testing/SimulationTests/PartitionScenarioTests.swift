@@ -294,6 +294,7 @@ struct PartitionScenarioTests {
     @Test func `slow disks don't make an edge refuse`() throws {
         try APIClient.run(nodeCount: 3) { ada, _ in
             let testbed = ada.testbed
+            try await ada.awaitIndex()
             for machine in testbed.cluster.machines {
                 machine.disk.conditions.syncTime = .milliseconds(600)...(.milliseconds(900))
             }

@@ -13,7 +13,7 @@ extension UserImport {
         let names = self.rows.compactMap { $0.status == .ready ? $0.user?.name : nil }
         let keys = try await accounts.index.accessKeys(of: names.map(\.owner), isOneEnough: true)
         let owners = Set(keys.map(\.owner))
-        let known = try await accounts.listed(names)
+        let known = try await Self.existing(names, in: accounts)
         @Sendable func status(of user: Accounts.NewUser) async throws -> Status {
             let (name, email) = (user.name, user.changes.email.flatMap { EmailAddress($0) })
             if let email, let claimant = try await accounts.find(EmailClaimQuery(email)),
@@ -46,6 +46,22 @@ extension UserImport {
         var file = self
         file.rows = try results.map { try $0.get() }
         return file
+    }
+
+    /// Returns those of the users who exist, including removed ones.
+    private static func existing(_ names: [UserName], in accounts: Accounts) async throws
+        -> [UserName: ListedUser]
+    {
+        let (cluster, deadline) = (accounts.cluster, accounts.deadline)
+        let users: [ListedUser]
+        if cluster.isKnownToHaveReached(.thirdRelease) {
+            let results = await cluster.query(
+                all: names.map { ListedUserQuery($0) }, deadline: deadline)
+            users = try results.compactMap { try $0.get().found }
+        } else {
+            users = try await cluster.users(deadline: deadline)
+        }
+        return Dictionary(users.map { ($0.user.name, $0) }) { one, _ in one }
     }
 
     /// Creates and invites the users of a checked file, unless any row is invalid.
@@ -81,21 +97,5 @@ extension UserImport {
         var file = self
         for case (let index, .success(let row)) in results.enumerated() { file.rows[index] = row }
         return file
-    }
-}
-
-extension Accounts {
-    /// Returns those of the users who exist, including removed ones.
-    fileprivate func listed(_ names: [UserName]) async throws -> [UserName: ListedUser] {
-        let users: [ListedUser]
-        if self.cluster.isKnownToHaveReached(.thirdRelease) {
-            let queries = names.map { ListedUserQuery($0) }
-            users = try await self.cluster.query(all: queries, deadline: self.deadline).compactMap {
-                try $0.get().found
-            }
-        } else {
-            users = try await self.cluster.users(deadline: self.deadline)
-        }
-        return Dictionary(users.map { ($0.user.name, $0) }) { one, _ in one }
     }
 }

@@ -48,7 +48,7 @@ import Primitives
     private static let maxPolicyAge: Duration = .seconds(86_400)
     private static let listingTimeout: Duration = .seconds(3)
     private static let maxResults = 10
-    /// Each new grantee of a policy is a notice for the global index. This pace keeps them well
+    /// Each new grantee of a policy is a notice for the global index. This rate keeps them well
     /// below what a group delivers, so that they delay no other user's.
     private static let timePerGrantee: Duration = .milliseconds(1)
 

@@ -51,7 +51,7 @@ struct PushConnection {
         let first: TreeWatch.Update
         do {
             first = try await tree.update()
-            try await first.request.exchange.authorization.confirm(by: first.request.deadline)
+            try await first.request.confirmCredential()
         } catch {
             tree.end()
             // Clients match the first of these messages exactly.
