@@ -102,7 +102,7 @@ package struct DriveSearch: Sendable {
         if let item = self.subject.scope?.item {
             tops = [item]
         } else if let folders {
-            tops = try await self.accepted(among: folders.included, deadline, &page)
+            tops = folders.included
         } else {
             tops = try await self.tops(deadline, &page, &titles)
         }
@@ -198,41 +198,6 @@ package struct DriveSearch: Sendable {
             self.drives.reads.note(item, in: drive, by: self.subject, on: snippets.loop)
         }
         return page
-    }
-
-    /// Returns the chosen folders that a timeline would cover. Throws if that can't be told.
-    package func accepted(among chosen: [DriveItem], deadline: Instant) async throws -> [DriveItem]
-    {
-        var page = Page()
-        let accepted = try await self.accepted(among: chosen, deadline, &page)
-        if let failure = page.failure { throw failure }
-        return accepted
-    }
-
-    /// Returns the chosen folders that are in one of `tops`. A choice outlives a declined share.
-    private func accepted(
-        among chosen: [DriveItem], _ deadline: Instant, _ page: inout Page
-    ) async throws -> [DriveItem] {
-        guard chosen.contains(where: { $0.drive != self.subject.user.drive }) else { return chosen }
-        var titles: [BucketName: String] = [:]
-        let tops = Set(try await self.tops(deadline, &page, &titles))
-        let drives = Set(tops.map(\.drive))
-        var accepted = chosen.filter {
-            tops.contains($0) || tops.contains(DriveItem(.root, in: $0.drive))
-        }
-        let nested = chosen.filter { drives.contains($0.drive) && !accepted.contains($0) }
-        let user = UserDrives(of: self.subject, self.drives, deadline: self.groupDeadline(deadline))
-        for (folder, result) in zip(nested, await user.find(nested)) {
-            switch result {
-            case .success(let located):
-                let above: [ItemNumber] = [located.top] + located.folders.map(\.number)
-                let path = above.map { DriveItem($0, in: folder.drive) }
-                if !tops.isDisjoint(with: path) { accepted.append(folder) }
-            case .failure(is DriveRefusal): continue
-            case .failure(let error): try page.add(error, of: folder.drive)
-            }
-        }
-        return accepted
     }
 
     /// Returns the roots of the user's and their teams' drives, and the accepted shares.

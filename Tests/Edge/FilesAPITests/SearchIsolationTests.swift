@@ -73,9 +73,8 @@ import Testing
                 expectEqual(
                     try await ben.get("search?q=plan").rows("files", "name"),
                     shared + ["my plan.txt"])
-                expectEqual(try await ben.get("photos").rows("files", "name"), shared)
-                expectEqual(
-                    try await ben.get("me/photo-folders").list("folders").count, shared.count)
+                // The user has named this folder too.
+                expectEqual(try await ben.get("photos").rows("files", "name"), ["plan.jpg"])
                 try await ben.get("search?q=plan&folder=\(share)").has(["total": 1])
             }
         }

@@ -65,8 +65,6 @@ def test_equal_content_appears_once_among_the_chosen_folders_that_the_user_can_o
     friend, image, root = cluster.add_user(), png(4, 4), f"{user.name}:1"
     a, b, c = (upload(user, path, image) for path in ("a.png", "old/b.png", "old/best/c.png"))
     user.send("POST", f"files/{c['parent_id']}/grants", {"username": friend.name, "role": "viewer"}, status=201)
-    wait_for("the share", lambda: friend.send("GET", "shares/with-me")["shares"])
-    friend.send("PATCH", f"shares/with-me/{c['parent_id']}", {"state": "accepted"}, status=204)
 
     def choose(chooser, included, excluded=()):
         chooser.send("PUT", "me/photo-folders", {"included": included, "excluded": excluded}, status=204)

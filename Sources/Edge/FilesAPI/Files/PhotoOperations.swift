@@ -59,10 +59,7 @@ enum PhotoOperations {
     static func listFolders(_ request: FilesRequest) async throws {
         let user = try request.userDrives
         let chosen = try await UserFavorites(user).photoFolders()
-        let options = SearchOptions(order: .taken, utcOffsetMinutes: 0)
-        let search = DriveSearch(options, for: try request.subject, request.drives)
-        let accepted = try await search.accepted(among: chosen.included, deadline: request.deadline)
-        let items = chosen.included.filter { accepted.contains($0) } + chosen.excluded
+        let items = chosen.included + chosen.excluded
         var folders: [FileDocument] = []
         for (item, result) in zip(items, await user.find(items)) {
             if case .failure(is DriveRefusal) = result { continue }
