@@ -54,6 +54,7 @@ user remove bob --transfer-to ada | ok | already-absent
 bucket create box | ok | already-exists
 bucket public box | ok
 access explain read box --user ada | allowed
+access denial |
 bucket private box | ok
 bucket expire box 3 | ok
 bucket list | name
@@ -152,7 +153,8 @@ def code(result):
 def test_every_verb_in_the_help_accepts_json_and_has_a_step(tmp_path):
     shell, steps = Shell(None, tmp_path, "", ""), [tuple(step.lstrip("~").split()) for step in STEPS]
     found = verbs()
-    assert [verb for verb in found if verb not in [step[:len(verb)] for step in steps]] == []
+    # Only a node that may be a copy can be released; see cli/test_server.py.
+    assert [verb for verb in found if verb not in [step[:len(verb)] for step in steps]] == [("node", "release")]
     for verb in found:
         result = shell.attempt(*verb, "--json", "--mistyped")
         assert (code(result), result.stdout) == ("usage", "") and "--mistyped" in result.stderr, result

@@ -185,8 +185,9 @@ def test_a_node_works_with_1024_descriptors(tmp_path):
         small.add_user()
 
 
-def test_a_node_says_that_it_has_too_few_descriptors(node, tmp_path):
-    assert "the limit on open files allows only" in (node.directory / "node-1/log").read_text()
+def test_a_node_says_that_it_has_too_few_descriptors(tmp_path):
+    with Cluster(tmp_path / "cluster", nodes=1, prefix=["prlimit", "--nofile=1024"]) as cluster:
+        assert "the limit on open files allows only" in (cluster.directory / "node-1/log").read_text()
     result = subprocess.run(["prlimit", "--nofile=256", PROGRAM, "server", "--data", tmp_path / "data"],
                             capture_output=True, text=True, timeout=20)
     assert result.returncode == 1 and "the limit on open files is 256, but must be at least" in result.stderr

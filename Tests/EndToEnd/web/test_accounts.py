@@ -162,7 +162,7 @@ def test_an_old_session_is_asked_for_the_password_once_and_never_by_the_banner(c
 
     admin.go("Admin console", "Status")
     expect(admin.text("Node 1").first).to_be_visible()
-    admin.page.route(re.compile(r"/v1/(cluster|users|teams)$"),
+    admin.page.route(re.compile(r"/v1/(cluster|users|teams)(\?|$)"),
                      lambda route: route.fallback() if confirmations else route.fulfill(status=403, json=refusal))
     expire()
     admin.press("Show details")
