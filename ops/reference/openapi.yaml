@@ -1704,7 +1704,7 @@ paths:
       - name: version_id
         in: query
         schema: {type: string}
-        description: The file's version. With it, browsers cache the thumbnail for a year
+        description: The file's version. With it, browsers cache the thumbnail for a year, unless a better one is due
       - name: size
         in: query
         schema: {type: string, enum: [small, medium, large], default: small}

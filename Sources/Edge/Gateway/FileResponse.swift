@@ -99,7 +99,7 @@ package enum FileResponse {
                 .notFound, code: "no-thumbnail", "No thumbnail is available for this file")
         }
         var response = ObjectResponse()
-        // A version's thumbnail never changes.
+        // A thumbnail that is due to be replaced has a `Cache-Control` of its own.
         response.defaultMaxAge = version == nil ? 0 : 365 * 86_400
         try await response.serve(thumbnail, in: drive, of: request.drives.objects, to: exchange)
     }

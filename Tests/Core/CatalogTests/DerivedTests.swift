@@ -159,8 +159,44 @@ import Wire
         }
         try expectEqual(self.hasBacklog(), false)
         try self.cover(2)
-        try self.world.send(self.world.storeDerived(.text, of: "a.doc"))
+        try self.world.send(self.world.storeDerived(.text, of: "a.doc", revision: 2))
         try expectEqual(self.found(.text, of: "a.doc"), .empty)
+    }
+
+    @Test func `a newer revision replaces a text, and releases the old one`() throws {
+        let world = self.world
+        try self.cover()
+        try self.put("a.pdf")
+        try world.send(world.storeDerived(.text, of: "a.pdf", sizeBytes: 9))
+        let count = try world.group.manifestCount(of: ada.drive)
+        try self.cover(2)
+        try expectEqual(world.tasks(.text).count, 1)
+        try world.send(world.storeDerived(.text, of: "a.pdf"))
+        try expectEqual(self.found(.text, of: "a.pdf"), .missing)
+        try expectEqual(world.group.manifestCount(of: ada.drive), count)
+        try world.send(world.storeDerived(.text, of: "a.pdf", revision: 2))
+        try expectEqual(self.found(.text, of: "a.pdf"), .empty)
+        try expectEqual(world.group.manifestCount(of: ada.drive), count - 1)
+    }
+
+    @Test func `old results stay if a newer revision fails, and aren't tried again`() throws {
+        let world = self.world
+        try self.cover()
+        for name in ["a.pdf", "b.mp4"] {
+            try self.put(name)
+            var store = try world.storeThumbnail(of: path(name))
+            store.derivation.revision = 1
+            try world.send(store)
+        }
+        try world.send(world.storeDerived(.text, of: "a.pdf", sizeBytes: 9))
+        let text = try self.found(.text, of: "a.pdf")
+        try self.cover(2)
+        let kinds = [WorkKind.thumbnails, .text]
+        try expectEqual(kinds.map { try world.tasks($0).count }, [1, 1])
+        for kind in kinds { try self.report(.impossible, kind) }
+        try expectEqual(self.found(.text, of: "a.pdf"), text)
+        try expectEqual(self.hasBacklog(), false)
+        guard case .stored = try self.thumbnail(of: "b.mp4") else { throw DriveWorld.Refused() }
     }
 
     @Test func `a file counts once for the package that it waits for, until it is done`() throws {
@@ -202,7 +238,7 @@ extension DriveWorld {
 
     /// Returns a command that stores a filter, and a chunk unless its size is 0.
     func storeDerived(
-        _ kind: DerivedKind, of name: String, sizeBytes: UInt32 = 0
+        _ kind: DerivedKind, of name: String, sizeBytes: UInt32 = 0, revision: UInt16 = 1
     ) throws -> StoreDerived {
         let reference = ChunkReference(
             name: ChunkName(high: 97, low: 1), plainLength: sizeBytes, sealedLength: sizeBytes,
@@ -212,7 +248,8 @@ extension DriveWorld {
             oldestSealed: neverStale)
         return StoreDerived(
             kind, of: try self.content(of: name), in: self.drive,
-            derivation: Derivation(revision: 1, filter: [1]), content: sizeBytes > 0 ? content : nil
+            derivation: Derivation(revision: revision, filter: [1]),
+            content: sizeBytes > 0 ? content : nil
         )
     }
 }

@@ -42,9 +42,10 @@ struct DriveRulesSync: LeaderDuty {
             let set = SetRetention(days: rules.retentionDays)
             _ = await self.lead.propose([AnyCommand(set)], isUrgent: true)
         }
+        let isConfirmed = self.lead.cluster.isKnownToHaveReached(.thirdRelease)
         let coverage = Coverage(
-            revision: Coverage.currentRevision, indexesText: rules.searchesContents,
-            checksHashes: self.lead.cluster.isKnownToHaveReached(.thirdRelease))
+            revision: Coverage.usableRevision(isConfirmed: isConfirmed),
+            indexesText: rules.searchesContents, checksHashes: isConfirmed)
         return try await self.coverDrives(with: coverage) ? Self.busyPause : nil
     }
 

@@ -40,11 +40,13 @@ public enum DerivedKind: UInt8, CaseIterable, WireMessage, KeyNumber {
 }
 
 extension DriveView {
-    /// Returns a derived result, unless it is a failure of older decoders.
+    /// Returns a derived result, unless it is a failure of older decoders or an outdated text.
     func currentResult(_ kind: DerivedKind, of id: ManifestID) throws(StoreError) -> DerivedRow? {
         guard let row = try self.view.get(Tables.derived[self.name, id, kind]) else { return nil }
-        guard row.derivation.failure != nil else { return row }
-        return try self.coverage().revision > row.derivation.revision ? nil : row
+        let old = row.derivation
+        if old.failure != nil { return try self.coverage().revision > old.revision ? nil : row }
+        guard kind == .text else { return row }
+        return try self.coverage().replaces(old, improvedIn: Coverage.textRevision) ? nil : row
     }
 }
 

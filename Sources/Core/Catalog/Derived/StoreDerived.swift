@@ -3,7 +3,8 @@ import Primitives
 import Wire
 
 /// Stores the PDF or the text of a file's content, or why there is none. The first result is kept,
-/// unless it is a failure of older decoders. It needs `ClusterVersion.secondRelease`.
+/// unless it is a failure of older decoders or an outdated text. It needs
+/// `ClusterVersion.secondRelease`.
 @Wire public struct StoreDerived: Command {
     public static let rules = CommandRules(
         tag: 247, scope: .dataGroups, proposer: .edge, isIdempotent: true, grows: true)
@@ -26,7 +27,22 @@ import Wire
         guard try tree.view.currentResult(self.kind, of: self.manifest) == nil else {
             return .thumbnailStored
         }
-        // A failure takes no space, so there is nothing to release when it is replaced.
+        let key = Tables.derived[self.drive, self.manifest, self.kind]
+        let old = try entry.view.get(key)
+        if let old, old.derivation.failure == nil {
+            // An edge may not know yet that the upgrade is confirmed.
+            guard self.derivation.revision > old.derivation.revision else {
+                return .thumbnailStored
+            }
+            // A file that the newer decoders refuse is still found by its old text.
+            if self.derivation.failure != nil {
+                var kept = old.derivation
+                kept.revision = self.derivation.revision
+                let row = DerivedRow(head: old.head, derivation: kept, stored: old.stored)
+                try entry.set(key, to: row)
+                return .thumbnailStored
+            }
+        }
         let isEmpty = self.content == nil && self.derivation.filter.isEmpty
         guard isEmpty || (self.derivation.failure == nil && tree.drive.hasSpace(for: self.kind))
         else { return .thumbnailUnusable }
@@ -42,8 +58,11 @@ import Wire
             guard head != nil else { return .thumbnailUnusable }
         }
         let row = DerivedRow(head: head, derivation: self.derivation, stored: entry.version)
-        tree.drive.derived.add(row.sizeBytes, of: self.kind)
-        try entry.set(Tables.derived[self.drive, self.manifest, self.kind], to: row)
+        tree.drive.derived.add(row.sizeBytes &- (old?.sizeBytes ?? 0), of: self.kind)
+        try entry.set(key, to: row)
+        if let replaced = old?.head {
+            try entry.manifests.releaseManifest(of: replaced, in: self.drive)
+        }
         return .thumbnailStored
     }
 }

@@ -32,17 +32,27 @@ import Wire
         else { return .fileGone }
         // Two edges may generate them concurrently. Keep the first, which clients may have cached.
         let old = try entry.view.thumbnails(of: self.manifest, in: self.drive)
-        if let old, try !old.isOutdated(under: entry.view.drive(self.drive).coverage()) {
+        // Only the edge knows the file's format, and so whether a newer revision has better images.
+        let revision = self.derivation.revision
+        let isNewer =
+            revision >= Coverage.firstReplacingRevision
+            && old.map { $0.derivation.revision < revision || $0.derivation.isProvisional } == true
+        if let old, !isNewer, try !old.isOutdated(under: entry.view.drive(self.drive).coverage()) {
             return .thumbnailStored
         }
         var (head, details) = (old?.head, self.details)
-        if let thumbnail, head == nil {
+        if let thumbnail, head == nil || isNewer {
             guard !thumbnail.content.manifest.isInline,
-                let tree = try entry.tree(of: self.drive), tree.drive.hasSpaceForThumbnails,
+                let tree = try entry.tree(of: self.drive),
+                head != nil || tree.drive.hasSpaceForThumbnails,
                 let added = try entry.manifests.addDerived(
                     thumbnail.content, etag: thumbnail.etag, type: thumbnail.contentType,
                     in: self.drive)
             else { return .thumbnailUnusable }
+            if let replaced = head {
+                tree.drive.thumbnailBytes -= min(tree.drive.thumbnailBytes, replaced.size)
+                try entry.manifests.releaseManifest(of: replaced, in: self.drive)
+            }
             tree.drive.thumbnailBytes &+= added.size
             head = added
         } else if let old {

@@ -12,7 +12,7 @@ import Wire
     public private(set) var version: VersionID?
     @Label("in") public let drive: BucketName
     @Label("for") @Convertible public let subject: Subject
-    /// Whether thumbnails with outdated details count as missing, and a failure has its reason. It
+    /// Whether outdated thumbnails or details count as missing, and a failure has its reason. It
     /// needs `ClusterVersion.secondRelease`.
     public var refreshes = false
 
@@ -21,7 +21,10 @@ import Wire
         let file = try drive.requireFile(of: target, version: self.version)
         let row = try view.thumbnails(of: file.head.manifest, in: self.drive)
         let hasImages = row?.head != nil
-        if self.refreshes || !hasImages, try row?.isOutdated(under: drive.coverage()) != false {
+        let format = target.item.format
+        if self.refreshes || !hasImages,
+            try row?.isOutdated(under: drive.coverage(), as: format) != false
+        {
             let hasSpace = try drive.row()?.hasSpaceForThumbnails == true
             guard hasImages || hasSpace else { return .unsupported }
             return .missing(try FoundObject(file.head, in: self.drive, withManifest: true, view))
@@ -33,10 +36,17 @@ import Wire
             let chunk = try view.manifest(all.manifest, in: self.drive)?.chunks?
                 .prefix(Int(self.size.rawValue) + 1).last
         else { return .unsupported }
+        var attributes = all.attributes
+        // It will be replaced under the same URL, so no browser or lease may reuse it unchecked.
+        if let origin = row?.derivation,
+            origin.isProvisional || origin.revision < format.thumbnailRevision
+        {
+            attributes.headers = [ObjectHeader(name: "cache-control", value: "private, no-cache")]
+        }
         let head = ObjectHead(
             version: all.version, manifest: all.manifest, isInline: false, sealedFor: all.sealedFor,
             size: UInt64(chunk.plainLength), modified: all.modified, etag: all.etag, sha256: nil,
-            checksums: [], attributes: all.attributes)
+            checksums: [], attributes: attributes)
         return .stored(FoundObject(head, .chunks([chunk])))
     }
 }

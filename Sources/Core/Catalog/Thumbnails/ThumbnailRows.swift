@@ -30,10 +30,24 @@ public enum ThumbnailSize: UInt8, CaseIterable, WireMessage {
     public let details: MediaDetails
     public var derivation = Derivation()
 
-    /// Returns whether the content should be decoded again. Revision 0 lacks some details.
+    /// Returns whether a file's content should be decoded again, also for better thumbnails.
+    func isOutdated(under coverage: Coverage, as format: FileFormat) -> Bool {
+        self.isOutdated(under: coverage)
+            || coverage.replaces(self.derivation, improvedIn: format.thumbnailRevision)
+    }
+
+    /// Returns whether any format's content should be decoded again. Revision 0 lacks some details.
     func isOutdated(under coverage: Coverage) -> Bool {
         let revision = self.derivation.revision
         return self.derivation.isProvisional
             || (revision < coverage.revision && (self.head == nil || revision == 0))
     }
+}
+
+extension FileFormat {
+    private static let tiff = FileFormat(name: "a.tiff", mediaType: nil)
+
+    /// The latest `Coverage.currentRevision` that has improved this format's thumbnails, or 0.
+    /// Revision 2 converts the colors of HDR videos, and looks at all pages of a TIFF.
+    public var thumbnailRevision: UInt16 { self.type == .video || self == Self.tiff ? 2 : 0 }
 }

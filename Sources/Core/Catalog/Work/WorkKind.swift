@@ -50,7 +50,7 @@ public enum WorkKind: UInt8, CaseIterable, WireMessage, KeyNumber {
             guard let row = try drive.view.thumbnails(of: content, in: drive.name) else {
                 return true
             }
-            return row.isOutdated(under: coverage)
+            return row.isOutdated(under: coverage, as: item.format)
         case .text:
             guard coverage.indexesText else { return false }
             return try drive.currentResult(.text, of: content) == nil

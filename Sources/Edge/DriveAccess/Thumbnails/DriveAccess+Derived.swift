@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import IORuntime
 import ObjectAccess
 import Primitives
@@ -9,6 +10,8 @@ struct DerivedContent: Sendable {
     var bytes: [UInt8] = []
     var filter: [UInt8] = []
     var isTruncated = false
+    /// The revision for which the filter was built, which an upgrade's confirmation may outdate.
+    var revision: UInt16?
 }
 
 extension DriveAccess {
@@ -19,6 +22,12 @@ extension DriveAccess {
     /// Returns whether the cluster can store a `Derivation`.
     func canStoreDerivations() async throws -> Bool {
         try await self.objects.metadata.hasReached(.secondRelease, deadline: self.stepDeadline)
+    }
+
+    /// The revision of results that are derived from now on. It never decreases.
+    var derivationRevision: UInt16 {
+        Coverage.usableRevision(
+            isConfirmed: self.objects.metadata.cluster.isKnownToHaveReached(.thirdRelease))
     }
 
     /// Returns the stored result for `file`, or `nil` if it has no bytes. If it is missing, runs
@@ -74,7 +83,8 @@ extension DriveAccess {
         on loop: any EventLoop, failure: DecodeFailure? = nil
     ) async throws {
         let derivation = Derivation(
-            revision: Coverage.currentRevision, failure: failure, isTruncated: content.isTruncated,
+            revision: content.revision ?? self.derivationRevision, failure: failure,
+            isTruncated: content.isTruncated,
             filter: content.filter)
         let chunks = stride(from: 0, to: content.bytes.count, by: Self.derivedChunkBytes).map {
             Array(content.bytes[$0...].prefix(Self.derivedChunkBytes))

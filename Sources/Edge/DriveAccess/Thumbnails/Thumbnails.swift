@@ -8,7 +8,7 @@ extension DriveAccess {
     /// How long background work on a file stands back for requests.
     private static let maxYield: Duration = .seconds(2)
 
-    /// Generates thumbnails for which nobody waits yet, or refreshes their details.
+    /// Generates thumbnails for which nobody waits yet, or refreshes outdated ones.
     ///
     /// - Throws: `DecodeError` if there is no result to store.
     func generateThumbnailsAhead(_ query: ThumbnailQuery, on loop: any EventLoop) async throws {
@@ -28,7 +28,7 @@ extension DriveAccess {
     }
 
     /// Generates the thumbnails, unless another request does so. If the query `refreshes`, the file
-    /// has them already, and only its details are stored.
+    /// has them already, and they are replaced only if their format is now decoded better.
     fileprivate func generateThumbnails(
         of file: FoundObject, _ query: ThumbnailQuery, isAhead: Bool, on loop: any EventLoop,
         startingBy deadline: Instant
@@ -46,7 +46,7 @@ extension DriveAccess {
             } catch {
                 guard let reason = error as? DecodeError else { throw error }
                 let result = ThumbnailDecoder.Result(error: reason)
-                return try await self.storeThumbnails(result, of: file, query, on: loop)
+                return try await self.storeThumbnails(result, of: file, format, query, on: loop)
             }
             latestStart = self.stepDeadline
         }
@@ -64,20 +64,20 @@ extension DriveAccess {
             // A request stores nothing about an unknown format, since the file may be renamed.
             guard result != nil || isAhead else { return }
             try await self.storeThumbnails(
-                result ?? ThumbnailDecoder.Result(), of: file, query, on: loop)
+                result ?? ThumbnailDecoder.Result(), of: file, format, query, on: loop)
         }
     }
 
     /// Stores a result. If its error isn't final, stores any new details, and throws the error.
     private func storeThumbnails(
-        _ result: ThumbnailDecoder.Result, of file: FoundObject, _ query: ThumbnailQuery,
-        on loop: any EventLoop
+        _ result: ThumbnailDecoder.Result, of file: FoundObject, _ format: FileFormat,
+        _ query: ThumbnailQuery, on loop: any EventLoop
     ) async throws {
         let obstacle = result.error?.failure == nil ? result.error : nil
         var (details, derivation) = (result.details, Derivation())
         if try await self.canStoreDerivations() {
             derivation = Derivation(
-                revision: Coverage.currentRevision, failure: result.error?.failure,
+                revision: self.derivationRevision, failure: result.error?.failure,
                 isProvisional: obstacle != nil)
         } else {
             (details.hasLocation, details.pairID) = (false, 0)
@@ -88,7 +88,9 @@ extension DriveAccess {
                 try await self.query(known, deadline: self.stepDeadline) != details
             else { throw obstacle }
         }
-        let images = query.refreshes ? [] : result.records
+        let isImproved =
+            format.thumbnailRevision > 0 && format.thumbnailRevision <= derivation.revision
+        let images = query.refreshes && !isImproved ? [] : result.records
         let largest = images.last ?? []
         let size: UInt64 = images.reduce(0) { $0 + UInt64($1.count) }
         let etag = ObjectETag(digest: Array(SHA256.hash(largest).prefix(16)))

@@ -29,7 +29,9 @@ const failed = new WeakMap();
 
 /** Returns the path of a thumbnail at an edge. The size is "small", "medium" or "large". */
 export function thumbnailPath(file, size) {
-    return `/v1/files/${file.id}/thumbnail${queryString({size, version_id: file.version_id})}`;
+    // Browsers keep a thumbnail for a year, so the URL must change when stored ones are replaced. Release 0.2.0 had
+    // `size` first, and its edges would refuse a further parameter.
+    return `/v1/files/${file.id}/thumbnail${queryString({version_id: file.version_id, size})}`;
 }
 
 /** Returns a file's icon, which its thumbnail replaces once loaded. */
