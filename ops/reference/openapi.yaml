@@ -2505,7 +2505,8 @@ paths:
           schema: {type: boolean, default: false}
           description: >
             With `order=relevance`, files whose text has all the words follow the matching names, newest first. Quotes
-            enclose a phrase. Each of these results has a `snippet`, and is audited as a read
+            enclose a phrase. A word matches its other forms, and without quotes, the words that begin with it.
+            Each of these results has a `snippet`, and is audited as a read
         - name: type
           in: query
           schema: {type: string}

@@ -268,7 +268,13 @@ package struct DriveSearch: Sendable {
         if isExtended, let snippets {
             let bucket = try await self.drives.open(
                 query.drive, deadline: self.groupDeadline(deadline))
-            query.tokens = WordKey(bucket).tokens(of: snippets.words.terms)
+            let key = WordKey(bucket)
+            query.tokens = key.tokens(of: snippets.words.terms)
+            if self.drives.objects.metadata.cluster.isKnownToHaveReached(.thirdRelease) {
+                query.alternatives = snippets.words.alternatives.map {
+                    TokenChoice(key.tokens(of: $0))
+                }
+            }
         }
         let end = self.drives.environment.now + self.indexingTimeout
         var page = try await self.drives.query(query, deadline: self.groupDeadline(deadline))

@@ -28,6 +28,7 @@ import Wire
             "query 59 ",
             "query 60 ", "query 61 ", "query 62 ", "query 63 ", "row 53", "row 220", "row 221",
             "global-index ",
+            "token-choices ",
             "query 184 ",
             "query 164 ",
         ],
@@ -65,6 +66,7 @@ import Wire
             Self.format("settings-changed", Array(refusal.bytes)),
             Self.format("awaited-job", AnyCommand(job).encoded),
             Self.format("announcement", try InboxTests.markWithAnnouncement().encoded),
+            Self.format("token-choices", TextIndexTests.extendedSample.encoded),
             Self.format("owner-only-item", folder.encoded),
             Self.format("ended-session", CatalogAnswer.found(ended).encoded),
         ]

@@ -58,6 +58,9 @@ final class Searcher {
         ("lodz", "Łódź", true), ("file", "ﬁle", true), ("αθηνα", "ΑΘΉΝΑ", true),
         ("写真", "家族の写真.jpg", true), ("aab", "aaab", true), ("a b", "ba", true),
         ("محمد", "مُحَمَّد", true), ("*.pdf", "a.pdf", true), ("\"a b\"", "a b", true),
+        ("Straße", "STRASSE", true), ("istanbul", "İSTANBUL", true), ("ISIK", "ışık", true),
+        ("ΟΔΟΣ", "οδός", true), ("οδος", "οδοστρωμα", true), ("กิน", "กำลังกินข้าว", true),
+        ("ข่าว", "ข้าว", false), ("한", "\u{1112}\u{1161}\u{11ab}글", true),
         ("rechnung april", "Rechnung März", false), ("ab cd", "acd", false),
         ("が", "か", false), (long + " x", "x" + long, true), (long + "c", long, false),
     ])

@@ -30,6 +30,22 @@ extension Searcher {
 }
 
 @Suite struct TextIndexTests {
+    static let extendedSample = AnyQuery(
+        SearchQuery(
+            SearchOptions("a"), below: [.root], in: ada.drive, for: ada, tokens: [7],
+            alternatives: [TokenChoice([8, 9])]))
+
+    @Test func `a candidate has all tokens, or one of each choice`() throws {
+        let searcher = try Searcher(["a.txt", "b.txt", "c.txt"])
+        try searcher.index("a.txt", [7])
+        try searcher.index("b.txt", [2, 3])
+        try searcher.index("c.txt", [1, 2])
+        var query = searcher.wordQuery
+        query.alternatives = [TokenChoice([1, 2]), TokenChoice([3, 4])]
+        let names = try searcher.page(query).results.map(\.located.item.name.description)
+        expectEqual(names.sorted(), ["a.txt", "b.txt"])
+    }
+
     @Test func `candidates follow names, and aren't counted`() throws {
         let searcher = try Searcher(["word.txt", "a.txt", "b.txt", "c.txt", "d.jpg"])
         try searcher.index("word.txt")

@@ -7,7 +7,8 @@ struct WordsTests {
     private func search(_ query: String, in text: some Sequence<UInt8>) -> String? {
         let (query, text) = (WordQuery(query), Array(text))
         guard let pieces = query.snippet(in: text) else { return nil }
-        #expect(Set(query.terms).isSubset(of: Words.terms(in: text)))
+        let terms = Set(Words.terms(in: text))
+        #expect(query.alternatives.allSatisfy { !terms.isDisjoint(with: $0) })
         return pieces.enumerated().map { $0 % 2 == 0 ? $1 : "[\($1)]" }.joined()
     }
 
@@ -16,7 +17,12 @@ struct WordsTests {
         let text = "Invoices invoice Straße ÉTÉ cœur Ёлки added university organization 東京 x_1"
         let terms = "invoic strass ete coeur елки ad univers organ 東 京 東京 x 1"
         #expect(
-            Array(Words.terms(in: Array(text.utf8)).joined(separator: [32])) == Array(terms.utf8))
+            Array(Words.basicTerms(in: Array(text.utf8)).joined(separator: [32]))
+                == Array(terms.utf8))
+        let mixed = Words.terms(in: Array("Die Häusern und der книги ข้าว user1234".utf8))
+        let all = "die hausern haus hauser und der книги книг ข้ า ข้า ว าว user1234 user"
+        #expect(Array(mixed.joined(separator: [32])) == Array(all.utf8))
+        #expect(Words.basicTerms(in: Array("ข้าว".utf8)) == [Array("ข้าว".utf8)])
         #expect(StableHash.of(WordFilter(tokens: [1, 2], salt: 3).bytes) == 0x3d08_52e8_8089_9006)
     }
 
@@ -35,6 +41,41 @@ struct WordsTests {
     }
 
     @Test(arguments: [
+        ("Rechnung", "Ihre [Rechnungsnummer] ist 7"), ("Haus", "Die [Häuser] und das [Haus]"),
+        ("Häuser", "Das [Haus] ist alt und nicht hoch"),
+        ("Bücher", "Das [Buch] ist alt und nicht neu"),
+        ("cheval", "Les [chevaux] et le [cheval] du roi"),
+        ("chevaux", "Le [cheval] est dans la cour"),
+        ("canciones", "La [canción] de los niños y el mar"),
+        ("fattura", "Le [fatture] della ditta che paga"),
+        ("pagamentos", "O [pagamento] da conta não é para hoje"),
+        ("boeken", "Het [boek] van een vriend"), ("bilarna", "Det är [bilen] som inte går"),
+        ("bilene", "Det er [bilen] som ikke går"), ("husene", "Det er [huset] der ikke blev solgt"),
+        ("talossa", "Tämä ei ole [talon] ovi"), ("házak", "Ez az a [házban] egy szoba"),
+        ("facturile", "Aceasta nu este [factura] din mai"),
+        ("kitaplar", "Bu bir [kitabı] ve defter"), ("книга", "Новые [книги] и [книгой]"),
+        ("красный", "[красного] цвета"), ("άνθρωπος", "των [ανθρώπων]"), ("ΟΔΟΣ", "η [οδός]"),
+        ("istanbul", "[İSTANBUL]'da"), ("ISPARTA", "[ısparta]"), ("학교", "[학교에서] 만나요"),
+        ("กิน", "เขากำลัง[กิน]ข้าว"), ("ข้าว", "เขากำลังกิน[ข้าว]"), ("Köln", "Grüße aus [Koeln]"),
+        ("schlueter", "Frau [Schlüter]"), ("Über", "[Überweisung]"), ("hütte", "Die [Hütten]"),
+        ("individuals", "one [individual]"), ("\"alte Haus\"", "Die [alten Häuser] und wir"),
+        ("E-Mail", "[E-Mailadresse]"),
+    ])
+    func `a word finds its forms, and the words that begin with it`(query: String, marked: String) {
+        #expect(self.search(query, in: marked.utf8.filter { !"[]".utf8.contains($0) }) == marked)
+    }
+
+    @Test func `a text has the word forms of its own languages, unless it is too short to tell`() {
+        #expect(self.search("chevaux", in: "cheval".utf8) == "[cheval]")
+        #expect(self.search("chevaux", in: "the cheval of this town".utf8) == nil)
+        let mixed = "le cheval est dans la cour, und das Buch ist auf dem Tisch"
+        #expect(self.search("chevaux Bücher", in: mixed.utf8) != nil)
+    }
+
+    @Test(arguments: [
+        ("ข่าว", "เขากำลังกินข้าว"), ("\"Rechnung\"", "Die Rechnungsnummer"),
+        ("nummer", "Rechnungsnummer"), ("car", "carpet"), ("user1", "user10"), ("2024", "20240131"),
+        ("rate", "The rats and the mice of this town"), ("contract", "contrast"),
         ("voice", "invoice"), ("red car", "red bus"), ("\"red car\"", "red old car, car red"),
         ("京都", "東京の都"), ("", "a"), ("\"\" -", "- a"), ("a", ""),
     ])
@@ -45,6 +86,7 @@ struct WordsTests {
     @Test func `words beyond the limit of terms still count`() {
         let words = (0..<70).map { "w\($0)" }.joined(separator: " ")
         #expect(WordQuery(words).terms.count == WordQuery.maxTerms)
+        #expect(WordQuery(words).alternatives.joined().count == WordQuery.maxTerms)
         #expect(self.search(words, in: words.utf8) != nil)
         #expect(self.search(words, in: words.utf8.dropLast()) == nil)
     }
@@ -59,7 +101,7 @@ struct WordsTests {
     @Test func `a text ends once folding has made it three times longer`() {
         func terms(_ unit: String) -> Int {
             let words = (0..<40).map { "\($0)" + String(repeating: unit, count: 20) }
-            return Words.terms(in: Array(words.joined(separator: " ").utf8)).count
+            return Words.basicTerms(in: Array(words.joined(separator: " ").utf8)).count
         }
         #expect(terms("한") == 40)
         #expect(terms("\u{fdfa}") < 20)
@@ -76,7 +118,8 @@ struct WordsTests {
     func `a mebibyte of one character gives short terms and snippets`(unit: String) throws {
         let run = String(repeating: unit, count: PlainText.maxBytes / unit.utf8.count)
         let text = Array("start a\(run) end".utf8)
-        #expect(Words.terms(in: text).joined().count < 100)
+        #expect(Words.basicTerms(in: text).joined().count < 100)
+        #expect(Words.terms(in: text).joined().count < 300)
         #expect(try #require(self.search("start end", in: text)).utf8.count < 220)
     }
 

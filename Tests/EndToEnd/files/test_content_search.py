@@ -147,19 +147,26 @@ def test_no_disk_has_a_word_of_an_indexed_file(tmp_path):
 
 
 class PlainScan:
-    """The rules of ops/design/search.md for Latin script, without an index."""
+    """The rules of ops/design/search.md for phrases in Latin script, without an index."""
 
-    def __init__(self):
+    def __init__(self, language="english"):
+        self.language = language
         self.library = ctypes.CDLL("libstemmer.so")
         self.library.sb_stemmer_new.restype, self.library.sb_stemmer_stem.restype = ctypes.c_void_p, ctypes.c_char_p
-        self.stemmer = ctypes.c_void_p(self.library.sb_stemmer_new(b"english", None))
+        self.stemmer = ctypes.c_void_p(self.library.sb_stemmer_new(language.encode(), None))
         self.term = functools.cache(self.term)
 
     def term(self, word):
         spellings = str.maketrans(dict(zip("æđðıłøœ", "ae d d i l o oe".split(), strict=True)))
-        folded = re.sub("[\u0300-\u036f]", "", unicodedata.normalize("NFKD", word[:64].casefold()))
-        folded = folded.translate(spellings).encode()
-        return self.library.sb_stemmer_stem(self.stemmer, folded, len(folded))
+
+        def fold(text):
+            return re.sub("[\u0300-\u036f]", "", unicodedata.normalize("NFKD", text.casefold())).translate(spellings)
+
+        word = fold(word[:64]) if self.language == "english" else word[:64].lower()
+        if self.language == "german":
+            word = re.sub("(?<=[aou])(?<![aeiouq].)e", "", word)
+        stem = self.library.sb_stemmer_stem(self.stemmer, word.encode(), len(word.encode()))
+        return fold(stem.decode() or word).encode()
 
     def words(self, text):
         return re.findall(r"[^\W_²³¹¼½¾]+", text.replace("\xad", ""))
@@ -190,6 +197,15 @@ def test_results_are_those_of_a_plain_scan(user):
         user.send("PUT", f"content/{user.name}/{name}", content, status=201)
     scan, generator = PlainScan(), random.Random(1)
     terms = {name: scan.terms(content[:MIB].decode(errors="ignore")) for name, content in files.items()}
+    languages = ("german french spanish italian portuguese dutch swedish norwegian danish finnish hungarian romanian "
+                 "turkish")
+    scans = [scan, *map(PlainScan, languages.split())]
+
+    def has_forms(text, phrase):
+        """Whether consecutive words each have the stem of the phrase's word in some language."""
+        return any(all(any(other.term(text[start + index]) == other.term(word) for other in scans)
+                       for index, word in enumerate(phrase)) for start in range(len(text) - len(phrase) + 1))
+
     wait_until_indexed(user, 600)
     for content in generator.sample(list(files.values()), 100):
         words = [word for word in scan.words(content.decode()) if len(word) < 30]
@@ -200,4 +216,7 @@ def test_results_are_those_of_a_plain_scan(user):
         names = {name for name, file in found.items() if "snippet" not in file}
         assert all(phrases[0].split()[0].lower() in f"{user.name}/{name}" for name in names)
         expected = {name for name, text in terms.items() if all(phrase in text for phrase in wanted)}
-        assert found.keys() - names == expected - names, phrases
+        assert expected <= found.keys(), phrases
+        for name in found.keys() - names - expected:
+            text = scan.words(files[name][:MIB].decode(errors="ignore"))
+            assert all(has_forms(text, scan.words(phrase)) for phrase in phrases), (name, phrases)

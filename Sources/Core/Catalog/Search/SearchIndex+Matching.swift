@@ -55,7 +55,7 @@ extension SearchIndex {
         let includesAfter = query.after.map { $0.drive < query.drive } ?? false
         // The same in all drives, also in one whose texts aren't indexed.
         let minNameRank: UInt8 = query.searchesContents ? 1 : 0
-        let filterSteps = withTexts ? query.tokens.count * Self.stepsPerToken : 0
+        let filterSteps = withTexts ? query.tokenCount * Self.stepsPerToken : 0
         var paths = VisiblePaths(self, matcher, query, tops)
 
         var matches = Matches()
@@ -79,7 +79,7 @@ extension SearchIndex {
                 else { continue }
                 let isCandidate =
                     withTexts
-                    ? self.texts.mayContain(query.tokens, in: entry, &matches.content) : false
+                    ? self.texts.mayContain(query, in: entry, &matches.content) : false
                 let name = UnsafeBufferPointer(rebasing: names[entry.name])
                 let steps = matcher.steps(forNameOf: name.count)
                 budget.spend(steps + (entry.text >= 0 ? filterSteps : 0))

@@ -28,9 +28,22 @@ import Wire
     @Limit(WordQuery.maxTerms) public var tokens: [UInt64] = []
     /// Whether a timeline has one result for a photo and its video or raw file.
     public var pairsPhotos = false
+    /// Files whose filters have one token of each of these are candidates too. It needs `tokens`,
+    /// and `ClusterVersion.thirdRelease`.
+    @Limit(WordQuery.maxTerms) public var alternatives: [TokenChoice] = []
 
     public var slot: Slot? { self.drive.slot }
     var searchesContents: Bool { !self.tokens.isEmpty && self.options.order == .relevance }
+
+    /// The most tokens that are tested against one filter.
+    var tokenCount: Int { self.alternatives.reduce(self.tokens.count) { $0 + $1.tokens.count } }
+
+    /// Returns whether a text is a candidate.
+    func mayMatch(_ filter: WordFilter) -> Bool {
+        if filter.mayContain(all: self.tokens) { return true }
+        return !self.alternatives.isEmpty
+            && self.alternatives.allSatisfy { filter.mayContain(anyOf: $0.tokens) }
+    }
 
     /// Answers without keeping the index, which suffices only for a small drive.
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<SearchPage> {
@@ -131,6 +144,11 @@ import Wire
         if !matches.hasMore { page.next = nil }
         return page
     }
+}
+
+/// The keyed hashes of the terms under which one word of a search may be indexed.
+@Wire public struct TokenChoice: WireMessage, Equatable {
+    @Label("_") @Limit(WordQuery.maxTerms) public let tokens: [UInt64]
 }
 
 /// One page of a drive's search results.

@@ -38,7 +38,7 @@ struct TextIndex: Sendable {
 
     /// Returns whether a file may have all of the words, and notes in `status` what isn't known.
     func mayContain(
-        _ tokens: [UInt64], in entry: SearchIndex.Entry, _ status: inout ContentStatus
+        _ query: SearchQuery, in entry: SearchIndex.Entry, _ status: inout ContentStatus
     ) -> Bool {
         guard entry.text != Self.noText else { return false }
         let text: Text = entry.text == Self.unread ? .dropped : self.texts[Int(entry.text)]
@@ -47,7 +47,7 @@ struct TextIndex: Sendable {
         case .dropped: status.isLimited = true
         case .filter(let filter, let isTruncated):
             if isTruncated { status.truncated += 1 }
-            return filter.mayContain(all: tokens)
+            return query.mayMatch(filter)
         }
         return false
     }

@@ -1,12 +1,20 @@
-import CStemmer
 import Primitives
 
 /// Divides UTF-8 into words, in linear time. Invalid bytes separate words.
 struct Tokenizer: ~Copyable {
     struct Word {
         let range: Range<Int>
-        /// Whether it is one character of Chinese or Japanese, which have no spaces between words.
+        /// Whether it is one character of a script without spaces, such as Chinese or Thai.
         let isIdeograph: Bool
+    }
+
+    /// What a word is compared by. None of it has case or accents.
+    struct Forms {
+        var folded: [UInt8] = []
+        /// The English stem.
+        var term: [UInt8] = []
+        /// The stems in other languages, each after the raw value of its `Language`.
+        var stems: [[UInt8]] = []
     }
 
     private enum Kind {
@@ -28,21 +36,23 @@ struct Tokenizer: ~Copyable {
     /// How many more bytes folding may produce. A text of U+FDFA grows elevenfold, and a mebibyte
     /// of it would take ten seconds. No language grows more than Korean, to three times its size.
     private var foldedBytesLeft: Int
-    private let stemmer: OpaquePointer?
+    private let languages: [Language]
+    private let isBasic: Bool
+    private var stemmers = Stemmers()
     /// Recent words by their hash. Most words repeat, and folding takes about 1 µs per byte.
-    private var cache: [(range: Range<Int>, term: [UInt8])]
+    private var cache: [(range: Range<Int>, forms: Forms)]
 
-    init(_ text: [UInt8]) {
-        let stemmer = sb_stemmer_new("english", nil)
-        invariant(stemmer != nil, "libstemmer has a stemmer for English")
+    /// - Parameters:
+    ///   - languages: Those in which to stem words in Latin script, besides English.
+    ///   - isBasic: Whether to follow the rules of `Words.basicTerms`.
+    init(_ text: [UInt8], languages: [Language] = [], isBasic: Bool = false) {
         self.text = text
         self.foldedBytesLeft = 3 * text.count + Self.extraFoldedBytes
-        self.stemmer = stemmer
+        self.languages = languages
+        self.isBasic = isBasic
         self.cache = Array(
-            repeating: (0..<0, []), count: min(text.count / 4 + 1, Self.maxCachedWords))
+            repeating: (0..<0, Forms()), count: min(text.count / 4 + 1, Self.maxCachedWords))
     }
-
-    deinit { sb_stemmer_delete(self.stemmer) }
 
     /// Returns the next word, or `nil` at the end of the text, or once it has grown too much.
     mutating func next() -> Word? {
@@ -61,11 +71,11 @@ struct Tokenizer: ~Copyable {
         return nil
     }
 
-    /// Returns a word's stem, without case and accents.
-    mutating func term(of word: Word) -> [UInt8] {
+    /// Returns a word's forms, and whether it is known that an earlier call has returned them.
+    mutating func forms(of word: Word) -> (forms: Forms, isRepeated: Bool) {
         let bytes = self.text[word.range]
         let index = Int(StableHash.of(bytes) % UInt64(self.cache.count))
-        if self.text[self.cache[index].range] == bytes { return self.cache[index].term }
+        if self.text[self.cache[index].range] == bytes { return (self.cache[index].forms, true) }
         var (visible, offset) = ([UInt8](), bytes.startIndex)
         visible.reserveCapacity(Self.maxWordBytes)
         while offset < bytes.endIndex, visible.count < Self.maxWordBytes {
@@ -73,13 +83,31 @@ struct Tokenizer: ~Copyable {
             if kind != .invisible { visible += bytes[offset..<offset + width] }
             offset += width
         }
-        let folded = FoldedName.withoutAccents(String(repairing: visible))
+        let spelling = String(repairing: visible)
+        let folded = FoldedName.withoutAccents(spelling)
         self.foldedBytesLeft -= folded.count
-        let stem = sb_stemmer_stem(self.stemmer, folded, Int32(folded.count))
-        invariant(stem != nil, "libstemmer has memory for a word")
-        let count = Int(sb_stemmer_length(self.stemmer))
-        self.cache[index] = (word.range, Array(UnsafeBufferPointer(start: stem, count: count)))
-        return self.cache[index].term
+        var forms = Forms(folded: folded, term: self.stemmers.stem(of: folded, in: .english))
+        if !self.isBasic { forms.stems = self.stems(of: spelling, folded: folded) }
+        self.cache[index] = (word.range, forms)
+        return (forms, false)
+    }
+
+    /// Folds only after stemming, because endings such as "ación" and "ый" need their accents.
+    private mutating func stems(of spelling: String, folded: [UInt8]) -> [[UInt8]] {
+        let languages = Language.applying(to: folded, in: self.languages)
+        guard !languages.isEmpty else { return [] }
+        let lowercase = FoldedName.normalized(spelling.lowercased())
+        var stems: [[UInt8]] = []
+        for language in languages {
+            var stem = self.stemmers.stem(of: lowercase, in: language)
+            // Folding is slow, and mostly a stem is the beginning of a word without accents.
+            if !folded.starts(with: stem) {
+                stem = FoldedName.withoutAccents(String(repairing: stem))
+            }
+            // Turkish takes some words for nothing but suffixes.
+            stems.append([language.rawValue] + (stem.isEmpty ? folded : stem))
+        }
+        return stems
     }
 
     @inline(__always) private func character(at offset: Int) -> (kind: Kind, width: Int) {
@@ -89,6 +117,10 @@ struct Tokenizer: ~Copyable {
         switch scalar.value {
         case 0x61...0x7a, 0x41...0x5a, 0x30...0x39: return (.alphanumeric, 1)
         case 0..<0x80: return (.separator, 1)
+        // Thai, Lao, Burmese and Khmer. Their marks stay with the character before them.
+        case 0xe00...0xeff, 0x1000...0x109f, 0x1780...0x17ff:
+            let kind = Self.kind(of: scalar)
+            return (kind == .alphanumeric && !self.isBasic ? .ideograph : kind, UTF8.width(scalar))
         default: return (Self.kind(of: scalar), UTF8.width(scalar))
         }
     }

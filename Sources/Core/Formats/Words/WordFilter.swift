@@ -35,13 +35,20 @@ public struct WordFilter: Sendable {
 
     /// Returns `false` only if the text lacks one of the tokens.
     public func mayContain(all tokens: [UInt64]) -> Bool {
+        self.bytes.count > Self.saltBytes && tokens.allSatisfy { self.mayContain($0) }
+    }
+
+    /// Returns `false` only if the text lacks all of the tokens.
+    public func mayContain(anyOf tokens: [UInt64]) -> Bool {
+        tokens.contains { self.mayContain($0) }
+    }
+
+    private func mayContain(_ token: UInt64) -> Bool {
         guard self.bytes.count > Self.saltBytes else { return false }
         let salt = self.bytes.withUnsafeBytes { $0.loadUnaligned(as: UInt64.self).littleEndian }
-        for token in tokens {
-            for probe in 0..<Self.probeCount {
-                let (index, mask) = Self.bit(probe, of: token ^ salt, sizeBytes: self.bytes.count)
-                if self.bytes[index] & mask == 0 { return false }
-            }
+        for probe in 0..<Self.probeCount {
+            let (index, mask) = Self.bit(probe, of: token ^ salt, sizeBytes: self.bytes.count)
+            if self.bytes[index] & mask == 0 { return false }
         }
         return true
     }

@@ -3,7 +3,8 @@ import Primitives
 /// What a search looks for in the text of files.
 ///
 /// It is a list of phrases: what is in quotes, and each other piece between spaces. A phrase
-/// matches consecutive words with the same terms, whatever separates them.
+/// matches consecutive words with the same stems, whatever separates them. Without quotes, its last
+/// word also matches the words that begin with it.
 ///
 /// All phrases are matched in one pass by the Shift-And algorithm (Baeza-Yates and Gonnet, 1992),
 /// in which each of their words has a bit. Comparing them one by one would take the product of the
@@ -16,10 +17,17 @@ public struct WordQuery: Sendable {
     /// How much of a snippet may precede the match, which a phone must still show.
     private static let leadBytes = 40
 
-    /// Terms that every matching text has: at most `maxTerms`, and none if there are no words.
+    /// The `Words.basicTerms`, for the filters and nodes of release 0.2.0: at most `maxTerms`, and
+    /// none if there are no words.
     public let terms: [[UInt8]]
-    /// The bits of the words that have each term.
+    /// Every matching text has one of the `Words.terms` in each of these lists. Together they have
+    /// at most `maxTerms`.
+    public private(set) var alternatives: [[[UInt8]]] = []
+    /// The bits of the words that have each English stem, and each of `Tokenizer.Forms.stems`.
     private var masks: [[UInt8]: UInt128] = [:]
+    private var stemMasks: [[UInt8]: UInt128] = [:]
+    /// The folded words that match as beginnings.
+    private var prefixes: [(bytes: [UInt8], bit: UInt128)] = []
     /// The bits of the phrases' first and last words.
     private var firstWords: UInt128 = 0
     private var lastWords: UInt128 = 0
@@ -30,31 +38,64 @@ public struct WordQuery: Sendable {
 
     /// Parses what a user has typed. An open quote extends to the end.
     public init(_ text: String) {
-        var (pieces, isQuoted): ([[UInt8]], Bool) = ([[]], false)
+        var pieces: [(text: [UInt8], isQuoted: Bool)] = [([], false)]
+        var isQuoted = false
         for scalar in text.unicodeScalars {
             let isQuote = "\"“”„«»".unicodeScalars.contains(scalar)
             if isQuote { isQuoted.toggle() }
-            if isQuote || !isQuoted && scalar.properties.isWhitespace { pieces.append([]) }
-            pieces[pieces.count - 1] += scalar.utf8
+            if isQuote || !isQuoted && scalar.properties.isWhitespace {
+                pieces.append(([], isQuoted))
+            }
+            pieces[pieces.count - 1].text += scalar.utf8
         }
         var seen: Set<[UInt8]> = []
-        let terms = pieces.flatMap(Words.terms).filter { seen.insert($0).inserted }
-        self.terms = Array(terms.prefix(Self.maxTerms))
-        for piece in pieces {
-            var tokenizer = Tokenizer(piece)
-            let first = self.offsets.count
-            while self.offsets.count < Self.maxWords, let word = tokenizer.next() {
-                let term = tokenizer.term(of: word)
-                self.masks[term, default: 0] |= UInt128(1) << self.offsets.count
-                self.offsets.append(self.offsets.count - first)
-                for byte in term.prefix(1) {
-                    (self.initials[Int(byte)], self.initials[Int(byte & ~0x20)]) = (true, true)
-                }
-            }
-            guard self.offsets.count > first else { continue }
-            self.firstWords |= UInt128(1) << first
-            self.lastWords |= UInt128(1) << (self.offsets.count - 1)
+        let terms = pieces.flatMap { Words.basicTerms(in: $0.text) }.filter {
+            seen.insert($0).inserted
         }
+        self.terms = Array(terms.prefix(Self.maxTerms))
+        for piece in pieces { self.add(piece.text, isQuoted: piece.isQuoted) }
+    }
+
+    private mutating func add(_ phrase: [UInt8], isQuoted: Bool) {
+        var tokenizer = Tokenizer(phrase, languages: Language.latin)
+        let first = self.offsets.count
+        var (next, ideograph) = (tokenizer.next(), [UInt8]?.none)
+        while self.offsets.count < Self.maxWords, let word = next {
+            let (forms, bit) = (tokenizer.forms(of: word).forms, UInt128(1) << self.offsets.count)
+            next = tokenizer.next()
+            let isPrefix =
+                !isQuoted && next == nil && !word.isIdeograph && Words.canBePrefix(forms.folded)
+            self.masks[forms.term, default: 0] |= bit
+            for stem in forms.stems { self.stemMasks[stem, default: 0] |= bit }
+            if isPrefix { self.prefixes.append((forms.folded, bit)) }
+            self.offsets.append(self.offsets.count - first)
+            for byte in forms.term.prefix(1) {
+                (self.initials[Int(byte)], self.initials[Int(byte & ~0x20)]) = (true, true)
+            }
+            self.require(oneOf: Words.alternatives(for: forms, asPrefix: isPrefix))
+            if word.isIdeograph, let ideograph { self.require(oneOf: [ideograph + forms.term]) }
+            ideograph = word.isIdeograph ? forms.term : nil
+        }
+        guard self.offsets.count > first else { return }
+        self.firstWords |= UInt128(1) << first
+        self.lastWords |= UInt128(1) << (self.offsets.count - 1)
+    }
+
+    /// Beyond the limit, a word is checked only against the candidates' texts.
+    private mutating func require(oneOf terms: [[UInt8]]) {
+        let count = self.alternatives.reduce(terms.count) { $0 + $1.count }
+        guard count <= Self.maxTerms, !self.alternatives.contains(terms) else { return }
+        self.alternatives.append(terms)
+    }
+
+    /// Returns the bits of the words that a word of a text matches.
+    private func mask(of forms: Tokenizer.Forms) -> UInt128 {
+        var mask = self.masks[forms.term] ?? 0
+        for stem in forms.stems { mask |= self.stemMasks[stem] ?? 0 }
+        for prefix in self.prefixes where forms.folded.starts(with: prefix.bytes) {
+            mask |= prefix.bit
+        }
+        return mask
     }
 
     /// Returns about 200 bytes of UTF-8 around the first match, as one line.
@@ -86,7 +127,7 @@ public struct WordQuery: Sendable {
     /// Returns the matches that a snippet may show, in order, or none if a phrase is missing.
     private func firstMatches(in text: [UInt8]) -> [Range<Int>] {
         guard self.lastWords != 0 else { return [] }
-        var tokenizer = Tokenizer(text)
+        var tokenizer = Tokenizer(text, languages: Language.detect(in: text))
         var (missing, matches, end) = (self.lastWords, [Range<Int>](), text.count)
         // The words up to which a phrase matches the text so far.
         var state: UInt128 = 0
@@ -94,8 +135,9 @@ public struct WordQuery: Sendable {
         var (starts, count) = ([Int](repeating: 0, count: Self.maxWords), 0)
         while let word = tokenizer.next(), word.range.lowerBound < end || missing != 0 {
             let start = word.range.lowerBound
-            guard self.initials[Int(text[start])], let mask = self.masks[tokenizer.term(of: word)]
-            else {
+            let mask =
+                self.initials[Int(text[start])] ? self.mask(of: tokenizer.forms(of: word).forms) : 0
+            guard mask != 0 else {
                 state = 0
                 continue
             }

@@ -30,10 +30,9 @@ enum TextIndexing {
         guard stored == .missing else { return true }
         let key = WordKey(try await drives.open(item.drive, deadline: drives.stepDeadline))
         let version = file.head.manifest.version
-        let filter: @Sendable ([UInt8]) -> [UInt8] = { text in
-            let tokens = key.tokens(of: Words.terms(in: text))
-            if tokens.isEmpty { return [] }
-            return WordFilter(tokens: tokens, salt: version.history ^ version.position).bytes
+        let revision = drives.derivationRevision
+        let indexed: @Sendable ([UInt8]) -> DerivedContent = { text in
+            Self.content(indexing: text, of: version, revision: revision, key)
         }
         var start: [UInt8] = []
         if format.text == .plain {
@@ -52,7 +51,9 @@ enum TextIndexing {
                 guard let text = PlainText.utf8(of: bytes, isComplete: isComplete) else {
                     return DerivedContent()
                 }
-                return DerivedContent(filter: filter(text), isTruncated: !isComplete)
+                var content = indexed(text)
+                content.isTruncated = !isComplete
+                return content
             }
             try await drives.storeDerived(content, as: .text, of: file, in: item.drive, on: loop)
             return true
@@ -72,11 +73,25 @@ enum TextIndexing {
         ) { output in
             await drives.environment.blocking(.compute) { () -> DerivedContent in
                 let text = PlainText.repairing(output)
-                return DerivedContent(
-                    bytes: text, filter: filter(text), isTruncated: output.count > text.count)
+                var content = indexed(text)
+                (content.bytes, content.isTruncated) = (text, output.count > text.count)
+                return content
             }
         }
         return true
+    }
+
+    /// Returns a result with the filter of a text. Until the upgrade is confirmed, it has the terms
+    /// that nodes of release 0.2.0 look for.
+    private static func content(
+        indexing text: [UInt8], of version: VersionID, revision: UInt16, _ key: WordKey
+    ) -> DerivedContent {
+        let isBasic = revision == Coverage.usableRevision(isConfirmed: false)
+        let tokens = key.tokens(of: isBasic ? Words.basicTerms(in: text) : Words.terms(in: text))
+        // A backup may have this content's earlier filter, so the salt differs from that one's too.
+        let salt = version.history ^ version.position ^ StableHash.mix(UInt64(revision))
+        let filter = tokens.isEmpty ? [] : WordFilter(tokens: tokens, salt: salt).bytes
+        return DerivedContent(filter: filter, revision: revision)
     }
 
     /// Returns an extension under which a document's text is read, or `nil` for any other content.
