@@ -1727,7 +1727,7 @@ paths:
         default: {description: "An error, without a body"}
   /v1/files/{id}/pages/{number}:
     get:
-      summary: Render a page of a PDF or an office file
+      summary: Render a page of a PDF or an office file, or the cells of a spreadsheet
       description: >
         The error `no-page` says why a page can't be rendered: the file is encrypted, damaged, or larger than 128 MiB,
         or the server lacks a package. The first request for an office file converts it, which can take 90 seconds.
@@ -1738,7 +1738,9 @@ paths:
           in: path
           required: true
           schema: {type: string}
-          description: A number from 1, or `all` for a whole office file as a PDF
+          description: >
+            A number from 1; `all`, or any name that ends in `.pdf`, for the whole file as a PDF; or `grid` for the
+            visible cells of a spreadsheet
         - {name: version_id, in: query, schema: {type: string}, description: Defaults to the current version}
       responses:
         "200":
@@ -1746,6 +1748,13 @@ paths:
           content:
             application/pdf: {schema: {type: string, format: binary}}
             image/jpeg: {schema: {type: string, format: binary}}
+            application/json:
+              schema:
+                type: object
+                description: >
+                  A grid has `sheets` and `is_truncated`. A sheet has a `name`, the numbers of its `columns`, `rows`,
+                  `is_truncated` and `has_drawings`. A row has a `number` and `cells`. A cell has a `column` and its
+                  displayed `text`, and may have `is_number`, `row_span` and `column_span`. Numbers count from 1.
         "304": {description: The cached page is current}
         default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/sums:

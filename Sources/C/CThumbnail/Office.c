@@ -1,6 +1,8 @@
-// Converts an office file to PDF. LibreOffice runs in a sandboxed child. Its parent parses nothing:
-// it watches the time and the scratch folder, and removes the folder however the child ends.
+// Converts an office file to PDF, or a spreadsheet to a grid. LibreOffice runs in a sandboxed
+// child. Its parent parses nothing: it watches the time and the scratch folder, and removes the
+// folder however the child ends.
 #define _GNU_SOURCE
+#include "Grid.h"
 #include "Process.h"
 #include "Sandbox.h"
 #include "Scratch.h"
@@ -20,16 +22,19 @@
 #include <unistd.h>
 
 #define PROGRAM "/usr/lib/libreoffice/program"
-#define OUTPUT "output.pdf"
+#define OUTPUT "output"
+#define FLAT_OUTPUT "output.fods"
 
 /// LibreOffice detects the format by the content. The extension only decides who opens HTML or
 /// plain text, which many programs export under such names.
 static const struct component {
     const char *package, *library, *input;
+    bool writes_grid;
 } components[] = {
     {"writer", PROGRAM "/libswlo.so", "document.doc"},
     {"calc", PROGRAM "/libsclo.so", "document.xls"},
     {"impress", PROGRAM "/libsdlo.so", "document.ppt"},
+    {"calc", PROGRAM "/libsclo.so", "document.xls", .writes_grid = true},
 };
 
 #define HIDE_WINDOW(id) \
@@ -47,7 +52,7 @@ static const char settings[] =
     // and would load no spreadsheet.
     HIDE_WINDOW("26100") HIDE_WINDOW("10336") "</oor:items>";
 
-static const size_t max_pdf_bytes = 32 << 20;
+static const size_t max_output_bytes = 32 << 20;
 /// With this much memory, LibreOffice starts unless its installation is broken.
 static const size_t start_bytes = 256 << 20;
 /// Less than the edge waits, so that the folder gets removed.
@@ -88,6 +93,8 @@ static void notified(int type, const char *payload, void *context) {
 
 /// The scratch folder. It is set only in the child.
 static char *home;
+/// The handle of LibreOffice's library. It is set only in the child.
+static void *library;
 
 /// Replaces glibc's function for the whole program, but differs from it only in the child.
 /// LibreOffice doesn't start without an account. A container's user may have none, and a document
@@ -120,7 +127,7 @@ static struct kit *start_kit(const char *folder) {
     // Each thread's stack counts as memory.
     setenv("MAX_CONCURRENCY", "1", 1);
     setenv("SAL_DISABLE_OPENCL", "1", 1);
-    void *library = dlopen(PROGRAM "/libmergedlo.so", RTLD_LAZY);
+    library = dlopen(PROGRAM "/libmergedlo.so", RTLD_LAZY);
     if (library == NULL) library = dlopen(PROGRAM "/libsofficeapp.so", RTLD_LAZY);
     struct kit *(*start)(const char *program, const char *profile) =
         library == NULL ? NULL : dlsym(library, "libreofficekit_hook_2");
@@ -147,7 +154,8 @@ static bool is_encrypted_ppt(struct bytes file) {
 static size_t child_memory_bytes(void) { return allowed_memory_bytes() / 4 * 3; }
 
 /// The body of the child. Returns its exit status.
-static int convert(const struct scratch *scratch, const char *input, int stages) {
+static int convert(const struct scratch *scratch, const struct component *component, int stages) {
+    const char *input = component->input;
     int nothing = open("/dev/null", O_RDWR);
     if (dup2(nothing, STDIN_FILENO) < 0 || dup2(nothing, STDOUT_FILENO) < 0
         || fchdir(scratch->folder) != 0 || close(scratch->folder) != 0
@@ -170,6 +178,11 @@ static int convert(const struct scratch *scratch, const char *input, int stages)
     // In LibreOffice 25, a batch doesn't ask for a password either. Dialogs stay cancelled.
     if (document == NULL) document = kit->calls->load_with_options(kit, url, "");
     if (document == NULL) return is_encrypted_ppt(file) ? needs_password : FAILED;
+    if (component->writes_grid) {
+        snprintf(url, sizeof url, "file://%s/" FLAT_OUTPUT, scratch->path);
+        bool is_saved = document->calls->save_as(document, url, "fods", NULL);
+        return is_saved && write_grid(library, FLAT_OUTPUT, OUTPUT) ? converted : FAILED;
+    }
     snprintf(url, sizeof url, "file://%s/" OUTPUT, scratch->path);
     return document->calls->save_as(document, url, "pdf", NULL) ? converted : FAILED;
 }
@@ -231,7 +244,7 @@ static struct outcome run(const struct component *component, const struct scratc
     if (child == 0) {
         close(stages[0]);
         bool is_watched = prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent;
-        _exit(is_watched ? convert(scratch, component->input, stages[1]) : FAILED);
+        _exit(is_watched ? convert(scratch, component, stages[1]) : FAILED);
     }
     close(stages[1]);
     struct outcome outcome = supervise(child, stages[0], scratch);
@@ -251,12 +264,13 @@ enum status convert_office(int64_t number) {
     struct scratch scratch;
     if (!create_scratch(&scratch)) return refuse("scratch");
     struct outcome outcome = run(component, &scratch);
-    struct bytes pdf = map_file(openat(scratch.folder, OUTPUT, O_RDONLY | O_NOFOLLOW));
+    struct bytes output = map_file(openat(scratch.folder, OUTPUT, O_RDONLY | O_NOFOLLOW));
     // Before any output, which ends this process if the edge is gone.
     remove_scratch(&scratch);
     if (outcome.refusal != NULL) return refuse(outcome.refusal);
     if (outcome.status != DONE) return outcome.status;
-    if (pdf.count > max_pdf_bytes) return refuse("tooLarge");
-    if (pdf.count < 4 || memcmp(pdf.start, "%PDF", 4) != 0) return UNREADABLE;
-    return write_record((struct bytes){"", 0}) && write_record(pdf) ? DONE : FAILED;
+    if (output.count > max_output_bytes) return refuse("tooLarge");
+    const char *start = component->writes_grid ? "{\"sh" : "%PDF";
+    if (output.count < 4 || memcmp(output.start, start, 4) != 0) return UNREADABLE;
+    return write_record((struct bytes){"", 0}) && write_record(output) ? DONE : FAILED;
 }

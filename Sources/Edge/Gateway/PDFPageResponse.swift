@@ -4,13 +4,15 @@ import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// Serves a page of a PDF or an office file as an image, for browsers that have no PDF viewer.
+/// Serves a page of a PDF or an office file as an image, for browsers that have no PDF viewer. It
+/// also serves such a file as a whole PDF, and a spreadsheet as a grid.
 package enum PDFPageResponse {
     package static let countHeader = "Holdfast-Page-Count"
 
     /// Responds with a page, and records the read in the audit log.
     ///
-    /// - Parameter page: A number from 1, or `all` for a whole office file as a PDF.
+    /// - Parameter page: A number from 1, `grid`, or `all` for the PDF. A name that ends in `.pdf`
+    ///   means `all`, because a browser's viewer takes its title from the end of the URL.
     /// - Throws: 404 with a message for the user if the page can't be rendered.
     package static func serve(
         _ page: String, of found: FoundItem, in drive: BucketName, for subject: Subject,
@@ -21,8 +23,11 @@ package enum PDFPageResponse {
         else { throw DriveRefusal.noSuchItem }
         let noSuchPage = missing("This file has no such page")
         let (format, number) = (found.item.format, UInt32(page) ?? 0)
-        let isWhole = page == "all" && format.decoder == .office
-        guard number > 0 || isWhole else { throw noSuchPage }
+        let isOffice = format.decoder == .office
+        let isWhole =
+            (page == "all" || page.hasByteSuffix(".pdf")) && (isOffice || format.decoder == .pdf)
+        let isGrid = page == "grid" && isOffice && format.type == .spreadsheet
+        guard number > 0 || isWhole || isGrid else { throw noSuchPage }
         guard file.head.size > 0 else { throw missing("This file is empty") }
         drives.reads.note(found.item, in: drive, by: subject, on: exchange.loop)
         drives.requireReadPermission(to: DriveItem(found.item.number, in: drive), for: subject)
@@ -33,8 +38,12 @@ package enum PDFPageResponse {
         {
             return await exchange.respond(.notModified, headers)
         }
-        if format.decoder == .office {
+        if isOffice {
             do {
+                if isGrid {
+                    let audit = drives.reads.recorder(of: found.item, in: drive, by: subject)
+                    return try await Self.serveGrid(of: file, in: drive, drives, exchange, audit)
+                }
                 file = try await OfficeConversion.pdf(
                     of: file, format, in: drive, drives, on: exchange.loop,
                     startingBy: exchange.deadline)
@@ -64,5 +73,18 @@ package enum PDFPageResponse {
         case .tooLarge: throw missing("This file is too large to preview")
         case .unsupported: throw missing("This server isn't set up to preview this file")
         }
+    }
+
+    private static func serveGrid(
+        of file: FoundObject, in drive: BucketName, _ drives: DriveAccess, _ exchange: APIExchange,
+        _ audit: @escaping ReadAudit.Recorder
+    ) async throws {
+        let grid = try await OfficeConversion.grid(
+            of: file, in: drive, drives, on: exchange.loop, startingBy: exchange.deadline)
+        var response = ObjectResponse()
+        response.policy = .noScripts
+        response.defaultMaxAge = 0
+        response.mayCompress = true
+        try await response.serve(grid, in: drive, of: drives.objects, to: exchange, audit: audit)
     }
 }

@@ -56,7 +56,11 @@ extension WebUI {
 
     private func open(_ opened: ShareLinkVisit) async throws {
         let (link, request, exchange) = (opened.link, opened.request, opened.exchange)
-        guard let names = request.names else { throw Self.fileNotFound }
+        guard var names = request.names else { throw Self.fileNotFound }
+        // In `/s/SECRET/a.pdf?thumbnail&page=named`, the last name is only for the browser's PDF
+        // viewer, which would otherwise show the secret as the title.
+        let isNamed = request.action == .thumbnail && request["page"] == "named"
+        if isNamed { names = Array(names.dropLast()) }
         let found: FoundItem
         do {
             let path = ItemPath(from: link.item.number, names)
@@ -71,9 +75,8 @@ extension WebUI {
         }
         if request.action == .thumbnail, link.hasPreviews, let page = request["page"] {
             return try await PDFPageResponse.serve(
-                page, of: found, in: link.item.drive, for: opened.subject, opened.drives,
-                to: exchange
-            )
+                isNamed ? "all" : page, of: found, in: link.item.drive, for: opened.subject,
+                opened.drives, to: exchange)
         }
         switch request.action {
         case .thumbnail where !found.item.isFolder:

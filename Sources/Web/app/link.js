@@ -2,8 +2,9 @@
 // the cache node, and upload progress.
 
 import * as format from "./core/format.js";
+import {createDocument} from "./files/document.js";
 import {renderMarkdown} from "./files/markdown.js";
-import {createPDF, noPreview, reasonOf} from "./files/pdf.js";
+import {noPreview, reasonOf} from "./files/pdf.js";
 import {createTextView} from "./files/text-view.js";
 import {requireVideoTrack, unplayableVideo} from "./files/video.js";
 import {retryAtEdge, useCacheNode} from "./sharing/link-cache.js";
@@ -36,13 +37,11 @@ async function replaceBrokenImage(image) {
 }
 
 async function showPDF(node) {
-    const file = {url: node.dataset.pdf, size: node.dataset.size, name: document.title};
+    const file = {kind: "file", url: node.dataset.pdf, size: node.dataset.size, name: document.title};
     const isOffice = "office" in node.dataset;
     node.querySelector("p").textContent = isOffice ? "Preparing preview…" : "Loading…";
-    node.replaceWith(await createPDF(file, {
-        isOffice, readFile: () => source.read(file), readPage: number => source.readPage(file, number),
-        signal: new AbortController().signal,
-    }).catch(error => noPreview(reasonOf(error))));
+    node.replaceWith(await createDocument(file, source, new AbortController().signal)
+        .catch(error => noPreview(reasonOf(error))));
 }
 
 async function showMarkdown(node) {

@@ -154,7 +154,7 @@ import Wire
         try self.cover()
         try self.put("a.doc")
         for kind in [WorkKind.thumbnails, .text] { try self.report(.impossible, kind) }
-        for kind in DerivedKind.allCases {
+        for kind in [DerivedKind.pdf, .text] {
             try expectEqual(self.found(kind, of: "a.doc"), .failed(.tooComplex))
         }
         try expectEqual(self.hasBacklog(), false)
@@ -220,7 +220,7 @@ import Wire
         try self.put("b")
         try world.send(world.storeDerived(kind, of: "a", sizeBytes: 16 << 20))
         try expectEqual(self.found(kind, of: "b"), .noSpace)
-        try expectEqual(self.found(kind == .pdf ? .text : .pdf, of: "b"), .missing)
+        try expectEqual(self.found(kind == .text ? .pdf : .text, of: "b"), .missing)
         try expectEqual(world.send(world.storeDerived(kind, of: "b")), .thumbnailUnusable)
         try world.change(world.delete(path("a")))
         try world.change(PurgeItem(number, in: ada.drive, by: ada))

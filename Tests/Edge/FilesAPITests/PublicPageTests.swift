@@ -75,6 +75,38 @@ import Testing
             }
             let other = try await ben.create("ben/a.txt", "words")
             try await ben.expect(404, "GET files/\(other)/pages/all")
+            try await ben.expect(404, "GET files/\(id)/pages/grid")
+        }
+    }
+
+    @Test func `a spreadsheet is served as a grid, except under a download limit`() throws {
+        try ShareLinkTests.run { ben, _, visitor, _ in
+            let id = try await ben.create("ben/a.xlsx", "cells")
+            // A file that has its PDF already gets a grid too.
+            try await ben.expect(200, "GET files/\(id)/pages/all")
+            let grid = try await ben.get("files/\(id)/pages/grid")
+            expectEqual(grid.text, "grid cells")
+            expectEqual(grid.requiredHeader("content-type"), "application/json")
+            expectEqual(grid.requiredHeader("cache-control"), "private, no-cache")
+            let open = try await ben.link(id, [:]).string("url")
+            let limited = try await ben.link(id, ["max_downloads": 1]).string("url")
+            let query = "?thumbnail&page=grid"
+            expectEqual(try await visitor.expect(200, "GET \(open)\(query)").text, "grid cells")
+            try await visitor.expect(404, "GET \(limited)\(query)")
+        }
+    }
+
+    @Test func `a PDF has a URL that ends in its name, except under a download limit`() throws {
+        try ShareLinkTests.run { ben, _, visitor, _ in
+            let id = try await ben.create("ben/a.pdf", "%PDF a")
+            let whole = try await ben.get("files/\(id)/pages/a.pdf")
+            expectEqual(whole.text, "%PDF a")
+            expectEqual(whole.requiredHeader("content-type"), "application/pdf")
+            let open = try await ben.link(id, [:]).string("url")
+            let limited = try await ben.link(id, ["max_downloads": 1]).string("url")
+            let end = "/a.pdf?thumbnail&page=named"
+            expectEqual(try await visitor.expect(200, "GET \(open)\(end)").text, "%PDF a")
+            try await visitor.expect(404, "GET \(limited)\(end)")
         }
     }
 }

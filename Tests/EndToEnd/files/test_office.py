@@ -1,5 +1,6 @@
 """Office files, converted by the real LibreOffice in its sandbox."""
 
+import json
 import os
 import select
 import socket
@@ -34,18 +35,45 @@ def document(kind="text", body=None, head=""):
             f"<office:body><office:{kind}>{body or BODIES[kind]}</office:{kind}></office:body></office:document>").encode()
 
 
+def row(*texts, attributes=""):
+    cells = "".join(f"<table:table-cell><text:p>{text}</text:p></table:table-cell>" for text in texts)
+    return f"<table:table-row {attributes}>{cells}</table:table-row>"
+
+
+def workbook():
+    """A spreadsheet with a hidden sheet, row and column, a merged cell that covers a value, and a comment."""
+    styles = """<office:automatic-styles xmlns:style="urn:oasis:names:tc:opendocument:xmlns:style:1.0"
+        xmlns:number="urn:oasis:names:tc:opendocument:xmlns:datastyle:1.0">
+        <number:percentage-style style:name="N"><number:number number:decimal-places="1" number:min-integer-digits="1"/>
+        <number:text>%</number:text></number:percentage-style>
+        <style:style style:name="share" style:family="table-cell" style:data-style-name="N"/>
+        <style:style style:name="off" style:family="table"><style:table-properties table:display="false"/></style:style>
+        </office:automatic-styles>"""
+    return document("spreadsheet", head=styles, body=f"""<table:table table:name="Année"><table:table-column/>
+        <table:table-column table:visibility="collapse"/><table:table-column table:number-columns-repeated="2"/>
+        <table:table-row><table:table-cell table:number-columns-spanned="3"><text:p>"Title"</text:p></table:table-cell>
+        <table:covered-table-cell/><table:covered-table-cell><text:p>secret</text:p></table:covered-table-cell>
+        {CELL}</table:table-row>{row("secret", attributes='table:visibility="collapse"')}
+        <table:table-row><table:table-cell table:style-name="share" office:value-type="percentage" office:value="0.256">
+        <office:annotation><text:p>secret</text:p></office:annotation></table:table-cell>
+        <table:table-cell><text:p>secret</text:p></table:table-cell></table:table-row></table:table>
+        <table:table table:name="secret" table:style-name="off">{row("secret")}</table:table>
+        <table:table table:name="Long">{row(*"abcdefghijklmn", attributes='table:number-rows-repeated="2001"')}
+        </table:table>""")
+
+
 def text_of(pdf):
     return run("pdftotext", "-", "-", content=pdf).decode().strip()
 
 
 @pytest.fixture
 def convert(tmp_path):
-    """Runs the process, and returns the PDF, the refusal, or an exit status other than 0.
+    """Runs the process, and returns the PDF or the grid, the refusal, or an exit status other than 0.
 
     With `scratch`, it gets a tmpfs of its own with those options, which must be empty afterwards.
     """
     def convert(content, kind="text", scratch=None, before=":"):
-        command = [PROGRAM, "thumbnail", "office", str(KINDS.index(kind))]
+        command = [PROGRAM, "thumbnail", "office", str([*KINDS, "grid"].index(kind))]
         if scratch:
             script = f'mount -t tmpfs -o {scratch} none /dev/shm; {before}; "$@"; test -z "$(ls -A /dev/shm)"'
             command = ["unshare", "--mount", "sh", "-ec", script, "-", *command]
@@ -86,6 +114,29 @@ def test_each_format_has_a_pdf_pages_and_a_thumbnail(tmp_path, export, kind):
             assert "Quarterly" in text_of(user.send("GET", f"{file}/pages/all"))
             for image in "pages/1", "thumbnail":
                 assert user.send("GET", f"{file}/{image}").startswith((b"\xff\xd8", b"RIFF"))
+
+
+@pytest.mark.parametrize("suffix", ["fods", *(pytest.param(each, marks=pytest.mark.long) for each in ("xlsx", "xls", "ods"))])
+def test_a_grid_has_what_the_spreadsheet_shows(convert, export, suffix):
+    grid = convert(workbook() if suffix == "fods" else export(workbook(), suffix), "grid")
+    assert b"secret" not in grid
+    first, long = json.loads(grid)["sheets"]
+    assert first == {"name": "Année", "columns": [1, 3, 4], "is_truncated": False, "has_drawings": False, "rows": [
+        {"number": 1, "cells": [{"column": 1, "text": '"Title"', "column_span": 3}, {"column": 4, "text": "Quarterly"}]},
+        {"number": 3, "cells": [{"column": 1, "text": "25.6%", "is_number": True}]}]}
+    assert (len(long["rows"]), len(long["columns"]), long["is_truncated"]) == (2000, 14, True)
+
+
+def test_a_grid_says_where_it_was_cut(convert):
+    def grid(*sheets):
+        body = "".join(f"<table:table>{rows}</table:table>" for rows in sheets)
+        return json.loads(convert(document("spreadsheet", body), "grid"))
+    heavy = row("é" * 2000, attributes='table:number-rows-repeated="1500"')
+    sheets = grid(row(*"a" * 100), row(*"a" * 101), row("a" + "é" * 2001), heavy, heavy)["sheets"]
+    assert [sheet["is_truncated"] for sheet in sheets] == [False, True, True, False, True]
+    assert sheets[2]["rows"][0]["cells"][0]["text"] == "a" + "é" * 2000 + "…"
+    many = grid(*[row("a")] * 201)
+    assert (len(many["sheets"]), many["is_truncated"]) == (200, True)
 
 
 def linking_to(*urls):

@@ -6,6 +6,7 @@ import subprocess
 import pytest
 from playwright.sync_api import expect
 
+from files.test_office import workbook
 from support.cluster import ROOT, wait_for
 from web.visitor import DESKTOP, PHONE, png
 
@@ -84,8 +85,29 @@ def test_an_office_file_opens(user, sign_in, visit, device):
     ada = sign_in(user, device=device)
     ada.open("a.rtf")
     for visitor in ada, visit(url, device=device):
-        expect(visitor.page.locator(".pdf-page img" if device is PHONE else "iframe[src^=blob]")).to_be_visible()
+        expect(visitor.page.locator(".pdf-page img" if device is PHONE else "iframe[src*='/a.pdf?']")).to_be_visible()
         assert not any("/content/" in request.url or "?show" in request.url for request in visitor.requests)
+
+
+@pytest.mark.parametrize("device", [DESKTOP, pytest.param(PHONE, marks=pytest.mark.long)], ids=["desktop", "phone"])
+def test_a_spreadsheet_is_a_grid_with_its_sheets(user, sign_in, visit, device):
+    url = store(user, "Année 1.fods", workbook())
+    ada = sign_in(user, device=device)
+    ada.open("Année 1.fods")
+    for visitor in ada, visit(url, device=device):
+        page = visitor.page
+        expect(page.locator(".sheet-bar button")).to_have_text(["Année", "Long", "Page view"], timeout=60_000)
+        expect(page.locator(".sheet :is(th, td)")).to_have_text(
+            ["", "A", "C", "D", "1", '"Title"', "Quarterly", "3", "25.6%", "", ""])
+        visitor.expect_accessible()
+        visitor.press("Long")
+        expect(page.locator(".sheet .hint")).to_contain_text("truncated")
+        page.locator(".sheet .text-view").evaluate("view => (view.scrollIntoView(), view.scrollTo(1e6, 1e6))")
+        for header in page.locator(".sheet thead th").last, page.locator(".sheet tbody th").last:
+            expect(header).to_be_in_viewport()
+        visitor.press("Page view")
+        pages = page.locator(".pdf-page img" if device is PHONE else "iframe[src*='/Ann%C3%A9e%201.pdf?']")
+        expect(pages.first).to_be_visible(timeout=60_000)
 
 
 @pytest.mark.long

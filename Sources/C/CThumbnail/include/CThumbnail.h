@@ -14,6 +14,7 @@
 /// - "page" renders page `number` of a PDF, counting from 1. The records are the number of pages in
 ///   decimal, or "encrypted", and then a JPEG image if the page exists.
 /// - "office" writes an empty record and a PDF. `number` is 0 (Writer), 1 (Calc) or 2 (Impress).
+///   With 3, it writes the cells of a spreadsheet as JSON instead (`Grid.h`).
 /// - "pdf-text" and "zip-text" write an empty record and the text in UTF-8.
 ///
 /// All but "page" may refuse instead. The first record is then `!` and the name of a case of

@@ -2,7 +2,7 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Returns the PDF or the text of a file's content. The edge has checked the right to read the
+/// Returns a `DerivedKind` of a file's content. The edge has checked the right to read the
 /// file. It needs `ClusterVersion.secondRelease`.
 @Wire public struct DerivedQuery: Query {
     public static let rules = QueryRules(tag: 247, mayAnswerFromMemory: true)

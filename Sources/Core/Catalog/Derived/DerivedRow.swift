@@ -8,6 +8,16 @@ public enum DerivedKind: UInt8, CaseIterable, WireMessage, KeyNumber {
     case pdf = 1
     /// A document's text, and the filter of its words.
     case text = 2
+    /// A spreadsheet's cells, as JSON. It needs `ClusterVersion.thirdRelease`.
+    case grid = 5
+
+    var contentType: String {
+        switch self {
+        case .pdf: "application/pdf"
+        case .text: "text/plain"
+        case .grid: "application/json"
+        }
+    }
 }
 
 /// One `DerivedKind` of a file's content, or why there is none.
@@ -28,12 +38,13 @@ public enum DerivedKind: UInt8, CaseIterable, WireMessage, KeyNumber {
     var coverage = Coverage()
     /// When work last started over. Files from before then wait behind newer ones.
     var coveredAt: VersionID?
+    /// The bytes of PDFs and grids, which share one allowance.
     var pdfBytes: UInt64 = 0
     var textBytes: UInt64 = 0
 
     mutating func add(_ bytes: Int64, of kind: DerivedKind) {
         switch kind {
-        case .pdf: self.pdfBytes = self.pdfBytes.adding(bytes)
+        case .pdf, .grid: self.pdfBytes = self.pdfBytes.adding(bytes)
         case .text: self.textBytes = self.textBytes.adding(bytes)
         }
     }

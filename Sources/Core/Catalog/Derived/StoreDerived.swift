@@ -2,7 +2,7 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Stores the PDF or the text of a file's content, or why there is none. The first result is kept,
+/// Stores a `DerivedKind` of a file's content, or why there is none. The first result is kept,
 /// unless it is a failure of older decoders or an outdated text. It needs
 /// `ClusterVersion.secondRelease`.
 @Wire public struct StoreDerived: Command {
@@ -53,8 +53,7 @@ import Wire
                 brokenInvariant("a hexadecimal number is a valid ETag")
             }
             head = try entry.manifests.addDerived(
-                content, etag: etag,
-                type: self.kind == .pdf ? "application/pdf" : "text/plain", in: self.drive)
+                content, etag: etag, type: self.kind.contentType, in: self.drive)
             guard head != nil else { return .thumbnailUnusable }
         }
         let row = DerivedRow(head: head, derivation: self.derivation, stored: entry.version)

@@ -53,7 +53,7 @@ import Wire
     public internal(set) var uploadVolume: UploadVolume?
     var derived = DerivedState()
 
-    /// Thumbnails, and each `DerivedKind`, may use as much space as the quota, and at least this.
+    /// Thumbnails, texts, and PDFs with grids, may each use the quota, and at least this much.
     private static let minDerivedBytes: UInt64 = 16 << 20
 
     init(quotaBytes: UInt64?) { self.quotaBytes = quotaBytes }
@@ -81,7 +81,7 @@ import Wire
 
     func hasSpace(for kind: DerivedKind) -> Bool {
         switch kind {
-        case .pdf: self.derived.pdfBytes < self.maxDerivedBytes
+        case .pdf, .grid: self.derived.pdfBytes < self.maxDerivedBytes
         case .text: self.derived.textBytes < self.maxDerivedBytes
         }
     }

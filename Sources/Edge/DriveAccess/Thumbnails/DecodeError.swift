@@ -9,7 +9,7 @@ package enum DecodeError: Error, Equatable {
     case lacksResources
     /// The process worked for long, and then timed out or was killed; or the file kills edges.
     case timedOut
-    /// The cluster doesn't have `ClusterVersion.secondRelease` yet.
+    /// The cluster doesn't have the version that can store the result yet.
     case upgrading
 
     /// Parses the word with which the decoding process refuses a file.

@@ -1,10 +1,11 @@
 import Catalog
 import IORuntime
+import ObjectAccess
 import Primitives
 
-/// Converts office files to PDF with LibreOffice. See ops/design/previews.md.
+/// Converts office files to PDFs and grids with LibreOffice. See ops/design/previews.md.
 package enum OfficeConversion {
-    /// The largest PDF that `CThumbnail/Office.c` writes, and the lengths of its two records.
+    /// The largest result that `CThumbnail/Office.c` writes, and the lengths of its two records.
     private static let outputBytes = (32 << 20) + 8
 
     /// Returns the stored PDF of an office file, and converts the file first if there is none. The
@@ -29,5 +30,20 @@ package enum OfficeConversion {
         ) { DerivedContent(bytes: $0) }
         guard let pdf else { throw DecodeError.failed(.damaged) }
         return pdf
+    }
+
+    /// Returns the stored grid of a spreadsheet, as `pdf` does its PDF.
+    package static func grid(
+        of file: FoundObject, in drive: BucketName, _ drives: DriveAccess, on loop: any EventLoop,
+        startingBy deadline: Instant
+    ) async throws -> FoundObject {
+        guard try await drives.objects.metadata.hasReached(.thirdRelease, deadline: deadline)
+        else { throw DecodeError.upgrading }
+        let job = DecoderJob(name: "office", number: 3, needs: .calc, outputBytes: Self.outputBytes)
+        let grid = try await drives.derive(
+            .grid, of: file, from: file, by: job, in: drive, on: loop, startingBy: deadline
+        ) { DerivedContent(bytes: $0) }
+        guard let grid else { throw DecodeError.failed(.damaged) }
+        return grid
     }
 }

@@ -150,6 +150,7 @@ package final class SimulatedEnvironment: Environment, @unchecked Sendable {
         let images = [0, 100, 1_000, 10_000].map { Array(input.suffix($0)) }
         let records: [[UInt8]] =
             switch work.arguments.dropFirst().first {
+            case "office" where work.arguments.last == "3": [[], Array("grid ".utf8) + input]
             case "office": [[], Array("%PDF ".utf8) + input]
             case "pdf-text", "zip-text": [[], input]
             default: images

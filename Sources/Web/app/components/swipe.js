@@ -17,7 +17,7 @@ export function onSwipe(area, callback) {
         const {clientX, clientY} = touches[0];
         const isSeeking = target.matches("video, audio") && clientY > target.getBoundingClientRect().bottom - controlsPixels;
         const isPanning = visualViewport.scale > 1.01
-            || target.closest(".zoomed, .text-view:has(table), .markdown :is(pre, table)") !== null;
+            || target.closest(".zoomed, .text-view:has(table), .sheet-bar, .markdown :is(pre, table)") !== null;
         start = touches.length > 1 || isSeeking || isPanning ? null : {clientX, clientY};
         shift(0);
     }, {passive: true});

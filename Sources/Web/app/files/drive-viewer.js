@@ -12,7 +12,7 @@ import {linkToPath} from "../core/route.js";
 import {openShareDialog} from "../sharing/dialog.js";
 import {downloadAttributes} from "./downloads.js";
 import {favoriteButton} from "./favorites.js";
-import {pageOf} from "./pdf.js";
+import {pageOf, urlOf} from "./pdf.js";
 import {thumbnailPath} from "./thumbnails.js";
 import {Viewer} from "./viewer.js";
 
@@ -21,14 +21,18 @@ function pathOf(file) {
     return contentURL(file.path) + queryString({[file.isOlder ? "version_id" : "version"]: file.version_id});
 }
 
+/** @type {(file: {id: string, version_id: string}, page: number | string) => string} */
+const pagePath = ({id, version_id}, page) => `/v1/files/${id}/pages/${page}${queryString({version_id})}`;
+
 export const source = {
     contentURL: file => edgeURL(pathOf(file)),
     thumbnailURL: file => edgeURL(thumbnailPath(file, "large")),
     downloadAttributes,
     markdownURLs: {linkURL: linkToPath, imageURL: path => edgeURL(contentURL(path))},
     read: (file, options) => readContent(pathOf(file), response => response.blob(), options),
-    readPage: ({id, version_id}, number, options) =>
-        readContent(`/v1/files/${id}/pages/${number}${queryString({version_id})}`, pageOf, options),
+    readPage: (file, number, options) => readContent(pagePath(file, number), pageOf, options),
+    readWorkbook: (file, options) => readContent(pagePath(file, "grid"), response => response.json(), options),
+    locatePDF: (file, name, options) => readContent(pagePath(file, name), urlOf, options),
     checkThumbnail: (file, options) => readContent(thumbnailPath(file, "large"), response => response.blob(), options),
     readCached,
     async failOver(url) {

@@ -26,6 +26,16 @@ export function isPhoto(file) {
     return file.kind === "file" && ["image", "video"].includes(formatOf(file).type);
 }
 
+/**
+ * Whether the server can convert a file to a grid.
+ *
+ * @param {{name: string, mime_type?: string}} file
+ */
+export function isSpreadsheet(file) {
+    const {type, decoder} = formatOf(file);
+    return type === "spreadsheet" && decoder === "office";
+}
+
 /** Whether most of a folder's items are photos or videos. */
 export function arePhotos(files) {
     const {length} = files.filter(file => hasThumbnail(file) && isPhoto(file));

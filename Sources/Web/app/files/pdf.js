@@ -8,13 +8,27 @@ const maxEmbeddedBytes = 200_000_000;
 /** A file can claim any number of pages. */
 const maxPages = 5_000;
 
-/** Options: `readFile()` returns a blob, and `readPage(number)` the result of `pageOf`. `signal` ends the loading. */
-export async function createPDF(file, {isOffice, readFile, readPage, signal}) {
+/**
+ * @param {{name: string, size: string | number}} file
+ * @param {object} options
+ * @param {() => Promise<Blob | null> | undefined} options.readCached may return the PDF from a cache node
+ * @param {(name: string) => Promise<string>} options.locate returns a URL that ends in `name`, once it has the PDF
+ * @param {(number: number) => ReturnType<typeof pageOf>} options.readPage
+ * @param {AbortSignal} options.signal ends the loading
+ * @returns {Promise<HTMLElement>}
+ */
+export async function createPDF(file, {readCached, locate, readPage, signal}) {
     // iOS claims to have a viewer, but shows only the first page in a frame.
     if (navigator.pdfViewerEnabled && !matchMedia("(pointer: coarse)").matches && Number(file.size) <= maxEmbeddedBytes) {
+        // The viewer takes its title and the name of a download from the end of the URL. For a blob that is a UUID, and
+        // only Firefox looks in the fragment instead.
+        const name = encodeURIComponent(`${file.name.replace(/(.)\.[^.]*$/, "$1")}.pdf`);
+        const cached = await readCached();
         // The type is fixed, so the content can't be treated as HTML.
-        const blob = new Blob([isOffice ? (await readPage("all")).blob : await readFile()], {type: "application/pdf"});
-        return element("iframe", {src: objectURL(blob, signal), title: file.name});
+        const src = cached ? `${objectURL(new Blob([cached], {type: "application/pdf"}), signal)}#filename=${name}`
+            // An edge of release 0.2.0 has no such URL. Any other reason for a 404 holds for the first page too.
+            : await locate(name).catch(error => error.status === 404 ? null : Promise.reject(error));
+        if (src) return element("iframe", {src, title: file.name});
     }
     return createPages(file, await readPage(1), readPage, signal);
 }
@@ -22,6 +36,16 @@ export async function createPDF(file, {isOffice, readFile, readPage, signal}) {
 export async function pageOf(response) {
     const {headers} = response;
     return {blob: await response.blob(), count: Number(headers.get("Holdfast-Page-Count")), etag: headers.get("ETag")};
+}
+
+/**
+ * Returns the URL of a response without reading its body. A frame that loaded it unchecked would show errors as text.
+ *
+ * @param {Response} response
+ */
+export async function urlOf(response) {
+    await response.body?.cancel();
+    return response.url;
 }
 
 /** Loads one page at a time: those in view, and then the next. So pages that scroll past cost nothing. */

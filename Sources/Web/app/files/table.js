@@ -1,7 +1,15 @@
-// Shows CSV and TSV files as tables.
+// Shows CSV and TSV files, and the sheets of spreadsheets, as tables.
 
 import {element} from "../core/dom.js";
 import {loadLibraries} from "../vendor/load.js";
+
+/**
+ * The visible part of a sheet, from the server. Rows and columns count from 1, and hidden ones are left out.
+ *
+ * @typedef {{column: number, text: string, is_number?: boolean, row_span?: number, column_span?: number}} SheetCell
+ * @typedef {{name: string, columns: number[], rows: {number: number, cells: SheetCell[]}[], is_truncated: boolean,
+ *     has_drawings: boolean}} Sheet
+ */
 
 /** Browsers take seconds to lay out a larger table. */
 const limits = {rows: 2_000, columns: 100, cells: 30_000};
@@ -22,7 +30,7 @@ export async function parseTable(content, name, isComplete) {
     if (!isComplete) all.pop();
     const width = Math.max(1, ...all.map(row => row.length));
     const length = Math.min(width, limits.columns);
-    const rows = all.slice(0, Math.min(limits.rows, Math.floor(limits.cells / length)))
+    const rows = all.slice(0, maxRows(length))
         .map(row => Array.from({length}, (_, index) => row[index] ?? ""));
     return {rows, isTruncated: !isComplete || rows.length < all.length || length < width};
 }
@@ -37,9 +45,80 @@ function guessDelimiter(text) {
     return ["\t", ";", ",", "|"].reduce((best, other) => score(other) > score(best) ? other : best);
 }
 
+/**
+ * Returns the table of a CSV file, whose first row has the titles.
+ *
+ * @param {string[][]} rows
+ */
 export function createTable([head, ...body]) {
-    const classes = head.map((_, index) => body.every(row => row[index] === "" || numeric.test(row[index])) && "numeric");
-    const row = (tag, cells) => element("tr", {},
-        cells.map((textContent, index) => Object.assign(element(tag, {class: classes[index]}), {textContent})));
-    return element("table", {}, element("thead", {}, row("th", head)), element("tbody", {}, body.map(cells => row("td", cells))));
+    const areNumbers = head.map((_, index) => body.every(row => row[index] === "" || numeric.test(row[index])));
+    /** @type {(tag: "th" | "td", texts: string[]) => HTMLElement[]} */
+    const row = (tag, texts) => texts.map((text, index) => createCell(tag, text, {class: areNumbers[index] && "numeric"}));
+    return assemble(row("th", head), body.map(texts => row("td", texts)));
+}
+
+/**
+ * Returns the table of a sheet, with column letters and row numbers, or null if it has no values.
+ *
+ * @param {Sheet} sheet
+ */
+export function createSheetTable(sheet) {
+    const columns = sheet.columns.slice(0, limits.columns);
+    const rows = sheet.rows.slice(0, maxRows(columns.length));
+    /** For each column, the number of the last row that a merged cell covers. */
+    const coveredUntil = columns.map(() => 0);
+    const body = rows.map(({number, cells}, rowIndex) => {
+        const byColumn = new Map(cells.map(cell => [cell.column, cell]));
+        return [createCell("th", String(number), {scope: "row"}), ...columns.flatMap((column, index) => {
+            if (coveredUntil[index] >= number) return [];
+            const {text = "", is_number = false, row_span = 1, column_span = 1} = byColumn.get(column) ?? {};
+            // A merged cell may reach over hidden rows and columns, and beyond the last ones.
+            let [rowspan, colspan] = [1, 1];
+            while (rows[rowIndex + rowspan]?.number < number + row_span) rowspan += 1;
+            while (columns[index + colspan] < column + column_span) colspan += 1;
+            coveredUntil.fill(number + row_span - 1, index, index + colspan);
+            return [createCell("td", text,
+                {class: is_number && "numeric", rowspan: rowspan > 1 && rowspan, colspan: colspan > 1 && colspan})];
+        })];
+    });
+    const head = [createCell("td", "", {}), ...columns.map(column => createCell("th", lettersOf(column), {scope: "col"}))];
+    return {
+        table: rows.length > 0 ? assemble(head, body) : null,
+        isTruncated: sheet.is_truncated || rows.length < sheet.rows.length,
+    };
+}
+
+/** @param {number} columnCount */
+function maxRows(columnCount) {
+    return Math.min(limits.rows, Math.floor(limits.cells / columnCount));
+}
+
+/**
+ * Returns "A" for column 1, and "AA" for column 27.
+ *
+ * @param {number} column
+ * @returns {string}
+ */
+function lettersOf(column) {
+    return column > 0 ? lettersOf(Math.floor((column - 1) / 26)) + String.fromCharCode(65 + (column - 1) % 26) : "";
+}
+
+/**
+ * Unlike `element`, this leaves white space alone.
+ *
+ * @param {"th" | "td"} tag
+ * @param {string} textContent
+ * @param {Record<string, string | number | false>} attributes
+ */
+function createCell(tag, textContent, attributes) {
+    return Object.assign(element(tag, attributes), {textContent});
+}
+
+/**
+ * @param {HTMLElement[]} head
+ * @param {HTMLElement[][]} body
+ */
+function assemble(head, body) {
+    return element("table", {}, element("thead", {}, element("tr", {}, head)),
+        element("tbody", {}, body.map(cells => element("tr", {}, cells))));
 }

@@ -5,9 +5,10 @@ import {onSwipe} from "../components/swipe.js";
 import {Zoom} from "../components/zoom.js";
 import {element, icon, iconButton, visible} from "../core/dom.js";
 import * as format from "../core/format.js";
+import {createDocument} from "./document.js";
 import {browserShowsImage, hasThumbnail, viewerOf} from "./file-types.js";
 import {renderMarkdown} from "./markdown.js";
-import {createPDF, noPreview, objectURL, reasonOf} from "./pdf.js";
+import {noPreview, objectURL, reasonOf} from "./pdf.js";
 import {decodeText, maxTextBytes} from "./text-encoding.js";
 import {createTextView, maxTextLines} from "./text-view.js";
 import {requireVideoTrack, unplayableVideo} from "./video.js";
@@ -22,7 +23,8 @@ const originalDelayMilliseconds = 1_000;
  * - `source`: `contentURL(file)`, `thumbnailURL(file)`, `downloadAttributes(file)`, and `markdownURLs` for
  *   `renderMarkdown`. `read(file, {signal, headers})` returns a blob. Optionally `readCached(file,
  *   {signal})`, which may return a blob from elsewhere; and `failOver(url)`, which returns whether to try again.
- *   `readPage(file, number, {signal})` reads a page for `createPDF`. `checkThumbnail(file, {signal})`
+ *   `readPage(file, number, {signal})` and `locatePDF(file, name, {signal})` are for
+ *   `createPDF`, and `readWorkbook(file, {signal})` is for `createWorkbook`. `checkThumbnail(file, {signal})`
  *   throws the server's reason if there is none.
  * - `actions(file, {isEditable})`, optional: buttons for the header.
  * - `caption(file)`, optional: a node to show instead of the size.
@@ -114,7 +116,7 @@ export class Viewer {
         if (event.altKey || event.ctrlKey || event.metaKey) return;
         if (this.#zoom.handleKey(event)) return event.preventDefault();
         const step = {ArrowLeft: -1, ArrowRight: 1}[event.key];
-        if (!step || event.shiftKey || event.target.closest("video, audio, .text-view:has(table)")) return;
+        if (!step || event.shiftKey || event.target.closest("video, audio, .text-view:has(table), .sheet-bar")) return;
         event.preventDefault();
         this.#step(step);
     }
@@ -140,7 +142,7 @@ export class Viewer {
         this.#zoom.reset();
         this.#dialog.dataset.kind = kind;
         try {
-            if (kind === "pdf" || kind === "office") return put(await this.#createPDF(file, signal));
+            if (kind === "pdf" || kind === "office") return put(await createDocument(file, this.#source, signal));
             if (kind === "image" && await this.#showImage(file, put, signal)) return;
             const failure = kind === "video" || kind === "audio" ? await this.#play(kind, file, put, signal) : undefined;
             // An extension proves nothing: `.mts` is MPEG video or TypeScript.
@@ -201,13 +203,6 @@ export class Viewer {
         } while (!signal.aborted && await this.#source.failOver?.(player.src) && !signal.aborted);
         if (player.error?.code === MediaError.MEDIA_ERR_NETWORK) return "The connection was lost";
         return tag === "video" ? unplayableVideo : "This browser can’t play this audio format";
-    }
-
-    #createPDF(file, signal) {
-        return createPDF(file, {
-            signal, isOffice: viewerOf(file) === "office", readPage: number => this.#source.readPage(file, number, {signal}),
-            readFile: async () => await this.#source.readCached?.(file, {signal}) ?? this.#source.read(file, {signal}),
-        });
     }
 
     /** Returns null for a binary file. */

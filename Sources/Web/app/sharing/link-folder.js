@@ -5,7 +5,7 @@ import {Grid} from "../components/grid.js";
 import {element, icon, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {iconOf, prefersIcon, thumbnailClass, viewerOf} from "../files/file-types.js";
-import {pageOf} from "../files/pdf.js";
+import {pageOf, urlOf} from "../files/pdf.js";
 import {sorted} from "../files/sorting.js";
 import {Viewer} from "../files/viewer.js";
 import {loadThroughCache} from "./link-cache.js";
@@ -31,6 +31,8 @@ export const source = {
     read: async (file, options) => (await get(source.contentURL(file), options)).blob(),
     checkThumbnail: (file, options) => get(source.thumbnailURL(file), options),
     readPage: async (file, number, options) => pageOf(await get(`${file.url}?thumbnail&page=${number}`, options)),
+    readWorkbook: async (file, options) => (await get(`${file.url}?thumbnail&page=grid`, options)).json(),
+    locatePDF: async (file, name, options) => urlOf(await get(`${file.url}/${name}?thumbnail&page=named`, options)),
 };
 
 async function get(url, options) {
