@@ -25,8 +25,9 @@ package struct FileClientOptions: Sendable {
     /// Called before the pause that follows a round in which every edge failed, and when an edge
     /// is abandoned after a timeout.
     package var onRetry: @Sendable (FailedAttempt) -> Void = { _ in }
-    /// Called repeatedly while an edge has been silent for several seconds.
-    package var onWait: @Sendable (EdgeAddress) -> Void = { _ in }
+    /// Called repeatedly while an edge has neither answered a request nor passed a probe for
+    /// several seconds. Without it, an only edge isn't probed.
+    package var onWait: (@Sendable (EdgeAddress) -> Void)?
     /// Called when the client's cache node has failed, and downloads use the edges for a while.
     package var onCacheFailure: @Sendable (FailedAttempt) -> Void = { _ in }
     /// Prompts the user for their password or two-factor code, which sensitive actions need.

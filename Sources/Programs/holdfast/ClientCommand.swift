@@ -274,7 +274,7 @@ final class RetryNotice: Sendable {
         options.onRetry = {
             self.report("retrying: \($0)", after: $0.failure == .timedOut ? .zero : Self.firstPause)
         }
-        options.onWait = { self.report("waiting for \($0)", after: .zero) }
+        options.onWait = { self.report("waiting for \($0), which isn't responding", after: .zero) }
         options.onCacheFailure = { Self.show("cache node failed, using the edges instead: \($0)") }
     }
 

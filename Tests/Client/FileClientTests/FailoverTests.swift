@@ -71,6 +71,21 @@ import Testing
         #expect(world.store.requests.count == 2)
     }
 
+    @Test(arguments: [1, 2])
+    func `a slow request at a working edge causes no notice`(edgeCount: Int) {
+        let world = EdgeWorld(troubles: Array(repeating: [], count: edgeCount))
+        world.store.set("box", "k", [])
+        for edge in world.edges { edge.delay.withLock { $0 = .seconds(12) } }
+        let noticeCount = Mutex(0)
+        world.run(configure: { $0.onWait = { _ in noticeCount.withLock { $0 += 1 } } }) {
+            client, environment in
+            let began = environment.now
+            _ = try await client.objects.put(bytes: [1], as: Self.path)
+            #expect(environment.now - began >= .seconds(12))
+        }
+        #expect(noticeCount.withLock { $0 } == 0)
+    }
+
     @Test(arguments: [true, false])
     func `a lost response doesn't change the result of deleting a bucket`(exists: Bool) {
         let world = EdgeWorld(troubles: [[.cutAfter(0)]])

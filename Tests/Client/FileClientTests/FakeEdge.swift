@@ -65,6 +65,8 @@ final class FakeEdge: HTTPResponder {
     /// response to the deletion of a bucket.
     let troubles: Mutex<[Trouble?]>
     let pageKeys: Int
+    /// An additional delay of every request but the probes.
+    let delay = Mutex<Duration>(.zero)
     private let loop: any EventLoop
     /// A delay that makes concurrent requests overlap.
     private static let thinkingTime: Duration = .milliseconds(20)
@@ -88,7 +90,7 @@ final class FakeEdge: HTTPResponder {
             return
         }
         let target = String(decoding: request.head.target, as: UTF8.self)
-        if target == "/healthz" {
+        if target == "/healthz" || target == "/readyz" {
             do { try await exchange.respond(OutgoingResponse(.ok)) } catch { exchange.abort() }
             return
         }
@@ -98,7 +100,7 @@ final class FakeEdge: HTTPResponder {
             $0.maxAtOnce = max($0.maxAtOnce, $0.atOnce)
         }
         do {
-            try await self.loop.sleep(for: Self.thinkingTime)
+            try await self.loop.sleep(for: Self.thinkingTime + self.delay.withLock { $0 })
             try await self.answer(request.head, exchange)
         } catch {
             // The client has disconnected.

@@ -9,15 +9,19 @@ import Synchronization
 ///
 /// An edge is abandoned only if it fails the probe while another edge passes it. A congested
 /// connection delays all probes alike, and a long operation doesn't delay them, so neither breaks a
-/// transfer.
+/// transfer. Likewise, a wait is reported only if the edge passes no probe: a request that takes
+/// long at a working edge is no reason to tell the user that the edge is silent.
 final class EdgeMonitor: Sendable {
     /// How long a connection is silent before its edge is probed, and how long a result is used.
     static let probeInterval: Duration = .seconds(1)
     /// The bounds of a probe's timeout. It doubles whenever an abandoned edge passes a probe, since
     /// the client's own transfer may have congested the path to it.
     private static let probeTimeouts = Duration.seconds(2)...Duration.seconds(32)
-    /// How long a connection is silent before the client reports it.
+    /// How long a connection is silent, and its edge passes no probe, before the client reports it.
     private static let noticeDelay: Duration = .seconds(5)
+    /// The silence after which an only edge is probed, in time to decide about the notice.
+    private static let onlyEdgeDelay =
+        EdgeMonitor.noticeDelay - EdgeMonitor.probeTimeouts.lowerBound
 
     private enum Probe {
         case running
@@ -28,11 +32,13 @@ final class EdgeMonitor: Sendable {
     private struct State {
         var probes: [Int: Probe] = [:]
         var abandoned: Set<Int> = []
+        /// When each edge last passed a probe.
+        var passed: [Int: Instant] = [:]
         var timeout = EdgeMonitor.probeTimeouts.lowerBound
     }
 
     private let edges: [EdgeAddress]
-    private let onWait: @Sendable (EdgeAddress) -> Void
+    private let onWait: (@Sendable (EdgeAddress) -> Void)?
     private let loop: any EventLoop
     private let http: HTTPClient
     private let watchdog: ConnectionWatchdog
@@ -69,9 +75,12 @@ final class EdgeMonitor: Sendable {
 
     /// Returns the result of a recent probe, and starts one if there is none.
     private func hasFailed(_ edge: Int, afterSilenceOf silence: Duration) -> Bool {
-        if silence >= Self.noticeDelay { self.onWait(self.edges[edge]) }
-        guard silence >= Self.probeInterval, self.edges.count > 1 else { return false }
-        let now = self.loop.now
+        let hasOthers = self.edges.count > 1
+        guard hasOthers || self.onWait != nil else { return false }
+        guard silence >= (hasOthers ? Self.probeInterval : Self.onlyEdgeDelay) else { return false }
+        let (now, passed) = (self.loop.now, self.state.withLock { $0.passed[edge] })
+        let sincePassed = passed.map { now - $0 } ?? silence
+        if min(silence, sincePassed) >= Self.noticeDelay { self.onWait?(self.edges[edge]) }
         switch self.state.withLock({ $0.probes[edge] }) {
         case .running: return false
         case .finished(let hasFailed, let began, let ended) where now - ended < Self.probeInterval:
@@ -117,7 +126,9 @@ final class EdgeMonitor: Sendable {
         } catch {
             return false
         }
+        let now = self.loop.now
         self.state.withLock { state in
+            state.passed[edge] = now
             guard state.abandoned.remove(edge) != nil else { return }
             state.timeout = min(state.timeout * 2, Self.probeTimeouts.upperBound)
         }

@@ -39,7 +39,7 @@ extension SyncRegistry {
             $0.maxDownloadBytesPerSecond = folder.maxDownloadBytesPerSecond
             // The status shows connection errors.
             $0.onRetry = { _ in }
-            $0.onWait = { _ in }
+            $0.onWait = nil
         }.client
         guard folder.isServed(by: client) else {
             throw CommandError.failed(
