@@ -1316,7 +1316,7 @@ paths:
                         requests: {$ref: "#/components/schemas/Size"}
                         bytes: {$ref: "#/components/schemas/Size"}
                         rows: {$ref: "#/components/schemas/Size"}
-                        wait_milliseconds: {$ref: "#/components/schemas/Size"}
+                        wait_milliseconds: {$ref: "#/components/schemas/Size"}  # The longest single wait in a queue.
                         refusals: {$ref: "#/components/schemas/Size"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/edges:

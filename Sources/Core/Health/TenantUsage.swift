@@ -9,7 +9,8 @@ import Wire
     public var bytes: UInt64 = 0
     /// The cost of commands, queries and searches, in rows of metadata.
     public var rows: UInt64 = 0
-    /// The time spent in queues, summed over concurrent requests.
+    /// The longest wait in a queue. A sum would say nothing: one upload of 3 s queues thousands of
+    /// commands at once, whose waits add up to 35 s.
     public var waitMilliseconds: UInt64 = 0
     /// How often work was refused for overload.
     public var refusals: UInt64 = 0
@@ -18,7 +19,7 @@ import Wire
         [\.requests, \.bytes, \.rows, \.waitMilliseconds, \.refusals]
     }
 
-    /// Adds up the entries of each tenant, and returns the heaviest tenants first. A tenant's
+    /// Combines the entries of each tenant, and returns the heaviest tenants first. A tenant's
     /// weight is the sum of its shares of all measures.
     public static func heaviest(_ count: Int, of entries: some Sequence<Self>) -> [Self] {
         let measures = Self.measures
@@ -27,8 +28,8 @@ import Wire
         for entry in entries {
             for measure in measures {
                 let amount = entry[keyPath: measure]
-                sums[entry.name, default: Self(name: entry.name)][keyPath: measure] &+= amount
-                total[keyPath: measure] &+= amount
+                sums[entry.name, default: Self(name: entry.name)].add(amount, to: measure)
+                total.add(amount, to: measure)
             }
         }
         let weighted = sums.values.map { usage in
@@ -39,5 +40,11 @@ import Wire
         }
         return weighted.sorted { ($1.weight, $0.usage.name) < ($0.weight, $1.usage.name) }
             .prefix(count).map(\.usage)
+    }
+
+    private mutating func add(_ amount: UInt64, to measure: WritableKeyPath<Self, UInt64>) {
+        let old = self[keyPath: measure]
+        let isWait = measure == \Self.waitMilliseconds
+        self[keyPath: measure] = isWait ? Swift.max(old, amount) : old &+ amount
     }
 }

@@ -63,9 +63,8 @@ package final class TenantMeter: UsageMeter {
             self.update(tenant) { $0.rows &+= UInt64(clamping: cost) }
         case .waited(let span):
             self.metrics[resource]?.waits.record(span)
-            self.update(tenant) {
-                $0.waitMilliseconds &+= UInt64(clamping: span.wholeNanoseconds / 1_000_000)
-            }
+            let milliseconds = UInt64(clamping: span.wholeNanoseconds / 1_000_000)
+            self.update(tenant) { $0.waitMilliseconds = max($0.waitMilliseconds, milliseconds) }
         case .refused:
             self.metrics[resource]?.refusals.add()
             self.update(tenant) { $0.refusals += 1 }

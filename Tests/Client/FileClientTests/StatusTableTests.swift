@@ -28,14 +28,15 @@ struct StatusTableTests {
         return status
     }
 
-    @Test func `the busiest tenants are listed`() {
+    @Test func `the busiest tenants are listed with their longest wait`() {
         var (status, usage) = (self.status, TenantUsage(name: "ben"))
         (usage.requests, usage.bytes, usage.refusals) = (3, 1_000, 1)
+        usage.waitMilliseconds = 6_000
         status.tenants = TenantUsage.heaviest(1, of: [usage, TenantUsage(name: "ada"), usage])
         #expect(
             StatusTable(status).lines[8...10] == [
-                "TENANT (LAST MINUTE)  REQUESTS  TRAFFIC  ROWS  WAITED  REFUSED",
-                "ben                   6         2.0 kB   0     0 ms    2", "",
+                "TENANT (LAST MINUTE)  REQUESTS  TRAFFIC  ROWS  LONGEST WAIT  REFUSED",
+                "ben                   6         2.0 kB   0     6000 ms       2", "",
             ])
     }
 

@@ -102,4 +102,12 @@ import Testing
         #expect(registry.exposition.contains(#"tenant_refusals_total{resource="queries"} 1"#))
         #expect(!registry.exposition.contains("scanner"))
     }
+
+    @Test func `concurrent waits don't add up`() {
+        let meter = TenantMeter(MetricsRegistry()) { Instant(nanoseconds: 0) }
+        for seconds in [1, 3, 2] {
+            meter.record(.waited(.seconds(seconds)), of: .commands, by: .user("ada"))
+        }
+        #expect(meter.heaviest.first?.waitMilliseconds == 3_000)
+    }
 }

@@ -107,7 +107,9 @@ package struct StatusTable: Sendable {
     }
 
     private var tenantLines: [String] {
-        let heads = ["TENANT (LAST MINUTE)", "REQUESTS", "TRAFFIC", "ROWS", "WAITED", "REFUSED"]
+        let heads = [
+            "TENANT (LAST MINUTE)", "REQUESTS", "TRAFFIC", "ROWS", "LONGEST WAIT", "REFUSED",
+        ]
         let rows = self.status.tenants.map { usage in
             [
                 usage.name, "\(usage.requests)", TransferText.size(usage.bytes), "\(usage.rows)",

@@ -162,7 +162,7 @@ function diskRows(nodes) {
 }
 
 function usageRows(tenants) {
-    return [row("th", ["User", "Requests", "Traffic", "Metadata rows", "Waited", "Refused"]),
+    return [row("th", ["User", "Requests", "Traffic", "Metadata rows", "Longest wait", "Refused"]),
         ...tenants.map(({name, requests, bytes, rows, wait_milliseconds: wait, refusals}) =>
             row("td", [name, requests, format.size(bytes), rows, `${(wait / 1000).toFixed(1)} s`, refusals]))];
 }
