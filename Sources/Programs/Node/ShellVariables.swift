@@ -111,7 +111,7 @@ package struct ShellVariables: Equatable, Sendable {
     }
 
     /// Quotes text as one word for a POSIX shell.
-    private static func quoted(_ text: String) -> String {
+    package static func quoted(_ text: String) -> String {
         "'" + text.replacing("'", with: "'\\''") + "'"
     }
 }

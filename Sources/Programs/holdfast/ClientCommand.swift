@@ -1,6 +1,7 @@
 import Cryptography
 import FileClient
 import IORuntime
+import Node
 import Primitives
 import Settings
 import Synchronization
@@ -178,6 +179,12 @@ enum ClientCommand {
 
     static func path(_ text: String, _ client: FileClient) async throws -> RemotePath {
         try await Self.paths([text], client)[0]
+    }
+
+    /// Returns an item's absolute path as one shell word, for a command that a message suggests.
+    /// A path with control characters can't be printed as it is, so the ID takes its place.
+    static func operand(_ path: String, id: String) -> String {
+        ShellVariables.quoted("/" + (TransferText.printable(path) == path ? path : id))
     }
 
     /// Returns the first line of the file that an option names, or `nil` if the option is absent.

@@ -16,7 +16,7 @@ struct ShareCommand {
 
             With only PATH, list who has access to a file or folder: user or link, role,
             time (UTC), and the folder that grants it. A role on a folder applies to
-            everything in it. To share without an account, see holdfast link --help.
+            everything in it. To share without an account, see holdfast help drives.
             What others share with you appears in your sync clients once you accept it.
 
               --role ROLE        the role that the user or team NAME gets:
@@ -47,7 +47,8 @@ struct ShareCommand {
             Usage: holdfast unshare PATH NAME
 
             Remove the role of a user or team on a file or folder. Fails if they still
-            have access through a folder above it. For links, see holdfast help drives.
+            have a role on a folder above it. They keep any access that they have through
+            a team or a link. For links, see holdfast help drives.
 
             Connection options: holdfast help connection
 
@@ -58,11 +59,14 @@ struct ShareCommand {
             let file = try await drives.file(named: options.operands[0])
             let user = options.operands[1]
             guard let other = try await drives.unshare(file, from: user).first else {
-                return Self.say("\(user) has no access to \(file.path)")
+                return Self.say(
+                    "\(user) has no role of their own on \(file.path); to see who has access: "
+                        + "holdfast share \(ClientCommand.operand(file.path, id: file.id))")
             }
+            let folder = ClientCommand.operand(other.through.path, id: other.through.id)
             throw CommandError.failed(
                 "\(user) still has access to \(file.path) as \(other.role) of "
-                    + "\(other.through.path): holdfast unshare /\(other.through.id) \(user)")
+                    + "\(other.through.path): holdfast unshare \(folder) \(user)")
         })
 
     private enum Action {
@@ -148,8 +152,10 @@ struct ShareCommand {
         case .share(let path, let user, let role, let expires):
             let file = try await drives.file(named: path)
             try await drives.share(file, with: user, as: role, expires: expires)
-            // The recipient may not see the folders above the item, so only its ID leads there.
-            return Self.say("\(user) now has the \(role) role on '\(file.name)', at /\(file.id)")
+            // The recipient may not see the folders above the item, so their path differs.
+            return Self.say(
+                "\(user) now has the \(role) role on \(file.path), and finds it with "
+                    + "holdfast share --with-me")
         case .answer(let name, let isAccepted):
             return try await Self.answer(name, isAccepted: isAccepted, drives)
         }
@@ -169,7 +175,9 @@ struct ShareCommand {
         }
         try await drives.answerShare(of: file.id, isAccepted: isAccepted)
         return Self.say(
-            isAccepted ? "accepted '\(file.name)', at /\(file.path)" : "declined '\(file.name)'")
+            isAccepted
+                ? "accepted '\(file.name)'; your path to it is /\(file.path)"
+                : "declined '\(file.name)'")
     }
 
     private static func say(_ text: String) -> Int32 {

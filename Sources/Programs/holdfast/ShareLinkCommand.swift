@@ -126,8 +126,8 @@ struct ShareLinkCommand {
     }
 
     private static func notFound(_ id: String, _ file: FileDocument) -> Int32 {
-        ErrorLine.write(
-            "link \(id) not found; see holdfast link /\(file.id) --list")
+        let item = ClientCommand.operand(file.path, id: file.id)
+        ErrorLine.write("link \(id) not found; see holdfast link \(item) --list")
         return ExitStatus.notFound
     }
 

@@ -1,6 +1,7 @@
 """`holdfast share`, `link` and `team`, and commands on paths that others have shared."""
 
 import datetime
+import shlex
 import subprocess
 
 import pytest
@@ -149,7 +150,7 @@ def test_a_link_is_created_listed_copied_changed_and_revoked(ada, plan):
     assert ada.json("link", plan, "--list") == [link | {"label": "for all", "maxDownloads": 9}]
 
     ada.stderr(NOT_FOUND, "link", plan, "--change", "abc", "--label", "x")
-    ada.stderr(NOT_FOUND, "link", plan, "--revoke", "abc")
+    assert f"holdfast link '/{plan}' --list" in ada.stderr(NOT_FOUND, "link", plan, "--revoke", "abc")
     assert "--revoke ID" in ada.stderr(USAGE, "link", "revoke", url)
     ada.run("link", plan, "--revoke", link["id"])
     assert fetch(url).status == 404
@@ -226,6 +227,8 @@ def test_members_see_their_team_and_use_its_drives_by_role(admin, ada, bob, crew
 def test_a_member_gets_the_shares_of_a_team_and_can_leave_it(ada, bob, crew, notes):
     ada.run("share", notes, "--with", crew, "--role", "editor")
     assert wait_for("bob sees the share", lambda: shared_with(bob).get("notes"))["team"] == crew
+    # bob keeps the team's access, so the message must not say that he has none.
+    assert crew in ada.run(*shlex.split(ada.run("unshare", notes, bob).split(": holdfast ")[1]))
     ada.run("unshare", notes, crew)
     bob.run("team", "remove", crew, bob)
     wait_for("bob has left", lambda: bob.json("team", "list") == [])
@@ -267,13 +270,15 @@ def test_a_link_can_be_copied_after_the_master_key_is_replaced(own_cluster):
 
 @pytest.mark.parametrize("shared, below", [("/notes", "/plan"), ("/notes/plan", ""), ("", "/notes/plan")])
 def test_the_recipient_can_use_every_path_that_share_prints(ada, bob, plan, shared, below):
-    path = ada.run("share", ada.name + shared, bob).split()[-1]
-    listed = wait_for("bob sees the share", lambda: bob.run("share", "--with-me"))
+    message, command = ada.run("share", ada.name + shared, bob).split(", and finds it with holdfast ")
+    assert message == f"{bob} now has the viewer role on {ada}{shared}"
+    path = wait_for("bob sees the share", lambda: bob.run(*command.split())).split()[-3]
     assert bob.run("cat", path + below) == "first"
-    assert bob.run("cat", listed.split()[-3] + below) == "first"
     assert bob.run("cat", bob.run("share", "accept", path).split()[-1] + below) == "first"
 
 
 def test_the_command_that_unshare_suggests_works_for_a_name_with_a_space(ada, bob, work):
-    ada.run(*ada.stderr(FAILED, "unshare", "team work/inner", bob).split(": holdfast ")[1].split())
+    command = shlex.split(ada.stderr(FAILED, "unshare", "team work/inner", bob).split(": holdfast ")[1])
+    assert command == ["unshare", f"/{ada}/team work", bob.name]
+    ada.run(*command)
     assert ada.json("share", "--by-me") == []
