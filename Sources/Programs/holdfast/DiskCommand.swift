@@ -147,7 +147,8 @@ struct DiskCommand: Sendable {
                 return OutputLine.write("drained; now run `holdfast disk remove \(disk.path)`")
             }
             if disk.chunks < fewest {
-                ErrorLine.note("\(disk.chunks) chunks left, \(TransferText.size(disk.usedBytes))")
+                let chunks = TransferText.counted(disk.chunks, "chunk")
+                ErrorLine.note("\(chunks) left, \(TransferText.size(disk.usedBytes))")
                 (fewest, idlePolls) = (disk.chunks, 0)
             }
             idlePolls += 1

@@ -44,7 +44,11 @@ enum LocksCommand {
         var lines: [Line] = []
         for lock in try await drives.locks(of: drives.file(named: options.operands[0])) {
             let path = try await drives.existing(lock.fileID).path
-            if options.flag("break") { try await drives.release(lock, at: path) }
+            if options.flag("break") {
+                // Report each at once, because a later one may be refused.
+                try await drives.release(lock, at: path)
+                try OutputLine.report("unlocked \(path) (\(lock.lockedBy))")
+            }
             lines.append(
                 Line(id: lock.id, path: path, user: lock.lockedBy, expires: lock.expiresAt))
         }
@@ -53,7 +57,7 @@ enum LocksCommand {
                 [ListTime.text($0.expires), $0.user, $0.path]
             }
         }
-        for line in lines { try OutputLine.report("unlocked \(line.path) (\(line.user))") }
+        if lines.isEmpty { ErrorLine.note("nothing is locked") }
         return ExitStatus.success
     }
 }

@@ -87,11 +87,12 @@ enum MasterKeyCommand {
         switch rotation {
         case .added(let id):
             Results.write(
-                "added master key \(id) to \(count) files",
+                "added master key \(id) to \(TransferText.counted(count, "file"))",
                 json: ["key": id.description, "added": true])
         case .completed(let id):
             Results.write(
-                "synchronized \(count) files that differed; the newest key is \(id)",
+                "synchronized \(TransferText.counted(count, "file")) that differed; "
+                    + "the newest key is \(id)",
                 json: ["key": id.description, "added": false])
         }
     }

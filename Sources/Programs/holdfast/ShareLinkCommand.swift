@@ -182,6 +182,6 @@ struct ShareLinkCommand {
             return "public caching \(DurationText.format(Int64(seconds)))"
         }
         guard let limit = link.maxDownloads else { return "" }
-        return "\(link.downloads) of \(limit) downloads"
+        return "\(link.downloads) of \(TransferText.counted(limit, "download"))"
     }
 }

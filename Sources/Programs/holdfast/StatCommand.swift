@@ -45,7 +45,7 @@ private enum StatText {
         guard isJSON else {
             return Self.table([
                 ("folder", folder.path), ("name", folder.name), ("owner", folder.owner),
-                ("size", "\(folder.sizeBytes) bytes (\(TransferText.size(folder.sizeBytes)))"),
+                ("size", Self.size(folder.sizeBytes)),
                 ("files", "\(folder.fileCount)"), ("folders", "\(folder.folderCount)"),
                 ("modified", ListTime.text(folder.updated) + " UTC"), ("id", folder.id),
             ])
@@ -73,7 +73,7 @@ private enum StatText {
         guard let object = try await store.metadata(path, version: nil) else {
             throw try await store.isFolder(path) ? .isFolder(path) : .noSuchObject(path)
         }
-        guard isJSON else { return Self.lines(of: object) }
+        guard isJSON else { return Self.lines(of: object, at: path) }
         return JSONLine.object([
             "bucket": path.bucket, "key": path.key, "sizeBytes": object.sizeBytes,
             "lastModified": object.lastModified, "etag": object.etag,
@@ -98,10 +98,11 @@ private enum StatText {
         return JSONLine.object(["bucket": found.name, "created": found.created])
     }
 
-    private static func lines(of object: ObjectMetadata) -> String {
-        var rows = [
-            ("bucket", object.path.bucket), ("key", object.path.key),
-            ("size", "\(object.sizeBytes) bytes (\(TransferText.size(object.sizeBytes)))"),
+    private static func lines(of object: ObjectMetadata, at path: RemotePath) -> String {
+        var rows = [("bucket", path.bucket), ("key", path.key)]
+        if path.home != .bucket { rows = [("file", path.description)] }
+        rows += [
+            ("size", Self.size(object.sizeBytes)),
             ("modified", ListTime.text(object.lastModified) + " UTC"), ("etag", object.etag),
         ]
         if let type = object.contentType { rows.append(("type", type)) }
@@ -112,6 +113,10 @@ private enum StatText {
             rows.append(("\(checksum.algorithm) (base64)", checksum.value))
         }
         return Self.table(rows + object.headers.map { ($0.name, $0.value) })
+    }
+
+    private static func size(_ bytes: UInt64) -> String {
+        TransferText.counted(bytes, "byte") + (bytes < 1000 ? "" : " (\(TransferText.size(bytes)))")
     }
 
     private static func table(_ rows: [(name: String, value: String)]) -> String {

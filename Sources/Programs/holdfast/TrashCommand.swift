@@ -39,10 +39,12 @@ enum TrashCommand {
         Verb(
             "purge", "PATH|ID [--yes]",
             help: "delete a file or folder permanently, freeing its space", run: Self.purge),
-        Verb("empty", "[--yes]", help: "delete everything in the trash permanently") { call in
+        Verb("empty", "[--yes]", help: "permanently delete everything in your own drive's trash") {
+            call in
             let drives = try await call.drives()
-            try Self.confirm("everything in the trash", call.options)
+            try Self.confirm("everything in your own drive's trash", call.options)
             try await drives.emptyTrash()
+            OutputLine.write("emptied your own drive's trash")
         },
     ]
 

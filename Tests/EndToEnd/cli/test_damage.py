@@ -58,7 +58,7 @@ def test_lost_files_are_named_with_their_backup_and_restored_into_a_folder(tmp_p
         assert "(file, owner ada): in backup" in lines["ada/moved"] and lines["ada/moved"].endswith("as ada/docs/large")
         assert "in the trash" in lines["ada/deleted"] and "old version" in lines["ada/docs/replaced"]
         output = run(home, "damage", "--limit", "1", "--from", tmp_path / "unmounted", status=1)
-        assert output.count("lost  ") == 1 and "in 4 file(s)" in output and "in no backup" not in output
+        assert output.count("lost  ") == 1 and "in 4 files" in output and "in no backup" not in output
 
         restore = ("backup", "restore-files", *place)
         assert "restored 4 files" in run(home, *restore, "ada/docs", "ada/back")

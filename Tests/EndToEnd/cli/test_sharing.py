@@ -177,7 +177,7 @@ def test_a_link_may_limit_its_downloads(ada, plan):
     assert fetch(f"{url}?download").body == b"first" and fetch(f"{url}?download").status == 403
     (link,) = ada.json("link", plan, "--list")
     assert link["downloads"] == link["maxDownloads"] == 1
-    assert "1 of 1 downloads" in ada.run("link", plan, "--list")
+    assert ada.run("link", plan, "--list").split("1 of 1 ")[1].split()[0] == "download"
 
 
 @pytest.mark.long

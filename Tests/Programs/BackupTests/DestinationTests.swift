@@ -44,7 +44,7 @@ import Testing
             try await world.create()
             world.storage.files = world.storage.files.filter { $0.value.count < 100 << 10 }
             #expect(
-                try await world.create().damage == ["1 pack(s) were deleted, but not by a prune"])
+                try await world.create().damage == ["1 pack was deleted, but not by a prune"])
             let other = Self.elsewhere(world)
             try await other.create()
             let status = try await other.status()

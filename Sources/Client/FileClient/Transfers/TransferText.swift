@@ -39,9 +39,8 @@ package struct TransferText: Sendable {
     /// Returns a progress line for a log.
     package func line(_ counts: TransferProgress.Counts) -> String {
         let open = counts.isTotalKnown ? "" : "+"
-        var parts = [
-            "\(self.verb) \(counts.filesDone + counts.filesUnchanged)/\(counts.files)\(open) files"
-        ]
+        let finished = counts.filesDone + counts.filesUnchanged
+        var parts = ["\(self.verb) \(finished)/\(counts.files)\(open) \(self.noun)s"]
         if counts.bytes > 0 {
             let done = Self.size(counts.bytesDone &+ counts.bytesKept)
             parts.append("\(done) of \(Self.size(counts.bytes))\(open)")
@@ -112,7 +111,9 @@ package struct TransferText: Sendable {
     }
 
     /// Returns a count with its noun. `nouns` is the plural, if that isn't formed by adding "s".
-    package static func counted(_ count: Int, _ noun: String, _ nouns: String? = nil) -> String {
+    package static func counted(_ count: some BinaryInteger, _ noun: String, _ nouns: String? = nil)
+        -> String
+    {
         "\(count) \(count == 1 ? noun : nouns ?? noun + "s")"
     }
 

@@ -1,6 +1,7 @@
 import Catalog
 import ClusterClient
 import Cryptography
+import FileClient
 import IORuntime
 import Primitives
 
@@ -80,7 +81,7 @@ final class BackupHistory {
             return "the newest backup, \(name), is missing"
         }
         let count = Int(self.head.keptCount) - self.kept.count
-        if count > 0 { return "\(count) older backup(s) were deleted, but not by a prune" }
+        if count > 0 { return Self.deleted(count, "older backup") }
         // An attacker can make up the number with a pruned backup, or a planted name.
         guard self.lock.days > 0, let digest = self.destination.keptDigest,
             digest != self.digest(of: self.kept)
@@ -109,7 +110,11 @@ final class BackupHistory {
         self.destination.packCount = found
         guard found < expected else { return [] }
         try await self.recordDamage()
-        return ["\(expected - found) pack(s) were deleted, but not by a prune"]
+        return [Self.deleted(expected - found, "pack")]
+    }
+
+    private static func deleted(_ count: some BinaryInteger, _ noun: String) -> String {
+        TransferText.counted(count, "\(noun) was", "\(noun)s were") + " deleted, but not by a prune"
     }
 
     /// The bucket's default retention at the last backup.

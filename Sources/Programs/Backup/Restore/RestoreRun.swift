@@ -1,5 +1,6 @@
 import Catalog
 import ClusterClient
+import FileClient
 import Health
 import IORuntime
 import ObjectAccess
@@ -125,7 +126,8 @@ package struct RestoreRun: Sendable {
         // Once the import has begun, the groups move by their real sizes.
         if !resumes { try await self.checkMetadataDisks(for: rowBytes) }
         if missing > 0 {
-            self.report("the backup lacks \(missing) chunk(s); their files can't be restored")
+            let chunks = TransferText.counted(missing, "chunk")
+            self.report("the backup lacks \(chunks); the affected files can't be restored")
         }
         return space
     }

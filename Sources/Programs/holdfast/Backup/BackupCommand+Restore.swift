@@ -59,7 +59,7 @@ extension BackupCommand {
                 }
                 guard call.environment.now - last >= Self.progressPeriod else { return }
                 last = call.environment.now
-                ErrorLine.note("restored \(restored) files so far")
+                ErrorLine.note("restored \(TransferText.counted(restored, "file")) so far")
             }
         } catch BackupError.storage(let reason) {
             throw CommandError.failed("\(reason); run this again to continue")
@@ -73,8 +73,9 @@ extension BackupCommand {
 
     private static func check(omitted count: Int) throws {
         guard count > 0 else { return }
+        let omitted = TransferText.counted(count, "file or version", "files or versions")
         throw CommandError(
-            "could not restore \(count) file(s) or version(s) that the backup lacks",
+            "could not restore \(omitted) that the backup lacks",
             status: ExitStatus.partialFailure)
     }
 
@@ -97,6 +98,6 @@ extension BackupCommand {
     }
 
     private static func summary(_ totals: RestoreRun.Totals) -> String {
-        "\(totals.chunks) chunks, \(TransferText.size(totals.sizeBytes))"
+        "\(TransferText.counted(totals.chunks, "chunk")), \(TransferText.size(totals.sizeBytes))"
     }
 }

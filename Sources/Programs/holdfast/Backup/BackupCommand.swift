@@ -94,7 +94,8 @@ enum BackupCommand {
 
     private static func details(of backup: BackupRecord) -> String {
         let lock = backup.lockedUntil.map { ", locked until \(ISOTime.textInSeconds($0))" } ?? ""
-        let missing = backup.missingCount == 0 ? "" : ", without \(backup.missingCount) chunk(s)"
+        let chunks = TransferText.counted(backup.missingCount, "chunk")
+        let missing = backup.missingCount == 0 ? "" : ", without \(chunks)"
         return TransferText.size(backup.sizeBytes) + missing + lock
     }
 
@@ -127,12 +128,13 @@ enum BackupCommand {
         }
         guard result.problemCount == 0 else {
             throw CommandError.failed(
-                "backup \(reader.backup.name) has \(result.problemCount) problem(s); "
+                "backup \(reader.backup.name) has "
+                    + "\(TransferText.counted(result.problemCount, "problem")); "
                     + "'holdfast backup create --repair' repairs what the cluster still has")
         }
         OutputLine.write(
             "backup \(reader.backup.name) is intact: \(result.rowCount) rows, "
-                + "\(result.chunkCount) chunks")
+                + TransferText.counted(result.chunkCount, "chunk"))
     }
 
     /// Returns the cluster's record of its backups, or says that it can't.

@@ -1,5 +1,6 @@
 import Backup
 import ClusterClient
+import FileClient
 import IORuntime
 import Node
 import Settings
@@ -71,7 +72,8 @@ enum DamageCommand {
         if !silent.isEmpty { problems.append("incomplete: no answer from \(silent.phrase)") }
         if report.chunkCount > 0 {
             problems.append(
-                "\(report.chunkCount) chunk(s) can't be read, in \(report.fileCount) file(s)")
+                "\(TransferText.counted(report.chunkCount, "chunk")) can't be read, in "
+                    + TransferText.counted(report.fileCount, "file"))
         }
         if report.fileCount > limit { problems.append("raise --limit to see all") }
         guard problems.isEmpty else { throw CommandError.failed(problems.joined(separator: "; ")) }
