@@ -8,7 +8,7 @@ import Synchronization
 
 /// Code shared by the commands that send requests to edges.
 enum ClientCommand {
-    /// The last lines of each client command's help.
+    /// The last lines of the help of each command that transfers files.
     static let optionsHelp = """
           --jobs N           number of parallel transfers (default: automatic)
 

@@ -17,7 +17,8 @@ enum DiskUsageCommand {
               -h, --human        print sizes with units (the default)
               --bytes            print exact sizes in bytes
               --json             print one JSON object per line; see holdfast help json
-            \(ClientCommand.optionsHelp)
+
+            Connection options: holdfast help connection
 
             """,
         parser: ClientCommand.parser(

@@ -9,7 +9,7 @@ enum LinkCommand {
         help: """
             \(Self.verbs.usage(of: "link"))
 
-            Create a signed URL that anyone can use, until it expires or is revoked.
+            In a bucket, create a URL that anyone can use until it expires or is revoked.
             For links to a drive, see holdfast help drives. To request files, use
             holdfast link FOLDER --upload [--label TEXT].
 
@@ -25,7 +25,8 @@ enum LinkCommand {
               --max-mib N        the maximum upload size for PUT, in MiB or such as 5GB
               --count N          create N links, for KEY00000000 and so on. To omit the
                                  host: holdfast link --list KEY N --bucket BUCKET
-            \(ClientCommand.optionsHelp)
+
+            Connection options: holdfast help connection
 
             """,
         verbs: Self.verbs, shared: ClientSettings.optionNames, isForOperators: false)

@@ -6,7 +6,7 @@ import Settings
 
 enum ListCommand {
     static let subcommand = Subcommand(
-        name: "ls", summary: "list folders; find files by name",
+        name: "ls", summary: "list folders; search names and contents",
         help: """
             Usage: holdfast ls [-lhR] [PATH…]
 
@@ -22,7 +22,8 @@ enum ListCommand {
               -R, --recursive    list the files in all subfolders
               -a, --all          no effect: names that start with a dot are always listed
               --json             print one JSON object per line; see holdfast help json
-            \(ClientCommand.optionsHelp)
+
+            Connection options: holdfast help connection
 
             """,
         parser: ClientCommand.parser(

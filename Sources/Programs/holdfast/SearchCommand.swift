@@ -11,11 +11,12 @@ enum SearchCommand {
         help: """
             Usage: holdfast search [-l] [WORD…]
 
-            Print the files and folders whose names or paths contain all the words, in
-            any order and ignoring case and accents, best match first. Files whose text has
-            the words follow. There, an argument with spaces is a phrase. The search covers
-            your drive, your teams' drives and your accepted shares. If a drive doesn't
-            answer, the exit status is 3.
+            Search the names and contents of files, ignoring case and accents. Items whose
+            names or paths have all the words come first, and then files whose text has
+            them. A word also finds longer words that begin with it, and in text, its other
+            forms in the main European languages. There, an argument with spaces is a
+            phrase. The search covers your drive, your teams' drives and your accepted
+            shares. If a drive doesn't answer, the exit status is 3.
 
               --names            don't search the text of files
               --in PATH          search only this folder

@@ -14,7 +14,8 @@ enum StatCommand {
             a path doesn't exist, the others are still shown and the exit status is 4.
 
               --json             print one JSON object per line; see holdfast help json
-            \(ClientCommand.optionsHelp)
+
+            Connection options: holdfast help connection
 
             """,
         parser: ClientCommand.parser(

@@ -10,7 +10,7 @@ enum TeamCommand {
         help: """
             \(Self.verbs.usage(of: "team"))
 
-            A team has a drive of the same name, which its members see in holdfast ls. Team
+            A team has a drive of the same name, which its members see in holdfast ls /. Its
             managers manage the members. Only administrators can create and delete teams.
 
             \(Self.verbs.summaries)
