@@ -233,8 +233,11 @@ enum ClientCommand {
 
     /// Runs a transfer and shows its progress. On SIGINT or SIGTERM, deletes partial files and
     /// exits.
+    ///
+    /// - Parameter expectsFiles: Whether to warn if there were no files.
     static func runTransfer(
         _ client: FileClient, _ environment: RealEnvironment, _ display: ProgressDisplay,
+        expectsFiles: Bool = true,
         _ work: () async throws -> Void
     ) async throws {
         let signals = try await Self.exitOnSignal(
@@ -253,7 +256,7 @@ enum ClientCommand {
             display.progress.aborted()
             throw error
         }
-        display.warnIfNoFiles()
+        if expectsFiles { display.warnIfNoFiles() }
     }
 }
 

@@ -47,7 +47,11 @@ enum RemoveCommand {
             }
             let display = ProgressDisplay(
                 "removed", noun: "item", progress, isQuiet: options.flag("quiet"), environment)
-            try await ClientCommand.runTransfer(client, environment, display) {
+            // An empty bucket has no files, but is deleted all the same.
+            let expectsFiles = !paths.contains { $0.isBucket }
+            try await ClientCommand.runTransfer(
+                client, environment, display, expectsFiles: expectsFiles
+            ) {
                 for path in paths {
                     if removesVersions {
                         try await client.versions.remove(

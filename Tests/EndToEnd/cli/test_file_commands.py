@@ -61,3 +61,9 @@ def test_mv_changes_only_the_case_of_a_folder_name(user, holdfast):
     holdfast("mv", "--quiet", f"{drive}/case", f"{drive}/CASE")
     assert keys(holdfast("ls", f"{drive}/CASE/", "--recursive")) == ["ONE", "two"]
     assert keys(holdfast("ls")) == ["CASE/"]
+
+
+def test_deleting_an_empty_bucket_does_not_warn_about_its_files(ada):
+    ada.allow_buckets()
+    ada.run("mkdir", "--bucket", bucket := f"{ada}-empty")
+    assert "no files" not in ada.stderr(0, "rm", "-r", f"/{bucket}")
