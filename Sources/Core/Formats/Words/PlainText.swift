@@ -9,9 +9,12 @@ public enum PlainText {
 
     /// Decodes UTF-16 with a byte order mark, else UTF-8, else Windows-1252.
     ///
-    /// - Parameter isComplete: `false` if the file goes on, so that its last character may be cut.
+    /// - Parameters:
+    ///   - isComplete: `false` if the file goes on, so that its last character may be cut.
+    ///   - charset: The encoding that a header declares, such as `koi8-r`. Unknown names are ignored.
     /// - Returns: Valid UTF-8 of up to three times the size, or `nil` for binary content.
-    public static func utf8(of bytes: [UInt8], isComplete: Bool) -> [UInt8]? {
+    public static func utf8(of bytes: [UInt8], isComplete: Bool, charset: String? = nil) -> [UInt8]?
+    {
         if bytes.starts(with: [0xff, 0xfe]) { return Self.utf8(ofUTF16: bytes, highByte: 1) }
         if bytes.starts(with: [0xfe, 0xff]) { return Self.utf8(ofUTF16: bytes, highByte: 0) }
         guard !bytes.contains(0) else { return nil }
