@@ -67,6 +67,20 @@ extension Searcher {
         ("\(long)1234567(1).jpg", "\(long)123456(1).json", true),
         ("a(1).jpg", "a.jpg.json", false), ("a.jpg", "a.jpg(1).json", false),
         ("a.jpg", "b/a.jpg.json", false), ("ab.jpg", "a.jpg.json", false),
+        // The forms that users of immich-go, ente and GooglePhotosTakeoutHelper have reported.
+        ("b(3516).jpg", "b.jpg(3516).json", true), ("b(3516).jpg", "b.jpg(3517).json", false),
+        ("b(3516).jpg", "b.jpg.supplemental-metadata(3516).json", true),
+        ("b(3516).mp4", "b.heic.supplemental-metadata(3516).json", true),
+        ("a-editat.jpg", "a.jpg.json", true), ("a-편집됨.jpg", "a.jpg.json", true),
+        ("a-EFFECTS.jpg", "a.jpg.json", true), ("a(1)-edited.jpg", "a.jpg(1).json", true),
+        ("a-edited.jpg", "a-edited.jpg.json", true), ("a-2.jpg", "a.jpg.json", false),
+        ("a.jpg", "a-edited.jpg.json", false), ("\(long)-ha edi.jpg", "\(long).jpg.s.json", true),
+        ("Nut Balls.jpg", "Nut Balls.supplemental-metadata.json", true),
+        ("Shot 10.15.30.png", "Shot 10.15.30.supplemental-metadata.json", true),
+        ("\(long)12345_P(1).jpg", "\(long)12345_.json", true),
+        ("\(Self.repeated("😀", 24)).jpg", "\(Self.repeated("😀", 23)).json", true),
+        ("\(Self.repeated("한", 47)).jpg", "\(Self.repeated("한", 46)).json", true),
+        ("\(Self.repeated("한", 20))1.jpg", "\(Self.repeated("한", 20))2.jpg.json", false),
     ]
     /// A file beside `a.jpg`, the times and identifiers of both, and whether they are one photo.
     private static let pairs: [(String, [Int64], [UInt64], Bool)] = [
@@ -76,6 +90,10 @@ extension Searcher {
         ("b/a.mov", [5, 5], [1, 1], false), ("a_3.mov", [5, 5], [1, 1], false),
         ("ä.mov", [5, 5], [1, 1], false), ("a.png", [5, 5], [1, 1], false),
     ]
+
+    private static func repeated(_ text: String, _ count: Int) -> String {
+        String(repeating: text, count: count)
+    }
 
     @Test(arguments: Self.dates)
     func `dates are found in tags and names`(text: String, time: [Int]?) {
@@ -137,16 +155,47 @@ extension Searcher {
     @Test func `litter has no tile, unless its folder is chosen or moved`() throws {
         let folders = [
             ".@__thumb", "@__thumb", "@Recycle", "#recycle", "$RECYCLE.BIN", ".thumbnails",
+            ".stversions", ".dtrash", "@Transcode", "Catalog Previews.lrdata",
         ]
         let searcher = try Searcher([
             "@home/a.jpg", "#1/b.jpg", "@eaDir/x.jpg/c.jpg", "._a.jpg", ".trashed-1-a.jpg",
-            ".pending-1-a.jpg", ".Trash-1000/x.jpg",
+            ".pending-1-a.jpg", ".Trash-1000/x.jpg", "SYNOFILE_THUMB_M.jpg",
         ])
         for folder in folders { try searcher.add("\(folder)/x.jpg") }
         try expectEqual(searcher.tiles(), ["a.jpg", "b.jpg"])
         try expectEqual(searcher.tiles(below: "@eaDir"), ["c.jpg"])
         try searcher.world.change(searcher.world.move(path("@eaDir/x.jpg"), to: path("x")))
         try expectEqual(searcher.tiles(), ["a.jpg", "b.jpg", "c.jpg"])
+    }
+
+    @Test(arguments: [".nomedia", ".noimage", "CACHEDIR.TAG"])
+    func `a marker hides its folder for as long as it is there`(marker: String) throws {
+        let searcher = try Searcher(["a.jpg", "x/b.jpg", "x/deep/c.jpg", "y/d.jpg"])
+        let (world, all) = (searcher.world, ["a.jpg", "b.jpg", "c.jpg", "d.jpg"])
+        try expectEqual(searcher.tiles(), all)
+        try searcher.add("x/\(marker)")
+        try expectEqual(searcher.tiles(), ["a.jpg", "d.jpg"])
+        try expectEqual(searcher.tiles(below: "x"), ["b.jpg", "c.jpg"])
+        try world.change(world.move(path("x/\(marker)"), to: path("y/\(marker)")))
+        try expectEqual(searcher.tiles(), ["a.jpg", "b.jpg", "c.jpg"])
+        try world.change(world.move(path("y/\(marker)"), to: path("y/other")))
+        try expectEqual(searcher.tiles(), all)
+        try world.change(world.move(path("y/other"), to: path(marker)))
+        try expectEqual(searcher.tiles(), [])
+        try world.change(world.delete(path(marker)))
+        try expectEqual(searcher.tiles(), all)
+    }
+
+    @Test func `a sidecar that the last release ignores is read once the revision is raised`()
+        throws
+    {
+        let world = try DriveWorld(quotaBytes: 1 << 20)
+        try world.change(world.put(path("b.jpg(3516).json")))
+        for (revision, count) in [(UInt16(1), 0), (2, 1)] {
+            let command = CoverDrive(world.drive, with: Coverage(revision: revision))
+            try world.group.apply(operation: AnyCommand(command))
+            try expectEqual(world.tasks().count, count)
+        }
     }
 
     @Test func `locations are counted in files without a tile, and once old rows are replaced`()

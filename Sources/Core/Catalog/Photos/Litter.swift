@@ -1,17 +1,33 @@
-/// The thumbnails and deleted files that a NAS or an operating system leaves among photos.
+/// What lies among photos, but doesn't belong in a timeline: thumbnails, caches and deleted files.
 ///
-/// All names are folded.
+/// Programs keep those from galleries in one of three ways: with a hidden name, with a marker file
+/// in the folder, or with a name that their system reserves. All names are folded.
 enum Litter {
-    private static let folders = [
-        "@eadir", "#recycle", "#snapshot", "@recycle", "@recently-snapshot", ".@__thumb",
-        "@__thumb", ".thumbnails", ".appledouble", "__macosx", ".trash", ".trashes", "$recycle.bin",
+    /// The markers of Android, Nextcloud and the Cache Directory Tagging Specification.
+    private static let markers = [".nomedia", ".noimage", ".nomemories", "cachedir.tag"]
+    /// The names that Synology, QNAP, macOS and Windows hide although they have no leading dot.
+    /// Users begin names with `@` and `#` too, so the first character isn't enough.
+    private static let reservedFolders = [
+        "@eadir", "@tmp", "@sharesnap", "#recycle", "#snapshot", "@recycle", "@recently-snapshot",
+        "@__thumb", "@transcode", "__macosx", "$recycle.bin", "recycler",
+        "system volume information",
     ]
+    /// Lightroom's previews. Other packages, such as Apple's libraries, contain originals.
+    private static let cacheExtension = ".lrdata".utf8
 
     static func includes(folder name: ArraySlice<UInt8>) -> Bool {
-        name.starts(with: ".trash-".utf8) || self.folders.contains { name.elementsEqual($0.utf8) }
+        name.first == UInt8(ascii: ".")
+            || name.suffix(Self.cacheExtension.count).elementsEqual(Self.cacheExtension)
+            || Self.reservedFolders.contains { name.elementsEqual($0.utf8) }
     }
 
     static func includes(file name: [UInt8]) -> Bool {
-        name.starts(with: ".trashed-".utf8) || name.starts(with: ".pending-".utf8)
+        name.first == UInt8(ascii: ".") || name.starts(with: "synofile_thumb_".utf8)
+            || name.starts(with: "synophoto_".utf8)
+    }
+
+    /// Returns whether a file makes litter of its folder, and of everything below that.
+    static func isMarker(_ name: [UInt8]) -> Bool {
+        Self.markers.contains { name.elementsEqual($0.utf8) }
     }
 }

@@ -33,6 +33,8 @@ struct PhotoIndex: Sendable {
     private static let nameBytesPerRow = 32
 
     private(set) var files: [File] = []
+    /// The positions in `SearchIndex.entries` of the files that mark their folders as `Litter`.
+    private(set) var markers: Set<Int32> = []
     /// The files that are new or have changed.
     private var unread: [Int] = []
     /// Those that weren't decoded yet at the last lookup. Decoding doesn't change the item.
@@ -40,11 +42,19 @@ struct PhotoIndex: Sendable {
     /// The drive's coverage at the last update, which decides whether a row is final.
     private var coverage = Coverage()
 
-    var sizeBytes: Int { self.files.count * (MemoryLayout<File>.stride + 8) }
+    var sizeBytes: Int {
+        self.files.count * (MemoryLayout<File>.stride + 8) + self.markers.count * 16
+    }
 
     /// Records that a file is new or has changed.
     mutating func store(_ item: Item, at position: Int32, _ entry: inout SearchIndex.Entry) {
-        guard entry.isPhoto || entry.photo != nil || item.mayBeSidecar else { return }
+        let name = item.name.key
+        if Litter.isMarker(name) {
+            self.markers.insert(position)
+        } else {
+            self.markers.remove(position)
+        }
+        guard entry.isPhoto || entry.photo != nil || item.mayBeSidecar() else { return }
         let index = entry.photo.map(Int.init) ?? self.files.count
         if entry.photo == nil { self.files.append(File(position: position)) }
         entry.photo = Int32(index)
@@ -52,7 +62,6 @@ struct PhotoIndex: Sendable {
             item.file?.details.contentHash?.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
             ?? entry.content.position
         self.files[index].isDecodable = WorkKind.thumbnails.applies(to: item)
-        let name = item.name.key
         let stemCount = name.lastIndex(of: UInt8(ascii: ".")) ?? name.count
         self.files[index].stem = StableHash.of(name.prefix(stemCount))
         self.files[index].isStill = entry.type == .image && item.format.decoder != .raw
@@ -200,7 +209,7 @@ extension SearchIndex {
         for file in files where !self.entries[Int(file.position)].isPhoto {
             guard budget.spend(Self.stepsPerPhoto) else { break }
             guard let keys = file.keys, let date = file.decoded else { continue }
-            for key in [keys.exact, keys.loose]
+            for key in [keys.own.exact, keys.own.loose]
             where date.milliseconds < sidecars[key]?.milliseconds ?? .max { sidecars[key] = date }
         }
         var photos: [(number: ItemNumber, date: MediaDate)] = []
@@ -208,8 +217,7 @@ extension SearchIndex {
         for file in files where self.entries[Int(file.position)].isPhoto {
             guard budget.spend(Self.stepsPerPhoto) else { break }
             let entry = self.entries[Int(file.position)]
-            let recorded =
-                file.decoded ?? file.keys.flatMap { sidecars[$0.exact] ?? sidecars[$0.loose] }
+            let recorded = file.decoded ?? file.keys?.date(in: sidecars)
             var date = recorded ?? file.named ?? MediaDate(.modified, entry.modified)
             // A name that agrees with a time in UTC supplies its time zone.
             if date.kind == .instant, let named = file.named, named.kind == .wallClock,
@@ -235,7 +243,8 @@ extension SearchIndex {
     private enum Scope { case outside, inside, litter }
 
     /// Returns the files for which the nearest of the given items is a top. Those with a folder of
-    /// `Litter` below that top are marked as litter.
+    /// `Litter` below that top are marked as litter. The top itself was chosen, so its name and its
+    /// markers don't count, unless it is the root.
     private func photoFiles(
         below tops: [ItemNumber], except excluded: [ItemNumber], _ budget: inout ScanBudget
     ) -> [PhotoIndex.File] {
@@ -246,6 +255,14 @@ extension SearchIndex {
                 scopes[Int(position)] = value
             }
         }
+        // A marker's entry follows its moves, and is detached when it is deleted.
+        var marked: Set<Int32> = []
+        for position in self.photos.markers where budget.spend(Self.stepsPerPhoto) {
+            marked.insert(self.entries[Int(position)].parent)
+        }
+        if let root = self.positions[.root], marked.contains(root), scopes[Int(root)] == .inside {
+            scopes[Int(root)] = .litter
+        }
         func scope(of folder: Int32, depth: Int) -> Scope {
             guard folder != Entry.detached, depth <= CatalogLimits.itemDepth else {
                 return .outside
@@ -254,7 +271,11 @@ extension SearchIndex {
             let entry = self.entries[Int(folder)]
             budget.spend(Self.stepsPerPhoto)
             var found = scope(of: entry.parent, depth: depth + 1)
-            if found == .inside, Litter.includes(folder: self.names[entry.name]) { found = .litter }
+            if found == .inside,
+                marked.contains(folder) || Litter.includes(folder: self.names[entry.name])
+            {
+                found = .litter
+            }
             scopes[Int(folder)] = found
             return found
         }

@@ -2,21 +2,25 @@ import Primitives
 
 /// The hashes by which a photo finds its Google Takeout sidecar in the same folder.
 ///
-/// The sidecar of `a.jpg` is `a.jpg.json` or `a.jpg.supplemental-metadata.json`, cut to 46
-/// characters before `.json`. That of `a(1).jpg` ends in `(1).json`. `a-edited.jpg` has none of its
-/// own, and neither has the video of a live photo, `a.mp4`.
+/// A sidecar's name has three parts: the photo's title and `.supplemental-metadata`, together cut
+/// to 46 UTF-16 code units; a counter if the title repeats; and `.json`. So that of `a(12).jpg` is
+/// `a.jpg.supplemental-metadata(12).json`, or `a.jpg(12).json` in older archives. A title may lack
+/// the extension.
+///
+/// Two kinds of file have no sidecar of their own. The video of a Live Photo differs from its still
+/// only in the extension. An edited copy adds a hyphen and a word in the user's language, as in
+/// `a-edited.jpg`. If a long name leaves no space for that, the copy gets a counter instead.
 struct SidecarKeys: Sendable {
-    private static let maxCharacters = 46
+    private static let maxUnits = 46
+    /// Parentheses around the digits of a 32-bit number.
+    private static let maxCounterBytes = 12
     private static let supplement = Array(".supplemental-metadata".utf8)
     private static let dot = UInt8(ascii: ".")
-    private static let editMarks = [
-        "-edited", "-bearbeitet", "-modifié", "-editado", "-ha editado", "-modificato", "-bewerkt",
-        "-edytowane", "-編集済み",
-    ].map(FoldedName.withoutAccents)
 
-    let exact: UInt64
-    /// Ignores the photo's extension.
-    let loose: UInt64
+    /// The hashes of the title with and without its extension.
+    let own: (exact: UInt64, loose: UInt64)
+    /// Those of the photo of which this may be an edited copy, or else `own` again.
+    private let original: (exact: UInt64, loose: UInt64)
 
     /// - Parameter name: The folded name of a photo, a video or a sidecar.
     init(of name: ArraySlice<UInt8>, in folder: Int32) {
@@ -26,30 +30,73 @@ struct SidecarKeys: Sendable {
             (stem, suffix) = Self.split(stem)
             if Self.supplement.starts(with: suffix) { (stem, suffix) = Self.split(stem) }
         }
-        if let mark = Self.editMarks.first(where: { stem.suffix($0.count).elementsEqual($0) }) {
-            stem.removeLast(mark.count)
-        }
-        counter = Self.removeCounter(from: &stem) + counter
-        func hash(_ text: ArraySlice<UInt8>) -> UInt64 {
-            var characters = 0
-            let cut = text.prefix { byte in
-                if !UTF8.isContinuation(byte) { characters += 1 }
-                return characters <= Self.maxCharacters
+        func hashes(
+            _ stem: ArraySlice<UInt8>, _ counter: ArraySlice<UInt8>
+        ) -> (exact: UInt64, loose: UInt64) {
+            var stem = stem
+            // A title may end in a number of its own, as that of `a (1).jpg.json` does.
+            let counters = Array(Self.removeCounter(from: &stem)) + counter
+            func hash(_ title: [UInt8]) -> UInt64 {
+                let cut = Array(Self.cut((title + Self.supplement)[...]))
+                return StableHash.of(cut + counters) ^ UInt64(truncatingIfNeeded: folder)
             }
-            return StableHash.of(Array(cut) + counter) ^ UInt64(truncatingIfNeeded: folder)
+            return (hash(Array(stem) + suffix), hash(Array(stem)))
         }
-        (self.exact, self.loose) = (hash(stem + suffix + Self.supplement), hash(stem))
+        let own = hashes(stem, counter)
+        self.own = own
+        // A digit after the hyphen makes it another photo, such as the next of a series.
+        let word = stem.lastIndex { $0 == UInt8(ascii: "-") || $0 &- UInt8(ascii: "0") < 10 }
+        if !counter.isEmpty, Self.cut(stem).count < stem.count {
+            counter = []
+        } else if let word, stem[word] == UInt8(ascii: "-") {
+            stem = stem[..<word]
+        } else {
+            self.original = own
+            return
+        }
+        self.original = hashes(stem, counter)
+    }
+
+    /// Returns the date of the sidecar that fits a photo best.
+    ///
+    /// - Parameter sidecars: The date for both of each sidecar's `own` hashes.
+    func date(in sidecars: [UInt64: MediaDate]) -> MediaDate? {
+        if let date = sidecars[self.own.exact] ?? sidecars[self.own.loose] { return date }
+        if self.original == self.own { return nil }
+        return sidecars[self.original.exact] ?? sidecars[self.original.loose]
     }
 
     /// Returns whether a folded name may be a sidecar's. Other JSON files aren't worth reading.
-    static func isSidecar(_ name: [UInt8]) -> Bool {
+    ///
+    /// - Parameter revision: That of a `Coverage`. Commands depend on the answer, so it must stay
+    ///   that of release 0.2.0 until the revision is raised.
+    static func isSidecar(_ name: [UInt8], revision: UInt16) -> Bool {
         var (stem, suffix) = Self.split(name[...])
         guard suffix.elementsEqual(".json".utf8) else { return false }
-        _ = Self.removeCounter(from: &stem)
+        let whole = stem
+        _ = Self.removeCounter(from: &stem, maxBytes: revision < 2 ? 5 : Self.maxCounterBytes)
         suffix = Self.split(stem).suffix
         let type = FileFormat(folded: Array(suffix), mediaType: nil).type
-        return type.isPhoto || suffix.starts(with: ".supp".utf8)
-            || stem.count(where: { !UTF8.isContinuation($0) }) == Self.maxCharacters
+        if type.isPhoto || suffix.starts(with: ".supp".utf8) { return true }
+        if stem.count(where: { !UTF8.isContinuation($0) }) == Self.maxUnits { return true }
+        // The cut may also fall just after a title's own parentheses.
+        return revision >= 2
+            && [stem, whole].contains { String(repairing: $0).utf16.count == Self.maxUnits }
+    }
+
+    /// Returns the part of a folded name that had `maxUnits` before it was folded.
+    private static func cut(_ name: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+        var units = 0
+        for index in name.indices where !UTF8.isContinuation(name[index]) {
+            // Folding splits off the vowels and finals of Hangul, and the voicing marks of kana.
+            let scalar = name[index...].prefix(3).reduce(0) { $0 << 8 | Int($1) }
+            if (0xe185a0...0xe187bf).contains(scalar) || (0xe38299...0xe3829a).contains(scalar) {
+                continue
+            }
+            units += name[index] >= 0xf0 ? 2 : 1
+            if units > Self.maxUnits { return name[..<index] }
+        }
+        return name
     }
 
     private static func split(
@@ -59,9 +106,11 @@ struct SidecarKeys: Sendable {
         return (name[..<end], name[end...])
     }
 
-    private static func removeCounter(from stem: inout ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+    private static func removeCounter(
+        from stem: inout ArraySlice<UInt8>, maxBytes: Int = SidecarKeys.maxCounterBytes
+    ) -> ArraySlice<UInt8> {
         guard stem.last == UInt8(ascii: ")"),
-            let start = stem.suffix(5).lastIndex(of: UInt8(ascii: "("))
+            let start = stem.suffix(maxBytes).lastIndex(of: UInt8(ascii: "("))
         else { return [] }
         defer { stem = stem[..<start] }
         return stem[start...]
@@ -72,7 +121,8 @@ extension Item {
     public static let maxSidecarBytes: UInt64 = 64 << 10
 
     /// Whether the file may hold the date of a photo beside it, judging by its name and size.
-    var mayBeSidecar: Bool {
-        !self.isFolder && self.bytes <= Self.maxSidecarBytes && SidecarKeys.isSidecar(self.name.key)
+    func mayBeSidecar(revision: UInt16 = .max) -> Bool {
+        !self.isFolder && self.bytes <= Self.maxSidecarBytes
+            && SidecarKeys.isSidecar(self.name.key, revision: revision)
     }
 }

@@ -13,7 +13,10 @@ public enum WorkKind: UInt8, CaseIterable, WireMessage, KeyNumber {
     case text = 3
 
     /// Returns whether a file may need this work. Every write asks, so it reads no rows.
-    func applies(to item: Item, under coverage: Coverage = Coverage()) -> Bool {
+    ///
+    /// Replicas of two releases must agree on the answer. So a kind of file is added only for a
+    /// new `Coverage.revision`, which drives get once the upgrade is confirmed.
+    func applies(to item: Item, under coverage: Coverage = Coverage(revision: .max)) -> Bool {
         guard let file = item.file else { return false }
         let head = file.head
         switch self {
@@ -23,7 +26,9 @@ public enum WorkKind: UInt8, CaseIterable, WireMessage, KeyNumber {
             case .sound: return head.sha256 == nil
             case .damaged: return false
             }
-        case .thumbnails: return head.size > 0 && (item.format.decoder != nil || item.mayBeSidecar)
+        case .thumbnails:
+            return head.size > 0
+                && (item.format.decoder != nil || item.mayBeSidecar(revision: coverage.revision))
         case .text: return head.size > 0 && item.format.text != nil
         }
     }
