@@ -140,7 +140,7 @@ enum status extract_pdf_text(void) {
     return write_text();
 }
 
-// MARK: Office Open XML (ECMA-376) and OpenDocument
+// MARK: Office Open XML (ECMA-376), OpenDocument and EPUB
 
 enum { archive_ok = 0, archive_warn = -20 };
 
@@ -158,6 +158,7 @@ enum { archive_ok = 0, archive_warn = -20 };
     F(void, XML_SetStartElementHandler, void *, void (*)(void *, const char *, const char **)) \
     F(void, XML_SetEndElementHandler, void *, void (*)(void *, const char *)) \
     F(void, XML_SetCharacterDataHandler, void *, void (*)(void *, const char *, int)) \
+    F(void, XML_SetSkippedEntityHandler, void *, void (*)(void *, const char *, int)) \
     F(int, XML_Parse, void *parser, const char *start, int count, int is_final) \
     F(void, XML_ParserFree, void *parser)
 ARCHIVE_FUNCTIONS(DECLARE_FUNCTION)
@@ -177,12 +178,14 @@ static const struct part {
     {"@(word/document*|xl/sharedStrings|ppt/slides/*).xml", NAMES("t")},
     {"@(word/*|xl/comments*|ppt/notesSlides/*|*/diagrams/data*).xml", NAMES("t")},
     {"xl/worksheets/*.xml", NAMES("t", "v")},
+    {"@(*|*/*|*/*/*|*/*/*/*).@(xhtml|html|htm)", NAMES("body")},
 };
 
 /// Only these elements separate words. Editors divide a word wherever its style or history changes.
 static const char *const *const separators = NAMES(
     "p", "h", "si", "c", "tab", "ptab", "br", "cr", "noBreakHyphen", "s", "line-break", "note",
-    "creator", "date", "title", "desc");
+    "creator", "date", "title", "desc", "div", "li", "dt", "dd", "td", "th", "h1", "h2", "h3", "h4",
+    "h5", "h6");
 /// Deleted text, readings of Japanese words, copies for older programs, and embedded files.
 static const char *const *const skipped = NAMES(
     "del", "moveFrom", "tracked-changes", "rPh", "rt", "ruby-text", "Fallback", "binary-data");
@@ -239,6 +242,11 @@ static void text_found(void *state, const char *start, int count) {
     for (int i = 0; i < count; i++) append(start[i]);
 }
 
+/// Expat doesn't know XHTML's entities. Without a space, `&nbsp;` would join two words.
+static void entity_skipped(void *state, const char *name, int is_parameter) {
+    if (!is_parameter && strcmp(name, "shy") != 0) text_found(state, " ", 1);
+}
+
 /// Appends the text of the current entry. Returns false if it is damaged.
 static bool read_entry(void *archive, const struct part *part) {
     // Expat 2.5 parses an unfinished tag again with each buffer.
@@ -250,6 +258,7 @@ static bool read_entry(void *archive, const struct part *part) {
     XML_SetStartElementHandler(parser, element_started);
     XML_SetEndElementHandler(parser, element_ended);
     XML_SetCharacterDataHandler(parser, text_found);
+    XML_SetSkippedEntityHandler(parser, entity_skipped);
     bool is_valid = true;
     for (ssize_t count = 1; is_valid && count > 0 && xml_bytes_left > 0 && !is_full();) {
         count = archive_read_data(archive, buffer, sizeof buffer);

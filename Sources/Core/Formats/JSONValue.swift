@@ -1,7 +1,8 @@
 // Formats reads and writes the document formats of the APIs, strictly and within limits, because
 // the input is untrusted. Start with `JSONValue` for JSON, `XMLElement` and `XMLWriter` for XML,
 // and `MultipartDecoder` for multipart bodies. `TarWriter` and `ZipLayout` in `Archives/` write
-// archives incrementally, and `Words/` finds words for search. Nothing here performs I/O.
+// archives incrementally, `Readable/` finds the text of mail and HTML, and `Words/` finds words for
+// search. Nothing here performs I/O.
 
 import Primitives
 

@@ -1,18 +1,22 @@
 import Catalog
 import DriveAccess
+import Formats
 import HTTPSyntax
+import IORuntime
 import ObjectAccess
 import Primitives
 
 /// Serves a page of a PDF or an office file as an image, for browsers that have no PDF viewer. It
-/// also serves such a file as a whole PDF, and a spreadsheet as a grid.
+/// also serves such a file as a whole PDF, a spreadsheet as a grid, and a saved mail as text.
 package enum PDFPageResponse {
     package static let countHeader = "Holdfast-Page-Count"
+    /// A mail, the copies of its parts, and their conversion to UTF-8.
+    private static let mailMemoryBytes = 8 * PlainText.maxBytes
 
     /// Responds with a page, and records the read in the audit log.
     ///
-    /// - Parameter page: A number from 1, `grid`, or `all` for the PDF. A name that ends in `.pdf`
-    ///   means `all`, because a browser's viewer takes its title from the end of the URL.
+    /// - Parameter page: A number from 1, `grid`, `text` for a mail, or `all` for the PDF. A name
+    ///   that ends in `.pdf` means `all`, because a browser's viewer takes its title from the URL.
     /// - Throws: 404 with a message for the user if the page can't be rendered.
     package static func serve(
         _ page: String, of found: FoundItem, in drive: BucketName, for subject: Subject,
@@ -27,7 +31,8 @@ package enum PDFPageResponse {
         let isWhole =
             (page == "all" || page.hasByteSuffix(".pdf")) && (isOffice || format.decoder == .pdf)
         let isGrid = page == "grid" && isOffice && format.type == .spreadsheet
-        guard number > 0 || isWhole || isGrid else { throw noSuchPage }
+        let isMail = page == "text" && format.viewer == .mail
+        guard number > 0 || isWhole || isGrid || isMail else { throw noSuchPage }
         guard file.head.size > 0 else { throw missing("This file is empty") }
         drives.reads.note(found.item, in: drive, by: subject, on: exchange.loop)
         drives.requireReadPermission(to: DriveItem(found.item.number, in: drive), for: subject)
@@ -37,6 +42,13 @@ package enum PDFPageResponse {
         if case .tags(let tags)? = Conditions(exchange.head.headers)?.noneMatch, tags.contains(etag)
         {
             return await exchange.respond(.notModified, headers)
+        }
+        if isMail {
+            guard let text = try await Self.text(ofMail: file, in: drive, drives, exchange) else {
+                throw missing("This file isn't a mail")
+            }
+            headers.addChecked("Content-Type", "text/plain; charset=utf-8")
+            return await exchange.respond(.ok, headers, body: text)
         }
         if isOffice {
             do {
@@ -86,5 +98,20 @@ package enum PDFPageResponse {
         response.defaultMaxAge = 0
         response.mayCompress = true
         try await response.serve(grid, in: drive, of: drives.objects, to: exchange, audit: audit)
+    }
+
+    /// Renders the first `PlainText.maxBytes` of a saved mail. Returns `nil` for binary content.
+    private static func text(
+        ofMail file: FoundObject, in drive: BucketName, _ drives: DriveAccess,
+        _ exchange: APIExchange
+    ) async throws -> [UInt8]? {
+        try await exchange.memory.reserve(forDocumentOf: Self.mailMemoryBytes, growth: 0)
+        let reader = try await drives.objects.read(
+            file, in: drive, on: exchange.loop, deadline: exchange.deadline)
+        let bytes = try await reader.collect(0..<UInt64(PlainText.maxBytes))
+        let isComplete = UInt64(bytes.count) == file.head.size
+        return await drives.environment.blocking(.compute) {
+            ReadableText.utf8(ofMail: bytes, isComplete: isComplete)
+        }
     }
 }

@@ -92,6 +92,9 @@ extension ShareLinkPage {
             let office = view == .office ? " data-office" : ""
             let attributes = " data-pdf=\"\(url)\" data-size=\"\(item.bytes)\"\(office)"
             preview = Self.noPreview(of: item, attributes: attributes)
+        case .mail:
+            let attributes = " data-mail=\"\(url)\" data-size=\"\(item.bytes)\""
+            preview = Self.noPreview(of: item, attributes: attributes)
         case .markdown, .table, .text:
             preview =
                 text.map { Self.show($0, named: name, isMarkdown: view == .markdown) }

@@ -49,6 +49,22 @@ extension FuzzTarget {
                 + "<!-- c --><![CDATA[x]]><g/></d:a>"
         ) { try XMLElement.read($0) },
         Self(
+            "document.readable",
+            "From a\nMIME-Version: 1.0\nSubject: =?koi8-r?B?5ME=?= =?utf-8?Q?a_=C3?=\n"
+                + "Content-Type: multipart/mixed; boundary=b\n\n--b\n"
+                + "Content-Type: message/rfc822; name*0*=utf-8''%41\n\n"
+                + "Content-Transfer-Encoding: base64\n\nYQ==\n--b--\n",
+            "<html><!-- a --><style>b</style><p c='>'>&auml;&#x41;&#150;<pre> d</pre>",
+            "BEGIN:VCARD\nN;CHARSET=UTF-8;QUOTED-PRINTABLE:=C3=\n=A4\nNOTE:a\\n\n b",
+            #"{"a":"\ud83d\ude00\n"}"#
+        ) {
+            let text = ReadableText.utf8(of: $0, isComplete: true)
+            if let text, String(validating: text, as: UTF8.self) == nil {
+                holdfast_fuzz_fail("returns invalid UTF-8")
+            }
+            return text
+        },
+        Self(
             "document.search",
             #"<and xmlns="DAV:"><gt><prop><getlastmodified/></prop><literal>1700000000</literal>"#
                 + "</gt><like><prop><displayname/></prop><literal>%a%</literal></like></and>"

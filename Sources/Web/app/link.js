@@ -5,7 +5,7 @@ import * as format from "./core/format.js";
 import {createDocument} from "./files/document.js";
 import {renderMarkdown} from "./files/markdown.js";
 import {noPreview, reasonOf} from "./files/pdf.js";
-import {createTextView} from "./files/text-view.js";
+import {createMailView, createTextView} from "./files/text-view.js";
 import {requireVideoTrack, unplayableVideo} from "./files/video.js";
 import {retryAtEdge, useCacheNode} from "./sharing/link-cache.js";
 import {LinkFolder, markdownURLs, pathOf, source} from "./sharing/link-folder.js";
@@ -44,6 +44,14 @@ async function showPDF(node) {
         .catch(error => noPreview(reasonOf(error))));
 }
 
+/** @param {HTMLElement} node */
+async function showMail(node) {
+    const file = {url: node.dataset.mail, size: node.dataset.size, name: document.title};
+    node.querySelector("p").textContent = "Loading…";
+    node.replaceWith(await source.readPage(file, "text").then(page => createMailView(file, page))
+        .catch(error => noPreview(reasonOf(error))));
+}
+
 async function showMarkdown(node) {
     node.replaceWith(await renderMarkdown(node.textContent, pathOf(location.pathname), markdownURLs));
 }
@@ -67,6 +75,7 @@ handleLoadErrors();
 for (const page of document.querySelectorAll("[data-cache-node]")) useCacheNode(page.dataset.cacheNode, page);
 for (const text of document.querySelectorAll("[data-markdown]")) showMarkdown(text);
 for (const node of document.querySelectorAll("[data-pdf]")) showPDF(node);
+for (const node of document.querySelectorAll("[data-mail]")) showMail(node);
 for (const text of document.querySelectorAll("pre[data-name]:not([data-markdown])")) showText(text);
 for (const player of document.querySelectorAll(".preview > video")) checkVideo(player);
 const listing = document.querySelector(".listing");

@@ -106,6 +106,15 @@ import Wire
         try expectEqual(self.world.tasks().count, 2)
     }
 
+    @Test(arguments: ["a.mbox", "a.mht", "a.epub"])
+    func `a format that the last release ignores waits for the next revision`(name: String) throws {
+        try self.cover()
+        let file = try self.put(name)
+        try expectEqual(self.world.tasks(.text).count, 0)
+        try self.cover(2)
+        try expectEqual(self.world.tasks(.text).map(\.item), [file])
+    }
+
     @Test func `old thumbnails stay while their details are refreshed`() throws {
         try self.put("a.jpg")
         let store = try self.world.storeThumbnail(of: path("a.jpg"))

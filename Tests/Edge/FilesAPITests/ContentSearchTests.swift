@@ -135,6 +135,29 @@ extension APIClient {
         }
     }
 
+    @Test func `a mail in base64 is found and shown as text, also through a link`() throws {
+        try ShareLinkTests.run { ben, _, visitor, _ in
+            let body = Base64.encode(Array("<p>Two <b>wal</b>ruses &amp; a seal</p>".utf8))
+            let head = "Content-Type: text/html\nContent-Transfer-Encoding: base64"
+            let id = try await ben.create("ben/a.eml", "\(head)\n\n\(body)")
+            expectEqual(try await ben.hits("walruses"), ["a.eml"])
+            try await ben.get("search?content=true&q=walruses").value("files.0.snippet").has([
+                ["text": "Two ", "match": false], ["text": "walruses", "match": true],
+                ["text": " & a seal", "match": false],
+            ])
+            let page = try await ben.get("files/\(id)/pages/text")
+            expectEqual(page.text, "Two walruses & a seal\n")
+            expectEqual(page.requiredHeader("content-type"), "text/plain; charset=utf-8")
+            let query = "?thumbnail&page=text"
+            let open = try await ben.link(id, [:]).string("url")
+            expectEqual(try await visitor.expect(200, "GET \(open)\(query)").text, page.text)
+            let limited = try await ben.link(id, ["max_downloads": 1]).string("url")
+            try await visitor.expect(404, "GET \(limited)\(query)")
+            let other = try await ben.create("ben/a.txt", "words")
+            try await ben.expect(404, "GET files/\(other)/pages/text")
+        }
+    }
+
     @Test func `a snippet needs the right to read, and is audited`() throws {
         try APIClient.run { ada, ben in
             try await ada.create("ada/open/a.txt", "walrus")

@@ -56,6 +56,10 @@ DOCUMENTS = {
         "xl/worksheets/sheet1.xml": '<c t="s"><v>0</v></c><c><f>SUM(A1)</f><v>42</v></c><c><is><t>R&amp;D</t></is></c>',
         "xl/sharedStrings.xml": "<si><t>invoice</t></si><si><t>東京</t><rPh><t>トウキョウ</t></rPh></si>",
     }), "invoice 東京 42 R&D"),
+    "a.epub": (zipped({
+        "OEBPS/toc.ncx": "<text>contents</text>",
+        "OEBPS/Text/1.xhtml": "<style>p{}</style><body><h1>One</h1><div><i>In</i>voices</div><li>due</li></body>",
+    }), "One Invoices due"),
     "a.pptx": (zipped({
         "ppt/notesSlides/notesSlide1.xml": "<a:t>note</a:t>", "ppt/slideLayouts/slideLayout1.xml": "<a:t>Click</a:t>",
         "ppt/slides/slide1.xml": "<a:t>one</a:t><a:br/><a:t>invoice</a:t>",

@@ -1,5 +1,6 @@
 """Tables, code, office files, videos and zoom, in the viewer and on the pages of links."""
 
+import email.message
 import re
 import subprocess
 
@@ -181,3 +182,14 @@ def test_an_administrator_sees_which_package_files_wait_for(admin):
     admin.page.evaluate("location.hash = '#/cluster'")
     expect(admin.text("12 files wait for ffmpeg")).to_be_visible()
     admin.expect_accessible()
+
+
+def test_a_saved_mail_is_shown_as_text(ada, user):
+    mail = email.message.EmailMessage()
+    mail["Subject"] = "Счёт за май"
+    mail.set_content('<p>Привет &lt;b&gt;</p><img src="/missing.png">', "html", "koi8-r", "base64")
+    mail.add_attachment(b"%PDF", "application", "pdf", filename="счёт.pdf")
+    user.send("PUT", f"content/{user.name}/trip/a.eml", bytes(mail))
+    ada.open("trip", "a.eml")
+    expect(ada.page.locator(".text-view")).to_have_text("Subject: Счёт за май Привет <b> Attachment: счёт.pdf")
+    expect(ada.page.locator(".text-view pre *")).to_have_count(0)

@@ -7,7 +7,7 @@ public struct FileFormat: Sendable, Equatable {
     /// What shows the file. `thumbnail` is for images that browsers can't decode, and `text` first
     /// checks that the content is text.
     public enum Viewer: String, Sendable {
-        case image, thumbnail, video, audio, pdf, office, markdown, table, text
+        case image, thumbnail, video, audio, pdf, office, markdown, table, text, mail
     }
 
     /// What generates the thumbnails, unless the content turns out to have another format.
@@ -48,7 +48,8 @@ public struct FileFormat: Sendable, Equatable {
         pdf pdf pdf pdf pdf pdf application/pdf
         document document office office zipped docm docx dotx odt ott
         document document office office converted doc fodt rtf
-        document document - - - epub pages
+        document document - - zipped epub
+        document document - - - pages
         document text markdown - plain markdown md text/markdown
         document text text - plain tex txt
         spreadsheet sheet office office zipped ods ots xlsm xlsx xltx
@@ -59,8 +60,9 @@ public struct FileFormat: Sendable, Equatable {
         presentation slides office office converted fodp pps ppt
         presentation file text - - key
         archive archive - - - 7z bz2 gz rar tar tgz xz zip zst application/zip
+        other text mail - plain eml mbox mht mhtml
         other text text - plain adoc bash bat bib c cc cfg cjs clj cmake conf cpp cs css cxx dart \
-            diff el eml env erl ex exs go gradle h hpp hs htm html ics ini ipynb java jl js json \
+            diff el env erl ex exs go gradle h hpp hs htm html ics ini ipynb java jl js json \
             jsonl jsx kt kts less log lua m mjs mk ml mm nix org patch php pl pm properties proto \
             ps1 py r rb rs rst scala scss sh sql srt svelte swift tf toml ts tsx vb vcf vtt vue \
             xhtml xml yaml yml zig zsh text/ application/json application/xml
@@ -79,17 +81,26 @@ public struct FileFormat: Sendable, Equatable {
         return formats
     }()
 
+    /// The table of release 0.2.0, as far as it decides whether a file needs background work.
+    private static let firstRevision: [[UInt8]: FileFormat] = {
+        var formats = FileFormat.byKey
+        for key in ["mbox", "mht", "mhtml"] { formats[Array(key.utf8)] = nil }
+        formats[Array("epub".utf8)] = FileFormat(.document, "document")
+        return formats
+    }()
+
     /// Classifies a file by its extension, or else by the media type that its uploader declared.
     public init(name: String, mediaType: String?) {
         self.init(folded: name.utf8.map(Self.lowercased), mediaType: mediaType)
     }
 
-    init(folded name: [UInt8], mediaType: String?) {
+    init(folded name: [UInt8], mediaType: String?, revision: UInt16 = .max) {
+        let formats = revision < 2 ? Self.firstRevision : Self.byKey
         let dot = name.lastIndex(of: UInt8(ascii: "."))
         // macOS keeps the attributes of `a.jpg` in `._a.jpg`.
         if name.starts(with: "._".utf8) {
             self = FileFormat(.other, "file")
-        } else if let dot, let format = Self.byKey[Array(name[(dot + 1)...])] {
+        } else if let dot, let format = formats[Array(name[(dot + 1)...])] {
             self = format
         } else {
             // Files without an extension, such as `LICENSE` and `.profile`, are usually text.
@@ -123,9 +134,13 @@ public struct FileFormat: Sendable, Equatable {
 
 extension Item {
     /// The format for the current name. Folders and symbolic links have no viewer, decoder or text.
-    public var format: FileFormat {
+    public var format: FileFormat { self.fileFormat(revision: .max) }
+
+    /// Returns the format as a `Coverage.revision` knows it.
+    func fileFormat(revision: UInt16) -> FileFormat {
         guard let file = self.file else { return FileFormat(.folder, "folder") }
         if file.details.isSymbolicLink { return FileFormat(.other, "file") }
-        return FileFormat(folded: self.name.key, mediaType: file.head.attributes.contentType)
+        return FileFormat(
+            folded: self.name.key, mediaType: file.head.attributes.contentType, revision: revision)
     }
 }

@@ -29,7 +29,7 @@ public enum WorkKind: UInt8, CaseIterable, WireMessage, KeyNumber {
         case .thumbnails:
             return head.size > 0
                 && (item.format.decoder != nil || item.mayBeSidecar(revision: coverage.revision))
-        case .text: return head.size > 0 && item.format.text != nil
+        case .text: return head.size > 0 && item.fileFormat(revision: coverage.revision).text != nil
         }
     }
 

@@ -48,12 +48,7 @@ enum TextIndexing {
             let bytes = start
             let isComplete = file.head.size <= UInt64(PlainText.maxBytes)
             let content = await drives.environment.blocking(.compute) { () -> DerivedContent in
-                guard let text = PlainText.utf8(of: bytes, isComplete: isComplete) else {
-                    return DerivedContent()
-                }
-                var content = indexed(text)
-                content.isTruncated = !isComplete
-                return content
+                Self.content(ofPlainFile: bytes, isComplete: isComplete, indexed)
             }
             try await drives.storeDerived(content, as: .text, of: file, in: item.drive, on: loop)
             return true
@@ -92,6 +87,27 @@ enum TextIndexing {
         let salt = version.history ^ version.position ^ StableHash.mix(UInt64(revision))
         let filter = tokens.isEmpty ? [] : WordFilter(tokens: tokens, salt: salt).bytes
         return DerivedContent(filter: filter, revision: revision)
+    }
+
+    /// Returns the result for a file that needs no decoder process.
+    private static func content(
+        ofPlainFile bytes: [UInt8], isComplete: Bool, _ indexed: ([UInt8]) -> DerivedContent
+    ) -> DerivedContent {
+        // Snippets are cut from the stored text, or from the file if there is none.
+        if let readable = ReadableText.utf8(of: bytes, isComplete: isComplete) {
+            let text = PlainText.repairing(readable)
+            var content = indexed(text)
+            (content.bytes, content.isTruncated) = (
+                text, !isComplete || readable.count > text.count
+            )
+            return content
+        }
+        guard let text = PlainText.utf8(of: bytes, isComplete: isComplete) else {
+            return DerivedContent()
+        }
+        var content = indexed(text)
+        content.isTruncated = !isComplete
+        return content
     }
 
     /// Returns an extension under which a document's text is read, or `nil` for any other content.

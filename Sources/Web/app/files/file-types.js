@@ -49,7 +49,7 @@ export function hasThumbnail(file) {
     return decoder === "video" || Boolean(decoder) && Number(file.size) <= 128 << 20;
 }
 
-/** "image", "video", "audio", "pdf", "office", "markdown", "table" or "text", or null if the file has no preview. */
+/** "image", "video", "audio", "pdf", "office", "markdown", "table", "text" or "mail", or null if the file has no preview. */
 export function viewerOf(file) {
     const viewer = file.kind === "file" ? formatOf(file).viewer : null;
     return viewer === "thumbnail" ? "image" : viewer;

@@ -20,7 +20,8 @@ export const table = [
     "pdf pdf pdf pdf pdf pdf application/pdf",
     "document document office office zipped docm docx dotx odt ott",
     "document document office office converted doc fodt rtf",
-    "document document - - - epub pages",
+    "document document - - zipped epub",
+    "document document - - - pages",
     "document text markdown - plain markdown md text/markdown",
     "document text text - plain tex txt",
     "spreadsheet sheet office office zipped ods ots xlsm xlsx xltx",
@@ -31,8 +32,9 @@ export const table = [
     "presentation slides office office converted fodp pps ppt",
     "presentation file text - - key",
     "archive archive - - - 7z bz2 gz rar tar tgz xz zip zst application/zip",
+    "other text mail - plain eml mbox mht mhtml",
     "other text text - plain adoc bash bat bib c cc cfg cjs clj cmake conf cpp cs css cxx dart "
-        + "diff el eml env erl ex exs go gradle h hpp hs htm html ics ini ipynb java jl js json "
+        + "diff el env erl ex exs go gradle h hpp hs htm html ics ini ipynb java jl js json "
         + "jsonl jsx kt kts less log lua m mjs mk ml mm nix org patch php pl pm properties proto "
         + "ps1 py r rb rs rst scala scss sh sql srt svelte swift tf toml ts tsx vb vcf vtt vue "
         + "xhtml xml yaml yml zig zsh text/ application/json application/xml",

@@ -7,6 +7,8 @@ import {createTable, parseTable} from "./table.js";
 
 /** Browsers take seconds to lay out much more. */
 export const maxTextLines = 20_000;
+/** How much of a mail the server reads: `PlainText.maxBytes`. */
+const maxMailBytes = 1 << 20;
 const maxColoredRuns = 30_000;
 /** Only the blocks in view are laid out. */
 const linesPerBlock = 200;
@@ -39,8 +41,11 @@ function invert(lists) {
     return new Map(Object.entries(lists).flatMap(([key, list]) => list.split(" ").map(word => [word, key])));
 }
 
-/** Options: `isComplete` is false if `content` is only the start of the file. `signal` ends the colouring. */
-export async function createTextView(content, file, {isComplete, signal}) {
+/**
+ * Options: `isComplete` is false if `content` is only the start of the file. `signal` ends the colouring.
+ * With `isProse`, lines have no numbers.
+ */
+export async function createTextView(content, file, {isComplete, signal = undefined, isProse = false}) {
     const view = (node, isTruncated) =>
         element("div", {class: "text-view", tabindex: 0, role: "group", "aria-label": file.name}, node,
             isTruncated && element("p", {class: "hint"}, "Preview truncated. Download the file to see all of it."));
@@ -52,7 +57,7 @@ export async function createTextView(content, file, {isComplete, signal}) {
     const shown = lines.join("");
     const isTruncated = !isComplete || shown.length < text.length;
     const extension = file.name.split(".").pop().toLowerCase();
-    if (extension === "txt") return view(verbatim("pre", shown), isTruncated);
+    if (isProse || extension === "txt") return view(verbatim("pre", shown), isTruncated);
 
     const nodes = lines.map(line => verbatim("span", line, {class: "line"}));
     const language = languageByExtension.get(extension);
@@ -65,6 +70,17 @@ export async function createTextView(content, file, {isComplete, signal}) {
         return block;
     });
     return view(element("pre", {class: "numbered"}, blocks), isTruncated);
+}
+
+/**
+ * Shows a saved mail as the server has rendered it. That is plain text, so nothing in it runs or loads.
+ *
+ * @param {{name: string, size: string | number}} file
+ * @param {{blob: Blob}} page the file's page `text`
+ * @returns {Promise<HTMLElement>}
+ */
+export async function createMailView(file, {blob}) {
+    return createTextView(await blob.text(), file, {isComplete: Number(file.size) <= maxMailBytes, isProse: true});
 }
 
 /** Unlike `element`, this leaves white space alone. */

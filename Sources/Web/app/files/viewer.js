@@ -10,7 +10,7 @@ import {browserShowsImage, hasThumbnail, viewerOf} from "./file-types.js";
 import {renderMarkdown} from "./markdown.js";
 import {noPreview, objectURL, reasonOf} from "./pdf.js";
 import {decodeText, maxTextBytes} from "./text-encoding.js";
-import {createTextView, maxTextLines} from "./text-view.js";
+import {createMailView, createTextView, maxTextLines} from "./text-view.js";
 import {requireVideoTrack, unplayableVideo} from "./video.js";
 
 /** A smaller image arrives as quickly as its thumbnail would. */
@@ -140,9 +140,10 @@ export class Viewer {
         const download = this.#source.downloadAttributes(file);
         put(element("div", {class: "message waiting", role: "status"}, kind === "office" ? "Preparing preview…" : "Loading…"));
         this.#zoom.reset();
-        this.#dialog.dataset.kind = kind;
+        this.#dialog.dataset.kind = kind === "mail" ? "text" : kind;
         try {
             if (kind === "pdf" || kind === "office") return put(await createDocument(file, this.#source, signal));
+            if (kind === "mail") return put(await createMailView(file, await this.#source.readPage(file, "text", {signal})));
             if (kind === "image" && await this.#showImage(file, put, signal)) return;
             const failure = kind === "video" || kind === "audio" ? await this.#play(kind, file, put, signal) : undefined;
             // An extension proves nothing: `.mts` is MPEG video or TypeScript.
