@@ -22,6 +22,8 @@ let package = Package(
             name: "CUTF8Proc", path: "Sources/C/CUTF8Proc", providers: [.apt(["libutf8proc-dev"])]),
         .systemLibrary(
             name: "CStemmer", path: "Sources/C/CStemmer", providers: [.apt(["libstemmer-dev"])]),
+        .systemLibrary(
+            name: "CUchardet", path: "Sources/C/CUchardet", providers: [.apt(["libuchardet-dev"])]),
         .systemLibrary(name: "CISAL", path: "Sources/C/CISAL", providers: [.apt(["libisal-dev"])]),
         .target(
             name: "CLinux", dependencies: ["COpenSSL"], path: "Sources/C/CLinux",
@@ -85,7 +87,8 @@ let package = Package(
         .target(
             name: "Delta", dependencies: ["CChecksum", "Primitives"], path: "Sources/Core/Delta"),
         .target(
-            name: "Formats", dependencies: ["CStemmer", "Primitives"], path: "Sources/Core/Formats"),
+            name: "Formats", dependencies: ["CStemmer", "CUchardet", "Primitives"],
+            path: "Sources/Core/Formats"),
         .target(name: "HTTPSyntax", dependencies: ["Primitives"], path: "Sources/Core/HTTPSyntax"),
         .target(name: "Health", dependencies: ["Primitives", "Wire"], path: "Sources/Core/Health"),
         .target(
@@ -250,9 +253,9 @@ let package = Package(
         .target(
             name: "WebUI",
             dependencies: [
-                "Catalog", "ClusterClient", "Compression", "Cryptography", "DriveAccess", "Formats",
-                "Gateway", "HTTPSyntax", "HTTPTransport", "IORuntime", "ObjectAccess", "Primitives",
-                "WebApp",
+                "APIDocuments", "Catalog", "ClusterClient", "Compression", "Cryptography",
+                "DriveAccess", "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "IORuntime",
+                "ObjectAccess", "Primitives", "WebApp",
             ], path: "Sources/Edge/WebUI"),
 
         // MARK: Client

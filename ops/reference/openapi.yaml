@@ -1521,6 +1521,7 @@ paths:
                       executable: {type: boolean, nullable: true, description: "For `put`, `copy` and `set-attributes`. An existing file keeps the flags that aren't given"}
                       owner_only: {type: boolean, nullable: true, description: "Like `executable`. `set-attributes` also sets it for a folder"}
                       symlink: {type: boolean, nullable: true, description: "For `put` and `copy`: the content is the target of a symbolic link"}
+                      encoding: {type: string, nullable: true, description: "For `set-attributes`: the character encoding of a text file, such as `windows-1251`"}
                       if_absent: {type: boolean, nullable: true, description: "For `put` and `copy`: the destination must not exist"}
                       if_version: {type: string, nullable: true, description: "The `version_id` that the file, or a copy's destination, must have. Unlike an ETag, it survives a move"}
                       if_change: {type: string, nullable: true, description: "The `change` that the item must have, so nothing in a folder has changed. Use only one of if_absent, if_version and if_change"}
@@ -1757,6 +1758,29 @@ paths:
                   displayed `text`, and may have `is_number`, `row_span` and `column_span`. Numbers count from 1.
             text/plain: {schema: {type: string}}
         "304": {description: The cached page is current}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/files/{id}/encoding:
+    get:
+      summary: Get the character encoding of a text file
+      description: >
+        Search and the web app read the file in this encoding. To correct it, use `set-attributes` in a batch.
+        The request is recorded as a read in the audit log.
+      parameters:
+        - {$ref: "#/components/parameters/id"}
+        - {name: version_id, in: query, schema: {type: string}, description: Defaults to the current version}
+        - {name: encoding, in: query, schema: {type: string}, description: "Answer as if this encoding had been chosen"}
+      responses:
+        "200":
+          description: The encoding. All members are null for binary content
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [name, source, upper_half]
+                properties:
+                  name: {type: string, nullable: true, example: windows-1251}
+                  source: {type: string, nullable: true, description: "`mark` for a byte order mark, `chosen` by a user, `declared` in XML or HTML, or `guessed`"}
+                  upper_half: {type: string, nullable: true, description: "The characters of the bytes from 128 to 255, if each character is one byte"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/sums:
     get:
@@ -2788,6 +2812,7 @@ paths:
         - {name: executable, in: query, schema: {type: boolean}}
         - {name: owner_only, in: query, schema: {type: boolean}}
         - {name: compression, in: query, schema: {$ref: "#/components/schemas/Compression"}}
+        - {name: encoding, in: query, schema: {type: string}, description: "The character encoding of a text file, such as `windows-1251`"}
         - {$ref: "#/components/parameters/ifMatch"}
         - name: If-None-Match
           in: header

@@ -103,6 +103,7 @@ extension Requests {
         public var executable: Bool?
         public var ownerOnly: Bool?
         public var symlink: Bool?
+        public var encoding: String?
         public var ifAbsent: Bool?
         public var ifVersion: String?
         public var ifChange: String?

@@ -272,13 +272,16 @@ package struct DriveHandle {
                 modifiedNanoseconds: modifiedNanoseconds, precondition: precondition))
     }
 
-    /// Gives a file the time and flags that `details` states, without creating a version.
+    /// Gives a file the time, flags and encoding that `details` states, without creating a version.
     ///
     /// - Throws: `DriveRefusal.wrongKind` for a folder, unless only `isOwnerOnly` is set and the
     ///   cluster has `ClusterVersion.secondRelease`.
     package func setDetails(
         _ details: FileDetails, of path: ItemPath, precondition: ItemPrecondition
     ) async throws -> LocatedItem {
+        if details.encoding != nil {
+            try await self.access.objects.metadata.require(.thirdRelease, deadline: self.deadline())
+        }
         // Until an upgrade is confirmed, each check of the version costs a request.
         var acceptsFolder = false
         if details == FileDetails(isOwnerOnly: details.isOwnerOnly) {

@@ -69,6 +69,15 @@ enum RequestValue {
         return text
     }
 
+    /// Parses the name of a character encoding.
+    static func encoding(_ text: String?) throws -> TextEncoding? {
+        guard let text else { return nil }
+        guard let encoding = TextEncoding(label: text.utf8) else {
+            throw Refusal.invalid("encoding", "encoding must be a name such as windows-1251")
+        }
+        return encoding
+    }
+
     /// Returns an ISO 8601 time in nanoseconds since 1970.
     static func time(_ text: String?, _ name: String) throws -> Int64? {
         guard let text else { return nil }

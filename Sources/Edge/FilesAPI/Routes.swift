@@ -107,6 +107,9 @@ extension FilesRoute {
             .get, "files/{}/pages/{}", query: "version_id", lookup: .content,
             ThumbnailOperations.getPage),
         .init(
+            .get, "files/{}/encoding", query: "version_id encoding", lookup: .content,
+            ContentOperations.getEncoding),
+        .init(
             .get, "files/{}/sums", query: "version_id offset length piece_size", lookup: .content,
             SumOperations.get),
         .init(
@@ -136,7 +139,8 @@ extension FilesRoute {
             .head, "content/{*}", query: "download version_id version", lookup: .content,
             ContentOperations.get),
         .init(
-            .put, "content/{*}", query: "parents modified_at executable owner_only compression",
+            .put, "content/{*}",
+            query: "parents modified_at executable owner_only compression encoding",
             conditional: true, readsBody: true, compressed: true, ContentOperations.put),
         .init(.get, "uploads", query: "drive limit cursor", UploadOperations.list),
         .init(

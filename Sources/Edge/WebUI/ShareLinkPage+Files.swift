@@ -9,14 +9,20 @@ import Primitives
 extension ShareLinkPage {
     /// The decoded beginning of a text file.
     struct Text {
+        private static let maxBytes = 256 << 10
+
         let content: String
         let isComplete: Bool
+        /// The encoding and its source, for `link.js`.
+        let attributes: String
 
-        /// Returns `nil` for binary content.
-        init?(_ bytes: [UInt8], isComplete: Bool) {
-            guard let text = PlainText.utf8(of: bytes, isComplete: isComplete) else { return nil }
-            self.content = String(validating: text, as: UTF8.self) ?? ""
-            self.isComplete = isComplete
+        init(_ text: DecodedText, of file: Item) {
+            var end = min(text.utf8.count, Self.maxBytes)
+            while end < text.utf8.count, UTF8.isContinuation(text.utf8[end]) { end -= 1 }
+            self.content = String(validating: text.utf8[..<end], as: UTF8.self) ?? ""
+            self.isComplete = end == text.utf8.count && file.bytes <= UInt64(PlainText.maxBytes)
+            self.attributes =
+                "data-encoding=\"\(text.encoding.name)\" data-source=\"\(text.source.rawValue)\""
         }
     }
 
@@ -101,8 +107,9 @@ extension ShareLinkPage {
                 ?? Self.noPreview(of: item)
         case nil: preview = Self.noPreview(of: item)
         }
+        let encoding = text.map { "<div \($0.attributes)></div>" } ?? ""
         return self.page(
-            "<div class=\"preview\">\(preview)</div>",
+            "<div class=\"preview\">\(preview)</div>\(encoding)",
             details: [Self.size(item.bytes), Self.date(item.modified)],
             action: Self.button("Download", "\(url)?download"))
     }

@@ -25,9 +25,11 @@ struct ShareLinkRequest {
     private static let downloaders = ["wget", "aria2", "httpie", "powershell", "rclone"]
     private static let punctuation = Array(".,;:!?)]>'\"* ".utf8)
     /// The parameters that get every client the content instead of a page, whatever their values.
-    private static let actionParameters = ReuseKey.names("thumbnail", "download", "archive", "show")
+    private static let actionParameters = ReuseKey.names(
+        "thumbnail", "download", "archive", "show", "detect")
     private static let knownParameters =
-        Self.actionParameters + ReuseKey.names("size", "page", "after", "ticket", "upload", "chunk")
+        Self.actionParameters
+        + ReuseKey.names("size", "page", "after", "ticket", "upload", "chunk", "encoding")
     private static let pageVariant = Array("page".utf8)
 
     let secret: String

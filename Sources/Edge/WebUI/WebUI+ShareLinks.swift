@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import ClusterClient
 import DriveAccess
@@ -78,6 +79,10 @@ extension WebUI {
                 isNamed ? "all" : page, of: found, in: link.item.drive, for: opened.subject,
                 opened.drives, to: exchange)
         }
+        if request["detect"] != nil, link.hasPreviews {
+            let text = try await self.readText(found, opened)
+            return await Self.send(EncodingDocument(of: text).json, exchange)
+        }
         switch request.action {
         case .thumbnail where !found.item.isFolder:
             try await self.sendThumbnail(of: found.item, opened)
@@ -154,7 +159,8 @@ extension WebUI {
             let view = link.hasPreviews ? item.format.viewer : nil
             let text =
                 (view == .text || view == .markdown || view == .table) && request.client == .browser
-                ? try await self.readText(found, opened) : nil
+                ? try await self.readText(found, opened).map { ShareLinkPage.Text($0, of: item) }
+                : nil
             return await Self.respond(
                 page.file(item, at: url, view: view, text: text), exchange,
                 embedding: page.cacheOrigin)
@@ -205,20 +211,12 @@ extension WebUI {
 
     // MARK: Previews
 
-    private static let maxTextBytes: UInt64 = 256 << 10
-
     /// Reads the beginning of a file as text. Returns `nil` for binary content.
-    private func readText(
-        _ found: FoundItem, _ opened: ShareLinkVisit
-    ) async throws -> ShareLinkPage.Text? {
-        let (drive, exchange) = (opened.link.item.drive, opened.exchange)
-        guard let object = found.object else { return nil }
-        opened.drives.reads.note(found.item, in: drive, by: opened.subject, on: exchange.loop)
-        var bytes: [UInt8] = []
-        let reader = try await opened.drive.read(object, on: exchange.loop)
-        reader.restrict(to: 0..<Self.maxTextBytes)
-        while let next = try await reader.next() { bytes += next }
-        return ShareLinkPage.Text(bytes, isComplete: object.head.size <= Self.maxTextBytes)
+    private func readText(_ found: FoundItem, _ opened: ShareLinkVisit) async throws -> DecodedText?
+    {
+        let encoding = opened.request["encoding"].flatMap { TextEncoding(label: $0.utf8) }
+        return try await opened.drive.text(
+            of: found, as: encoding, reserving: opened.exchange.memory, on: opened.exchange.loop)
     }
 
     private func sendThumbnail(of file: Item, _ opened: ShareLinkVisit) async throws {

@@ -51,6 +51,7 @@ import Testing
         "post /v1/download-urls": DownloadURLsDocument.self,
         "get /v1/files/{id}/children": ChildrenDocument.self,
         "post /v1/files/{id}/copy": JobDocument.self,
+        "get /v1/files/{id}/encoding": EncodingDocument.self,
         "get /v1/files/{id}/sums": BlockHashesDocument.self,
         "get /v1/files/{id}/versions": DocumentPage<VersionDocument>.self,
         "get /v1/files/{id}/rewind": RewindDocument.self,

@@ -31,6 +31,7 @@ import Wire
             "token-choices ",
             "query 184 ",
             "query 164 ",
+            "chosen-encoding ",
         ],
     ]
 
@@ -56,7 +57,10 @@ import Wire
             acceptsPlaceholders: true)
         let ended = AnyAnswer(
             EndedSession(user: ada, end: .passwordChanged), to: EndedSessionQuery.self)
+        let encoding = ChosenEncoding("koi8-r", isInherited: true)
         return audited + [
+            Self.format("chosen-encoding", FileDetails(encoding: encoding).encoded),
+            Self.format("chosen-encoding", Derivation(encoding: encoding).encoded),
             Self.format("placeholders", AnyQuery(tree).encoded),
             Self.format("placeholders", AnyQuery(changes).encoded),
             Self.format("audited", QueuedAuditTests.deletion.encoded),

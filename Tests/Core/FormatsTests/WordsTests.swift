@@ -135,21 +135,6 @@ struct WordsTests {
         }
     }
 
-    @Test func `text is decoded from UTF-16, UTF-8 and Windows-1252`() {
-        let encodings: [[UInt8]] = [
-            [0xff, 0xfe, 0xe9, 0, 0x53, 1], [0xfe, 0xff, 0, 0xe9, 1, 0x53], [0xe9, 0x9c],
-            Array("\u{feff}éœ".utf8),
-        ]
-        for bytes in encodings {
-            #expect(PlainText.utf8(of: bytes, isComplete: true) == Array("éœ".utf8))
-        }
-        #expect(PlainText.utf8(of: [0x80, 0x9f], isComplete: true) == Array("€Ÿ".utf8))
-        #expect(PlainText.utf8(of: [0xc3, 0xa9, 0xe8, 0xaa], isComplete: false) == [0xc3, 0xa9])
-        let stray: [UInt8] = [0xe8] + Array("東京".utf8)
-        #expect(PlainText.utf8(of: stray, isComplete: true) == Array(" 東京".utf8))
-        #expect(PlainText.utf8(of: [0x61, 0], isComplete: true) == nil)
-    }
-
     @Test(arguments: [1, 500, 40_000] as [UInt64])
     func `a filter passes all of its tokens and few others`(count: UInt64) {
         let tokens = Array(0..<count)

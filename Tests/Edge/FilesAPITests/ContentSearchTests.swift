@@ -158,6 +158,39 @@ extension APIClient {
         }
     }
 
+    @Test func `a corrected encoding is indexed, and lasts until the file is converted`() throws {
+        try APIClient.run { _, ben in
+            // "мир" in KOI8-R, which is too short for a guess, and "НЙТ" in Windows-1251.
+            let (body, target): ([UInt8], String) = ([0xcd, 0xc9, 0xd2], "/v1/content/ben/a.txt")
+            let (right, wrong) = ("%D0%BC%D0%B8%D1%80", "%D0%9D%D0%99%D0%A2")
+            let file = try await ben.send("PUT", target + "?encoding=cp1251", body: body)
+                .string("id")
+            expectEqual(try await ben.hits(wrong), ["a.txt"])
+            let change: JSONValue = [
+                "action": "set-attributes", "id": .text(file), "encoding": "koi8-r",
+            ]
+            try await ben.expect(200, "POST batch", ["changes": [change]])
+            try await ben.eventually { try await ben.hits(right) == ["a.txt"] }
+            expectEqual(try await ben.hits(wrong), [])
+
+            _ = try await ben.send("PUT", target, body: body + [0x21])
+            try await ben.get("files/\(file)/encoding").has(["name": "koi8-r", "source": "chosen"])
+            expectEqual(try await ben.hits(right), ["a.txt"])
+            try await ben.put(file, "мир")
+            try await ben.get("files/\(file)/encoding").has(["name": "utf-8", "source": "guessed"])
+            try await ben.expect(400, "GET files/\(file)/encoding?encoding=ebcdic")
+
+            let page = Array("<html><meta charset=cp1251><p>".utf8) + body
+            let other = try await ben.send("PUT", "/v1/content/ben/b.html", body: page).string("id")
+            expectEqual(try await ben.hits(wrong), ["b.html"])
+            let second: JSONValue = [
+                "action": "set-attributes", "id": .text(other), "encoding": "koi8-r",
+            ]
+            try await ben.expect(200, "POST batch", ["changes": [second]])
+            try await ben.eventually { try await ben.hits(right).sorted() == ["a.txt", "b.html"] }
+        }
+    }
+
     @Test func `a snippet needs the right to read, and is audited`() throws {
         try APIClient.run { ada, ben in
             try await ada.create("ada/open/a.txt", "walrus")

@@ -149,6 +149,7 @@ enum RoleTable {
         Row("GET files/<image>/thumbnail", viewers),
         Row("HEAD files/<image>/thumbnail", viewers),
         Row("GET files/<pdf>/pages/<1>", viewers),
+        Row("GET files/<file>/encoding", viewers),
         Row("GET files/<file>/sums", viewers),
         Row("GET files/<file>/versions", viewers),
         Row("POST files/<file>/versions/<version>/restore", editors),

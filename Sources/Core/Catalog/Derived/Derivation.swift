@@ -14,6 +14,8 @@ import Wire
     public var isTruncated = false
     /// The `WordFilter` of a text.
     @Limit(WordFilter.maxBytes) public var filter: [UInt8] = []
+    /// The choice with which a plain text was decoded.
+    public var encoding: ChosenEncoding?
 }
 
 /// Why a file can't be decoded. The decoding process reports the name of a case.

@@ -31,6 +31,11 @@ public enum DerivedKind: UInt8, CaseIterable, WireMessage, KeyNumber {
     var sizeBytes: Int64 {
         Int64(clamping: self.head?.size ?? 0) &+ Int64(self.derivation.filter.count)
     }
+
+    /// Returns whether this is a text that was decoded without `choice`.
+    func predates(_ choice: ChosenEncoding?) -> Bool {
+        choice != nil && choice != self.derivation.encoding && self.derivation.failure == nil
+    }
 }
 
 /// A drive's state concerning derived results.

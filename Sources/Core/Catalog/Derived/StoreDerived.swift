@@ -3,8 +3,8 @@ import Primitives
 import Wire
 
 /// Stores a `DerivedKind` of a file's content, or why there is none. The first result is kept,
-/// unless it is a failure of older decoders or an outdated text. It needs
-/// `ClusterVersion.secondRelease`.
+/// unless it is a failure of older decoders, or a text that is outdated or whose encoding a user
+/// has corrected. It needs `ClusterVersion.secondRelease`.
 @Wire public struct StoreDerived: Command {
     public static let rules = CommandRules(
         tag: 247, scope: .dataGroups, proposer: .edge, isIdempotent: true, grows: true)
@@ -24,20 +24,21 @@ import Wire
             (self.content?.sealedFor ?? tree.sealedFor) == tree.sealedFor,
             try entry.view.manifest(self.manifest, in: self.drive) != nil
         else { return .fileGone }
-        guard try tree.view.currentResult(self.kind, of: self.manifest) == nil else {
-            return .thumbnailStored
-        }
+        let current = try tree.view.currentResult(self.kind, of: self.manifest)
+        let isCorrection = current?.predates(self.derivation.encoding) == true
+        guard current == nil || isCorrection else { return .thumbnailStored }
         let key = Tables.derived[self.drive, self.manifest, self.kind]
         let old = try entry.view.get(key)
         if let old, old.derivation.failure == nil {
             // An edge may not know yet that the upgrade is confirmed.
-            guard self.derivation.revision > old.derivation.revision else {
+            guard isCorrection || self.derivation.revision > old.derivation.revision else {
                 return .thumbnailStored
             }
             // A file that the newer decoders refuse is still found by its old text.
             if self.derivation.failure != nil {
                 var kept = old.derivation
-                kept.revision = self.derivation.revision
+                kept.revision = max(kept.revision, self.derivation.revision)
+                kept.encoding = self.derivation.encoding
                 let row = DerivedRow(head: old.head, derivation: kept, stored: old.stored)
                 try entry.set(key, to: row)
                 return .thumbnailStored

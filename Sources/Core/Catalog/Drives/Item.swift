@@ -264,6 +264,8 @@ extension UInt64 {
     @Limit(Self.maxCompressionBytes) public var compression: String?
     /// See `StoredFile.hashProgress`, for a file without a declared fingerprint.
     public internal(set) var hashProgress: HashProgress?
+    /// How a text is decoded, or `nil` if that is left to `DecodedText`.
+    public var encoding: ChosenEncoding?
 
     public static let maxSenderBytes = 100
     public static let maxCompressionBytes = 32
@@ -273,12 +275,14 @@ extension UInt64 {
         (self.contentHash, self.chunkListHash) = (other.contentHash, other.chunkListHash)
         (self.hashState, self.compression) = (other.hashState, other.compression)
         (self.fingerprint, self.hashProgress) = (other.fingerprint, other.hashProgress)
+        self.encoding = other.encoding
     }
 
-    /// Takes the flags that aren't declared from the file that this one replaces.
+    /// Takes the flags and the encoding that aren't declared from the file that this one replaces.
     public mutating func inheritFlags(from old: FileDetails?) {
         guard let old, !self.isSymbolicLink else { return }
         self.isExecutable = self.isExecutable ?? old.isExecutable
         self.isOwnerOnly = self.isOwnerOnly ?? old.isOwnerOnly
+        self.encoding = self.encoding ?? old.encoding?.inherited
     }
 }

@@ -15,7 +15,7 @@ import Wire
     /// See `FileDetails.modifiedNanoseconds`.
     public let modifiedNanoseconds: Int64?
     public let precondition: ItemPrecondition
-    /// If set, only the time and the flags that it states change.
+    /// If set, only the time, flags and encoding that it states change.
     public private(set) var details: FileDetails?
     /// Whether the item may be a folder, if `details` has nothing but `isOwnerOnly`. It needs
     /// `ClusterVersion.secondRelease`.
@@ -59,6 +59,7 @@ import Wire
         if let declared = self.details {
             details.isExecutable = declared.isExecutable ?? details.isExecutable
             details.isOwnerOnly = declared.isOwnerOnly ?? details.isOwnerOnly
+            details.encoding = declared.encoding ?? details.encoding
             details.modifiedNanoseconds =
                 declared.modifiedNanoseconds ?? details.modifiedNanoseconds
         } else {

@@ -58,7 +58,8 @@ public enum WorkKind: UInt8, CaseIterable, WireMessage, KeyNumber {
             return row.isOutdated(under: coverage, as: item.format)
         case .text:
             guard coverage.indexesText else { return false }
-            return try drive.currentResult(.text, of: content) == nil
+            guard let row = try drive.currentResult(.text, of: content) else { return true }
+            return item.format.text == .plain && row.predates(item.file?.details.encoding)
         }
     }
 

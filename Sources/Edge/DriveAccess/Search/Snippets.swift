@@ -53,8 +53,13 @@ struct Snippets: Sendable {
         reader.mayStore = false
         let bytes = try await reader.collect(0..<UInt64(PlainText.maxBytes))
         let isComplete = UInt64(bytes.count) == text.head.size
+        let file = candidate.located.item.file
+        // Text that was extracted from a document is UTF-8, whatever it declares.
+        let isExtracted = text.head.manifest != file?.head.manifest
+        let hint: DecodedText.Hint? = isExtracted ? .chosen(.utf8) : file?.details.encoding?.hint
         return await self.drives.environment.blocking(.compute) { () -> [String]? in
-            PlainText.utf8(of: bytes, isComplete: isComplete).flatMap { self.words.snippet(in: $0) }
+            DecodedText(bytes, isComplete: isComplete, hint: hint)
+                .flatMap { self.words.snippet(in: $0.utf8) }
         }
     }
 }

@@ -27,12 +27,15 @@ enum TextIndexing {
             DerivedQuery(.text, of: file.head.manifest, in: item.drive),
             deadline: drives.stepDeadline)
         if stored == .noSpace { throw DecodeError.lacksResources }
-        guard stored == .missing else { return true }
+        let chosen = found.item.file?.details.encoding
+        guard stored == .missing || (format.text == .plain && chosen != nil) else { return true }
         let key = WordKey(try await drives.open(item.drive, deadline: drives.stepDeadline))
         let version = file.head.manifest.version
         let revision = drives.derivationRevision
         let indexed: @Sendable ([UInt8]) -> DerivedContent = { text in
-            Self.content(indexing: text, of: version, revision: revision, key)
+            var content = Self.content(indexing: text, of: version, revision: revision, key)
+            content.encoding = chosen
+            return content
         }
         var start: [UInt8] = []
         if format.text == .plain {
@@ -40,7 +43,7 @@ enum TextIndexing {
             reader.mayStore = false
             start = try await reader.collect(0..<UInt64(PlainText.maxBytes))
             // The result outlives the name, and programs save documents under temporary names.
-            if let suffix = Self.documentExtension(for: start) {
+            if !isCorrected, let suffix = Self.documentExtension(for: start) {
                 format = FileFormat(name: "document.\(suffix)", mediaType: nil)
             }
         }
@@ -48,7 +51,7 @@ enum TextIndexing {
             let bytes = start
             let isComplete = file.head.size <= UInt64(PlainText.maxBytes)
             let content = await drives.environment.blocking(.compute) { () -> DerivedContent in
-                Self.content(ofPlainFile: bytes, isComplete: isComplete, indexed)
+                Self.content(ofPlainFile: bytes, isComplete: isComplete, chosen, indexed)
             }
             try await drives.storeDerived(content, as: .text, of: file, in: item.drive, on: loop)
             return true
@@ -91,22 +94,27 @@ enum TextIndexing {
 
     /// Returns the result for a file that needs no decoder process.
     private static func content(
-        ofPlainFile bytes: [UInt8], isComplete: Bool, _ indexed: ([UInt8]) -> DerivedContent
+        ofPlainFile bytes: [UInt8], isComplete: Bool, _ chosen: ChosenEncoding?,
+        _ indexed: ([UInt8]) -> DerivedContent
     ) -> DerivedContent {
+        let corrected = chosen?.hint.flatMap {
+            DecodedText(bytes, isComplete: isComplete, hint: $0)?.utf8
+        }
+        // The byte order mark overrules a charset that the file itself names.
+        let source = corrected.map { Array("\u{feff}".utf8) + $0 } ?? bytes
         // Snippets are cut from the stored text, or from the file if there is none.
-        if let readable = ReadableText.utf8(of: bytes, isComplete: isComplete) {
+        if let readable = ReadableText.utf8(of: source, isComplete: isComplete) {
             let text = PlainText.repairing(readable)
             var content = indexed(text)
-            (content.bytes, content.isTruncated) = (
-                text, !isComplete || readable.count > text.count
-            )
+            content.bytes = text
+            content.isTruncated = !isComplete || readable.count > content.bytes.count
             return content
         }
-        guard let text = PlainText.utf8(of: bytes, isComplete: isComplete) else {
-            return DerivedContent()
-        }
+        var text = PlainText.utf8(of: bytes, isComplete: isComplete) ?? []
+        // Copies of a file share its filter but not its chosen encoding, so it has both readings.
+        if let corrected, corrected != text { text = corrected + [UInt8(ascii: "\n")] + text }
         var content = indexed(text)
-        content.isTruncated = !isComplete
+        content.isTruncated = !isComplete && !text.isEmpty
         return content
     }
 

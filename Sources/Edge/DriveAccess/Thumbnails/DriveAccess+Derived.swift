@@ -12,6 +12,7 @@ struct DerivedContent: Sendable {
     var isTruncated = false
     /// The revision for which the filter was built, which an upgrade's confirmation may outdate.
     var revision: UInt16?
+    var encoding: ChosenEncoding?
 }
 
 extension DriveAccess {
@@ -84,8 +85,7 @@ extension DriveAccess {
     ) async throws {
         let derivation = Derivation(
             revision: content.revision ?? self.derivationRevision, failure: failure,
-            isTruncated: content.isTruncated,
-            filter: content.filter)
+            isTruncated: content.isTruncated, filter: content.filter, encoding: content.encoding)
         let chunks = stride(from: 0, to: content.bytes.count, by: Self.derivedChunkBytes).map {
             Array(content.bytes[$0...].prefix(Self.derivedChunkBytes))
         }

@@ -25,7 +25,7 @@ struct BatchChange: Sendable {
             return switch self {
             case .put: ["id", "size"] + place + attributes
             case .createFolder: place
-            case .setAttributes: ["id"] + attributes
+            case .setAttributes: ["id", "encoding"] + attributes
             case .move: ["id", "target_id", "replace"] + place
             case .copy: ["id", "target_id", "replace", "version_id"] + place + attributes
             case .delete, .restore, .purge: ["id"]
@@ -72,7 +72,8 @@ struct BatchChange: Sendable {
         self.replaces = change.replace == true
         self.precondition = try self.precondition(in: change)
         if verb == .setAttributes, self.details == nil {
-            throw Refusal.invalid("changes", "Specify modified_at, executable or owner_only")
+            throw Refusal.invalid(
+                "changes", "Specify modified_at, executable, owner_only or encoding")
         }
         guard verb == .move || verb == .copy else { return }
         let target = try FileReference(target: change, orID: change.targetID, field: "target_id")
@@ -85,15 +86,16 @@ struct BatchChange: Sendable {
     }
 
     private static func details(in change: Requests.Change) throws -> FileDetails? {
-        guard
-            change.modifiedAt != nil
-                || change.executable ?? change.ownerOnly ?? change.symlink != nil
-        else { return nil }
+        let flag = change.executable ?? change.ownerOnly ?? change.symlink
+        guard change.modifiedAt != nil || change.encoding != nil || flag != nil else { return nil }
         var details = FileDetails()
         details.modifiedNanoseconds = try RequestValue.time(change.modifiedAt, "modified_at")
         details.isExecutable = change.executable
         details.isOwnerOnly = change.ownerOnly
         details.isSymbolicLink = change.symlink == true
+        details.encoding = try RequestValue.encoding(change.encoding).map {
+            ChosenEncoding($0.name)
+        }
         return details
     }
 

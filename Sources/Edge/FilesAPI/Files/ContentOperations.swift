@@ -33,6 +33,17 @@ enum ContentOperations {
             isDownload: isDownload, mayCompress: true)
     }
 
+    static func getEncoding(_ request: FilesRequest) async throws {
+        let (file, version) = (try request.file, try request.version)
+        let encoding = try RequestValue.encoding(request.parameter("encoding"))
+        let found = try await request.find(file, version: version, withBytes: true)
+        guard found.located.isPresent else { throw DriveRefusal.noSuchItem }
+        guard !found.item.isFolder else { throw DriveRefusal.wrongKind }
+        let text = try await request.drive(file.drive).text(
+            of: found, as: encoding, reserving: request.exchange.memory, on: request.exchange.loop)
+        await request.respond(.ok, EncodingDocument(of: text))
+    }
+
     static func put(_ request: FilesRequest) async throws {
         let file = try FileReference(path: request.captures, field: "path")
         // A file ID alone is a valid path too.
@@ -57,6 +68,11 @@ enum ContentOperations {
         upload.details.isOwnerOnly = try request.choice("owner_only")
         upload.details.compression = try await request.declaredCompression(
             request.parameter("compression"))
+        if let encoding = try RequestValue.encoding(request.parameter("encoding")) {
+            let metadata = request.drives.objects.metadata
+            try await metadata.require(.thirdRelease, deadline: request.deadline)
+            upload.details.encoding = ChosenEncoding(encoding.name)
+        }
         upload.details.modifiedNanoseconds = try RequestValue.time(
             request.parameter("modified_at"), "modified_at")
         let stored = try await request.perform(as: .editor, on: file) {
