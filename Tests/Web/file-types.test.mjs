@@ -3,7 +3,6 @@ import {readFileSync, writeFileSync} from "node:fs";
 import test from "node:test";
 
 import {arePhotos, hasThumbnail, iconOf, prefersIcon, viewerOf} from "../../Sources/Web/app/files/file-types.js";
-import {decodeText} from "../../Sources/Web/app/files/text-encoding.js";
 
 test("the table of formats is the server's", () => {
     const [source, copy] = ["Core/Catalog/Thumbnails/FileFormat.swift", "Web/app/files/formats.js"]
@@ -68,9 +67,4 @@ test("a folder of photos has several, and fewer other items", () => {
     const [photo, pdf] = ["image/jpeg", "application/pdf"].map(type => ({kind: "file", mime_type: type, size: 1}));
     assert.ok(arePhotos([photo, photo, pdf]));
     assert.ok(![[], [photo], [pdf, pdf], [photo, photo, pdf, {kind: "folder"}]].some(arePhotos));
-});
-
-test("text is decoded as UTF-8, UTF-16 or Windows-1252, and binary content isn't", () => {
-    const inputs = [[0xc3, 0xa9], [0xff, 0xfe, 0xe9, 0], [0xe9, 0x21], [0x61, 0xc3], [0x61, 0]];
-    assert.deepEqual(inputs.map(bytes => decodeText(new Uint8Array(bytes))), ["é", "é", "é!", "a", null]);
 });

@@ -3,6 +3,7 @@
 
 import * as format from "./core/format.js";
 import {createDocument} from "./files/document.js";
+import {createEncodingBar} from "./files/encoding-menu.js";
 import {renderMarkdown} from "./files/markdown.js";
 import {noPreview, reasonOf} from "./files/pdf.js";
 import {createMailView, createTextView} from "./files/text-view.js";
@@ -77,6 +78,10 @@ for (const text of document.querySelectorAll("[data-markdown]")) showMarkdown(te
 for (const node of document.querySelectorAll("[data-pdf]")) showPDF(node);
 for (const node of document.querySelectorAll("[data-mail]")) showMail(node);
 for (const text of document.querySelectorAll("pre[data-name]:not([data-markdown])")) showText(text);
+for (const node of document.querySelectorAll("[data-encoding]")) {
+    const {encoding: name, source} = node.dataset;
+    node.replaceWith(createEncodingBar({name, source}, chosen => location.replace(`?encoding=${chosen}`)));
+}
 for (const player of document.querySelectorAll(".preview > video")) checkVideo(player);
 const listing = document.querySelector(".listing");
 const folder = listing && new LinkFolder(listing);

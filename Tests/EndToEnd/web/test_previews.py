@@ -55,6 +55,17 @@ def test_links_show_code_and_tables(user, visit):
 
 
 @pytest.mark.long
+def test_a_visitor_sees_the_guessed_encoding_and_can_try_another(user, visit):
+    text = "Счёт за прошлый месяц мы оплатили вчера, а новый договор пришлём завтра."
+    guest = visit(store(user, "a.txt", text.encode("cp1251")))
+    expect(guest.text(text)).to_be_visible()
+    menu = guest.page.get_by_role("combobox", name="Encoding")
+    expect(menu).to_have_value("windows-1251")
+    menu.select_option("koi8-r")
+    expect(guest.text(text.encode("cp1251").decode("koi8-r"))).to_be_visible()
+
+
+@pytest.mark.long
 def test_the_highlighter_has_every_language(ada):
     table = (ROOT / "Sources/Web/app/files/text-view.js").read_text().split("const languages")[1].split("}")[0]
     ada.page.evaluate("""async languages => {

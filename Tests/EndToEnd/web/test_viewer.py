@@ -50,6 +50,26 @@ def test_saving_keeps_the_encoding_and_follows_a_rename_and_survives_a_deletion(
 
 
 @pytest.mark.long
+def test_a_corrected_encoding_is_kept_until_the_file_is_converted(ada, user):
+    path = f"content/{user.name}/trip/plan.txt"
+    user.send("PUT", f"{path}?encoding=windows-1252", "мир\r\nдом\n".encode("koi8-r"))
+    ada.open("trip", "plan.txt")
+    expect(ada.text("ÍÉÒ")).to_be_visible()
+    ada.page.get_by_role("combobox", name="Encoding").select_option("koi8-r")
+    expect(ada.text("мир")).to_be_visible()
+    ada.expect_accessible()
+    ada.press("Edit")
+    ada.field("Text").fill("мир\nдома\n")
+    save(ada)
+    assert user.send("GET", path) == "мир\r\nдома\n".encode("koi8-r")
+    ada.field("Text").fill("мир\nдома →\n")
+    ada.key("Control+s")
+    ada.press("Save as UTF-8")
+    expect(ada.text("Saved", exact=True)).to_be_visible()
+    assert user.send("GET", path) == "мир\r\nдома →\n".encode()
+
+
+@pytest.mark.long
 def test_a_markdown_file_is_created_and_text_opens_whatever_its_name(ada, user):
     ada.use_menu("More", "New Markdown file")
     ada.press("Create")

@@ -43,7 +43,7 @@ enum TextIndexing {
             reader.mayStore = false
             start = try await reader.collect(0..<UInt64(PlainText.maxBytes))
             // The result outlives the name, and programs save documents under temporary names.
-            if !isCorrected, let suffix = Self.documentExtension(for: start) {
+            if let suffix = Self.documentExtension(for: start) {
                 format = FileFormat(name: "document.\(suffix)", mediaType: nil)
             }
         }

@@ -2,9 +2,11 @@
 
 import {maxTextBytes} from "../files/text-encoding.js";
 import {sendBytes} from "../uploads/transfer.js";
-import {contentURL, readContent, whileBusy} from "./client.js";
+import {change} from "./batch.js";
+import {contentURL, readContent, send, whileBusy} from "./client.js";
 import * as drive from "./drive.js";
 import {withFailover} from "./edges.js";
+import {queryString} from "./queries.js";
 
 /** Bounds the retries while others keep renaming or moving the file. */
 const maxAttempts = 3;
@@ -21,15 +23,38 @@ export async function readCurrent({id}) {
 }
 
 /**
+ * Returns the encoding of a file's version, or null for binary content.
+ *
+ * @param {{id: string, version_id?: string}} file
+ * @param {{name?: string, signal?: AbortSignal}} options `name` is an encoding to use instead of the file's own
+ * @returns {Promise<import("../files/text-encoding.js").Encoding | null>}
+ */
+export async function readEncoding({id, version_id}, {name, signal} = {}) {
+    const encoding = await send("GET", `files/${id}/encoding`, {query: {version_id, encoding: name}, signal});
+    return encoding.name === null ? null : encoding;
+}
+
+/**
+ * Corrects a file's encoding for all users, and for search.
+ *
+ * @param {{id: string, version_id?: string}} file
+ * @param {string} encoding
+ */
+export function chooseEncoding(file, encoding) {
+    return change("set-attributes", file, {encoding, if_version: file.version_id});
+}
+
+/**
  * Replaces the content that `base` had.
  *
  * @param base the result of `readCurrent`, or of an earlier save
+ * @param encoding the name of the encoding to remember for the file, or null
  * @returns `{saved}`, the next base; or `{conflict}`, the file as someone else has changed it
  */
-export async function saveIfUnchanged(base, bytes) {
+export async function saveIfUnchanged(base, bytes, encoding) {
     for (let attempts = 1; ; attempts += 1) {
         try {
-            return {saved: await overwrite(base.file, bytes, base.etag)};
+            return {saved: await overwrite(base.file, bytes, encoding, base.etag)};
         } catch (error) {
             if (error.status !== 412 || attempts === maxAttempts) throw error;
         }
@@ -43,23 +68,30 @@ export async function saveIfUnchanged(base, bytes) {
 }
 
 /** Writes a new version, and returns the next base. Without `etag` it replaces any version. */
-export function overwrite(file, bytes, etag = "*") {
-    return put(contentURL(file.id), bytes, {"If-Match": etag, "Content-Type": file.mime_type});
+export function overwrite(file, bytes, encoding, etag = "*") {
+    return put(contentURL(file.id), bytes, encoding, {"If-Match": etag, "Content-Type": file.mime_type});
 }
 
 /** Creates a file unless the name is taken, and returns its base. */
-export function create(folder, name, bytes) {
-    return put(`${contentURL(folder)}/${encodeURIComponent(name)}`, bytes, {"If-None-Match": "*"});
+export function create(folder, name, bytes, encoding) {
+    return put(`${contentURL(folder)}/${encodeURIComponent(name)}`, bytes, encoding, {"If-None-Match": "*"});
 }
 
-async function put(url, bytes, headers) {
+async function put(path, bytes, encoding, headers) {
+    const url = path + queryString({encoding});
     let etag;
     const options = {
         headers, usesSession: true, attempts: 1, signal: new AbortController().signal, onProgress() {},
         onResponse: request => { etag = request.getResponseHeader("ETag")?.replace(/^W\//, ""); },
     };
-    const file = await whileBusy(() => withFailover(edge => sendBytes(bytes, edge, url, options), {isIdempotent: true}));
-    return {file, bytes, etag};
+    try {
+        const file = await whileBusy(() => withFailover(edge => sendBytes(bytes, edge, url, options), {isIdempotent: true}));
+        return {file, bytes, etag};
+    } catch (error) {
+        // Until an upgrade is confirmed, the server can store the text but not its encoding.
+        if (encoding && error.status === 501) return put(path, bytes, null, headers);
+        throw error;
+    }
 }
 
 function areEqual(one, two) {

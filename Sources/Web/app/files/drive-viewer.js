@@ -4,6 +4,7 @@ import {readCached} from "../api/cached-content.js";
 import {contentURL, readContent} from "../api/client.js";
 import {checkEdge, currentEdge, edgeURL} from "../api/edges.js";
 import {queryString} from "../api/queries.js";
+import {chooseEncoding, readEncoding} from "../api/text-file.js";
 import {showError} from "../components/toasts.js";
 import {loadDeferred} from "../core/deferred.js";
 import {iconButton} from "../core/dom.js";
@@ -35,6 +36,9 @@ export const source = {
     locatePDF: (file, name, options) => readContent(pagePath(file, name), urlOf, options),
     checkThumbnail: (file, options) => readContent(thumbnailPath(file, "large"), response => response.blob(), options),
     readCached,
+    readEncoding,
+    chooseEncoding: async (file, name) => canEdit(file) && !file.isOlder
+        && chooseEncoding(file, name).catch(error => showError(error, "Couldn’t remember the encoding")),
     async failOver(url) {
         await checkEdge(currentEdge());
         return new URL(url).origin !== currentEdge().origin && !url.startsWith("blob:");
@@ -46,7 +50,8 @@ export class DriveViewer extends Viewer {
     constructor({user, actions, ...options}) {
         const edit = async file => {
             const saved = await (await loadDeferred()).editFile(file, actions.feed);
-            if (saved.id === file.id && this.isOpen) this.show({...file, ...saved});
+            // The editor may have corrected the encoding without a new version.
+            if (saved.id === file.id && this.isOpen) this.show({...file, ...saved}, undefined, {reloads: true});
         };
         const remove = async file => { if (await actions.remove([file])) this.leave(file); };
         super({...options, source, actions: (file, {isEditable}) => !actions ? [] : [

@@ -1,6 +1,6 @@
 // The editor for text and Markdown files.
 
-import {create, overwrite, readCurrent, saveIfUnchanged} from "../api/text-file.js";
+import {chooseEncoding, create, overwrite, readCurrent, readEncoding, saveIfUnchanged} from "../api/text-file.js";
 import {promptForName, showConfirmDialog} from "../components/dialog.js";
 import {showError} from "../components/toasts.js";
 import {button, element, iconButton, visible} from "../core/dom.js";
@@ -8,17 +8,25 @@ import * as format from "../core/format.js";
 import {ownDrivePath} from "../core/locations.js";
 import {displayName, loadNames} from "../core/display-names.js";
 import {source} from "./drive-viewer.js";
+import {createEncodingBar, showEncodingBar} from "./encoding-menu.js";
 import {viewerOf} from "./file-types.js";
 import {renderMarkdown} from "./markdown.js";
 import {splitName} from "./names.js";
-import {encodeDocument, parseDocument} from "./text-document.js";
+import {convertToUTF8, encodeDocument, parseDocument} from "./text-document.js";
+import {utf8} from "./text-encoding.js";
 
 /** Opens the editor. Once it is closed, returns the file as it was last read or saved. */
 export async function editFile(file, feed) {
     const base = await readCurrent(file);
-    const content = base.bytes && parseDocument(base.bytes);
-    if (!content) throw Object.assign(new Error("It is too large, or isn’t valid text"), {status: 422});
-    return new Editor(base, content, feed).closed;
+    return new Editor(base, await readDocument(base), feed).closed;
+}
+
+/** @param {string} [name] an encoding to use instead of the file's own */
+async function readDocument({file, bytes}, name) {
+    // Should the current version be newer than the bytes, saving reports a conflict.
+    const encoding = bytes && await readEncoding({id: file.id}, {name});
+    if (!encoding) throw Object.assign(new Error("It is too large, or isn’t valid text"), {status: 422});
+    return parseDocument(bytes, encoding);
 }
 
 /** Prompts for a name, creates an empty file and opens the editor. */
@@ -30,11 +38,11 @@ export async function createTextFile(folder, extension, feed) {
     });
     if (!base) return;
     feed.publish({kind: "changed", file: base.file});
-    await new Editor(base, parseDocument(bytes), feed).closed;
+    await new Editor(base, parseDocument(bytes, {...utf8, source: "guessed"}), feed).closed;
 }
 
-function createNamed(folder, name, bytes) {
-    return create(folder, name, bytes).catch(error => {
+function createNamed(folder, name, bytes, encoding = null) {
+    return create(folder, name, bytes, encoding).catch(error => {
         throw error.status === 412 ? new Error(`“${name}” already exists`) : error;
     });
 }
@@ -50,6 +58,7 @@ class Editor {
     #status = element("span", {class: "status", role: "status"});
     #field = element("textarea", {"aria-label": "Text", oninput: () => this.#showState()});
     #stage = element("div", {class: "stage"}, this.#field);
+    #footer = element("div");
     /** The save in progress. */
     #saving = null;
 
@@ -68,7 +77,7 @@ class Editor {
         }, element("header", {}, iconButton("close", "Close", () => this.#close()), this.#title, this.#status,
             isMarkdown && button("Preview", event => this.#togglePreview(event.currentTarget).catch(showError),
                 {"aria-pressed": "false"}),
-            button("Save", () => this.#save(), {kind: "primary"})), this.#stage);
+            button("Save", () => this.#save(), {kind: "primary"})), this.#stage, this.#footer);
         const warn = event => { if (this.#isChanged) event.preventDefault(); };
         addEventListener("beforeunload", warn);
         this.closed = new Promise(resolve => this.#dialog.addEventListener("close", () => {
@@ -79,6 +88,7 @@ class Editor {
             resolve(this.#base.file);
         }));
         this.#showState();
+        this.#showEncoding();
         document.body.append(this.#dialog);
         this.#dialog.showModal();
         this.#field.setSelectionRange(0, 0);
@@ -94,6 +104,26 @@ class Editor {
         const text = this.#saving ? "Saving…" : this.#isChanged ? "Unsaved changes" : otherwise;
         // Screen readers would repeat it at every key.
         if (this.#status.textContent !== text) this.#status.textContent = text;
+    }
+
+    #showEncoding() {
+        const {encoding} = this.#content;
+        showEncodingBar(this.#footer, createEncodingBar(encoding,
+            name => this.#reopen(name).catch(error => showError(error, "Couldn’t change the encoding")),
+            encoding.name !== utf8.name && button("Convert to UTF-8", () => this.#save({converts: true}))));
+    }
+
+    /** @param {string} name the encoding in which to read the saved bytes */
+    async #reopen(name) {
+        await this.#saving;
+        if (this.#isChanged && !await ask("Discard your changes?", "The file is read again in the other encoding.",
+            {text: "Discard", outcome: true, kind: "primary"})) return;
+        const content = await readDocument(this.#base, name);
+        await chooseEncoding(this.#base.file, name).catch(error => showError(error, "Couldn’t remember the encoding"));
+        this.#content = content;
+        this.#field.value = content.text;
+        this.#showState();
+        this.#showEncoding();
     }
 
     #handleKey(event) {
@@ -121,9 +151,9 @@ class Editor {
         if (choice === "discard" || !this.#isChanged) this.#dialog.close(choice || "");
     }
 
-    async #save() {
-        if (!this.#isChanged) return;
-        this.#saving ??= this.#write({...this.#content, text: this.#field.value})
+    async #save({converts = false} = {}) {
+        if (!this.#isChanged && !converts) return;
+        this.#saving ??= this.#write(this.#field.value, converts)
             .catch(error => showError(error.status === 401 ? {...error, message: "Sign in again in another tab"} : error,
                 `Couldn’t save “${this.#base.file.name}”`))
             .finally(() => {
@@ -134,48 +164,69 @@ class Editor {
         await this.#saving;
     }
 
-    async #write(content) {
-        let bytes = encodeDocument(content);
+    /**
+     * @param {string} text
+     * @param {boolean} converts
+     */
+    async #write(text, converts) {
+        let {encoding} = this.#content;
+        let bytes = converts ? null : encodeDocument(this.#content, text);
         if (bytes === null) {
-            if (!await ask("Save as UTF-8?", "The file’s encoding, Windows-1252, lacks some of your characters.",
-                {text: "Save as UTF-8", outcome: true, kind: "primary"})) return;
-            content.encoding = "utf-8";
-            bytes = encodeDocument(content);
+            if (!await confirmConversion(this.#content, converts)) return;
+            bytes = encodeDocument(convertToUTF8(this.#content), text);
+            encoding = encoding.source === "mark" ? {...utf8, source: "mark"} : utf8;
         }
-        const saved = await saveIfUnchanged(this.#base, bytes).then(
-            ({saved, conflict}) => saved ?? this.#resolveConflict(conflict, bytes),
-            error => this.#offerCopy(error, bytes));
+        // An edit could change the server's guess, so the file remembers what it was saved in. Valid UTF-8 needs no guess.
+        const isCertain = encoding.name === utf8.name && !text.includes("\ufffd");
+        const name = encoding.source === "chosen" || (encoding.source === "guessed" && !isCertain) ? encoding.name : null;
+        const saved = await saveIfUnchanged(this.#base, bytes, name).then(
+            ({saved, conflict}) => saved ?? this.#resolveConflict(conflict, bytes, name),
+            error => this.#offerCopy(error, bytes, name));
         if (!saved) return;
         this.#base = saved;
-        this.#content = content;
+        this.#content = {bytes, encoding, text};
+        this.#showEncoding();
         this.#feed.publish({kind: "changed", file: saved.file});
     }
 
-    async #resolveConflict(theirs, bytes) {
+    async #resolveConflict(theirs, bytes, encoding) {
         const {file} = theirs;
         await loadNames([file.uploaded_by]);
         const choice = await ask(`“${file.name}” has changed`,
             `${displayName(file.uploaded_by)} saved another version on ${format.fullDate(file.uploaded_at)}. `
             + "If you replace it, it stays in the version history.",
             {text: "Replace", outcome: "replace"}, {text: "Keep both", outcome: "copy", kind: "primary"});
-        if (choice === "replace") return overwrite(file, bytes);
-        return choice && this.#saveCopy(file.parent_id ?? ownDrivePath(), bytes);
+        if (choice === "replace") return overwrite(file, bytes, encoding);
+        return choice && this.#saveCopy(file.parent_id ?? ownDrivePath(), bytes, encoding);
     }
 
     /** The file may be deleted, locked or no longer shared, but the user's own drive can still take the text. */
-    async #offerCopy(error, bytes) {
+    async #offerCopy(error, bytes, encoding) {
         if (error.isTransient !== false || error.status === 401) throw error;
         return await ask(`Couldn’t save “${this.#base.file.name}”`, `${error.message}. You can save a copy in My files.`,
-            {text: "Save a copy", outcome: true, kind: "primary"}) && this.#saveCopy(ownDrivePath(), bytes);
+            {text: "Save a copy", outcome: true, kind: "primary"}) && this.#saveCopy(ownDrivePath(), bytes, encoding);
     }
 
-    #saveCopy(folder, bytes) {
+    #saveCopy(folder, bytes, encoding) {
         const [stem, suffix] = splitName(this.#base.file.name);
         return promptForName({
             title: "Save a copy", label: "Name", name: `${stem} (conflicted copy)${suffix}`, action: "Save",
-            save: name => createNamed(folder, name, bytes),
+            save: name => createNamed(folder, name, bytes, encoding),
         });
     }
+}
+
+/**
+ * @param {import("./text-document.js").TextDocument} content
+ * @param {boolean} isRequested false if the text doesn't fit the file's encoding
+ */
+function confirmConversion({encoding, text}, isRequested) {
+    return ask("Save as UTF-8?", [
+        !isRequested && "The file’s encoding can’t hold your changes.",
+        "The text is converted as you see it now. If it looks garbled, cancel and choose the right encoding first.",
+        text.includes("\ufffd") && "The bytes that are shown as \ufffd will be lost.",
+        encoding.source === "declared" && "Also change the encoding that the file declares, for other programs.",
+    ].filter(Boolean).join(" "), {text: "Save as UTF-8", outcome: true, kind: "primary"});
 }
 
 function ask(title, text, ...choices) {

@@ -1,25 +1,39 @@
-// Detects the encoding of a text file.
+// Decodes text in the encoding that the server has decided on. See ops/design/encodings.md.
+
+/**
+ * @typedef {object} Encoding
+ * @property {string} name
+ * @property {"mark" | "chosen" | "declared" | "guessed"} source
+ * @property {string | null} [upper_half] the characters of the bytes from 0x80, if each character is one byte
+ */
 
 /** The most that the viewer shows, and that the editor opens. */
 export const maxTextBytes = 1_000_000;
 
-const byteOrderMarks = [["utf-8", [0xef, 0xbb, 0xbf]], ["utf-16le", [0xff, 0xfe]], ["utf-16be", [0xfe, 0xff]]];
+/** @type {Encoding} */
+export const utf8 = {name: "utf-8", source: "chosen"};
 
-/** Returns the encoding that a byte order mark names, if there is one. */
-export function markedEncoding(bytes) {
-    return byteOrderMarks.find(([, mark]) => mark.every((byte, index) => bytes[index] === byte))?.[0];
+/**
+ * Returns a function that decodes bytes, including a byte order mark. Invalid bytes become U+FFFD.
+ *
+ * @param {Encoding} encoding
+ * @returns {(bytes: Uint8Array, options?: {stream: boolean}) => string}
+ */
+export function decoderOf({name, upper_half}) {
+    if (upper_half) {
+        return bytes => Array.from(bytes, byte => byte < 0x80 ? String.fromCharCode(byte) : upper_half[byte - 0x80]).join("");
+    }
+    const decoder = new TextDecoder(name, {ignoreBOM: true});
+    return (bytes, options) => decoder.decode(bytes, options);
 }
 
-/** Returns the text without a truncated last character, or null for binary content. */
-export function decodeText(buffer) {
-    const bytes = new Uint8Array(buffer);
-    const marked = markedEncoding(bytes);
-    if (marked) return new TextDecoder(marked).decode(bytes);
-    if (bytes.includes(0)) return null;
-    try {
-        return new TextDecoder("utf-8", {fatal: true}).decode(bytes, {stream: true});
-    } catch {
-        // The most common legacy encoding. It accepts every byte.
-        return new TextDecoder("windows-1252").decode(bytes);
-    }
+/**
+ * Returns the text to show.
+ *
+ * @param {Uint8Array} bytes
+ * @param {Encoding} encoding
+ * @param {boolean} isComplete false if the file goes on, so that its last character may be cut
+ */
+export function decodeText(bytes, encoding, isComplete) {
+    return decoderOf(encoding)(bytes, {stream: !isComplete}).replace(/^\ufeff/, "");
 }

@@ -6,6 +6,7 @@ import {Zoom} from "../components/zoom.js";
 import {element, icon, iconButton, visible} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {createDocument} from "./document.js";
+import {createEncodingBar, showEncodingBar} from "./encoding-menu.js";
 import {browserShowsImage, hasThumbnail, viewerOf} from "./file-types.js";
 import {renderMarkdown} from "./markdown.js";
 import {noPreview, objectURL, reasonOf} from "./pdf.js";
@@ -25,7 +26,8 @@ const originalDelayMilliseconds = 1_000;
  *   {signal})`, which may return a blob from elsewhere; and `failOver(url)`, which returns whether to try again.
  *   `readPage(file, number, {signal})` and `locatePDF(file, name, {signal})` are for
  *   `createPDF`, and `readWorkbook(file, {signal})` is for `createWorkbook`. `checkThumbnail(file, {signal})`
- *   throws the server's reason if there is none.
+ *   throws the server's reason if there is none. `readEncoding(file, {name, signal})` returns a text's encoding, and the
+ *   optional `chooseEncoding(file, name)` remembers a correction.
  * - `actions(file, {isEditable})`, optional: buttons for the header.
  * - `caption(file)`, optional: a node to show instead of the size.
  * - `onShow(file)`, called when the user steps to another file, and `onClose()`.
@@ -38,6 +40,7 @@ export class Viewer {
     #detail = element("span", {class: "detail"});
     #actions = element("div", {class: "actions"});
     #stage = element("div", {class: "stage"});
+    #footer = element("div");
     #zoom = new Zoom(this.#stage);
     #previous = iconButton("chevron-left", "Previous", () => this.#step(-1), {class: "icon-button previous"});
     #next = iconButton("chevron-right", "Next", () => this.#step(1), {class: "icon-button next"});
@@ -58,7 +61,7 @@ export class Viewer {
         },
         element("header", {}, iconButton("close", "Close", () => options.onClose()),
             this.#title, this.#detail, this.#actions),
-        this.#stage, this.#zoom.controls, this.#previous, this.#next);
+        this.#stage, this.#zoom.controls, this.#footer, this.#previous, this.#next);
         onSwipe(this.#stage, step => this.#step(step));
     }
 
@@ -67,8 +70,8 @@ export class Viewer {
     }
 
     /** @param files the files that arrow keys and swipes step through */
-    show(file, files = this.#files) {
-        const isShown = this.isOpen && file.id === this.#file.id && file.version_id === this.#file.version_id;
+    show(file, files = this.#files, {reloads = false} = {}) {
+        const isShown = !reloads && this.isOpen && file.id === this.#file.id && file.version_id === this.#file.version_id;
         this.#file = file;
         this.#files = files;
         this.#title.textContent = visible(file.name);
@@ -116,7 +119,7 @@ export class Viewer {
         if (event.altKey || event.ctrlKey || event.metaKey) return;
         if (this.#zoom.handleKey(event)) return event.preventDefault();
         const step = {ArrowLeft: -1, ArrowRight: 1}[event.key];
-        if (!step || event.shiftKey || event.target.closest("video, audio, .text-view:has(table), .sheet-bar")) return;
+        if (!step || event.shiftKey || event.target.closest("video, audio, select, .text-view:has(table), .sheet-bar")) return;
         event.preventDefault();
         this.#step(step);
     }
@@ -140,6 +143,7 @@ export class Viewer {
         const download = this.#source.downloadAttributes(file);
         put(element("div", {class: "message waiting", role: "status"}, kind === "office" ? "Preparing preview…" : "Loading…"));
         this.#zoom.reset();
+        this.#footer.replaceChildren();
         this.#dialog.dataset.kind = kind === "mail" ? "text" : kind;
         try {
             if (kind === "pdf" || kind === "office") return put(await createDocument(file, this.#source, signal));
@@ -209,11 +213,35 @@ export class Viewer {
     /** Returns null for a binary file. */
     async #createText(file, signal) {
         const isComplete = Number(file.size) <= maxTextBytes;
-        const blob = await this.#source.read(file, {signal, headers: isComplete ? {} : {Range: `bytes=0-${maxTextBytes - 1}`}});
-        const content = decodeText(await blob.arrayBuffer());
-        if (content === null || signal.aborted) return null;
+        const [blob, encoding] = await Promise.all([
+            this.#source.read(file, {signal, headers: isComplete ? {} : {Range: `bytes=0-${maxTextBytes - 1}`}}),
+            this.#source.readEncoding(file, {signal}),
+        ]);
+        const bytes = new Uint8Array(await blob.arrayBuffer());
+        if (encoding === null || signal.aborted) return null;
         this.#dialog.dataset.kind = "text";
         if (isComplete) this.#showActions(file, {isEditable: true});
+        return this.#renderText(file, bytes, encoding, signal);
+    }
+
+    /**
+     * @param {Uint8Array} bytes
+     * @param {import("./text-encoding.js").Encoding} encoding
+     * @param {AbortSignal} signal
+     */
+    #renderText(file, bytes, encoding, signal) {
+        const choose = async (/** @type {string} */ name) => {
+            const chosen = await this.#source.readEncoding(file, {name, signal});
+            if (chosen === null) throw Object.assign(new Error("The file isn’t text in that encoding"), {status: 422});
+            await this.#source.chooseEncoding?.(file, name);
+            const view = !signal.aborted && await this.#renderText(file, bytes, chosen, signal);
+            if (!signal.aborted) this.#stage.replaceChildren(view);
+        };
+        showEncodingBar(this.#footer, createEncodingBar(encoding, name => choose(name).catch(error => {
+            if (!signal.aborted) this.#stage.replaceChildren(noPreview(reasonOf(error)));
+        })));
+        const isComplete = Number(file.size) <= maxTextBytes;
+        const content = decodeText(bytes, encoding, isComplete);
         if (viewerOf(file) === "markdown" && isComplete && content.split("\n").length <= maxTextLines) {
             return renderMarkdown(content, file.path, this.#source.markdownURLs);
         }

@@ -29,6 +29,10 @@ export const source = {
     downloadAttributes: file => ({href: `${file.url}?download`, download: file.name}),
     markdownURLs,
     read: async (file, options) => (await get(source.contentURL(file), options)).blob(),
+    async readEncoding(file, {name, signal}) {
+        const encoding = await (await get(`${file.url}?detect${name ? `&encoding=${name}` : ""}`, {signal})).json();
+        return encoding.name === null ? null : encoding;
+    },
     checkThumbnail: (file, options) => get(source.thumbnailURL(file), options),
     readPage: async (file, number, options) => pageOf(await get(`${file.url}?thumbnail&page=${number}`, options)),
     readWorkbook: async (file, options) => (await get(`${file.url}?thumbnail&page=grid`, options)).json(),
