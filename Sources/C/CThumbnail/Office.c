@@ -3,6 +3,7 @@
 // folder however the child ends.
 #define _GNU_SOURCE
 #include "Grid.h"
+#include "Memory.h"
 #include "Process.h"
 #include "Sandbox.h"
 #include "Scratch.h"
@@ -57,7 +58,7 @@ static const size_t max_output_bytes = 32 << 20;
 static const size_t start_bytes = 256 << 20;
 /// Less than the edge waits, so that the folder gets removed.
 static const time_t timeout_seconds = 80;
-static const int poll_milliseconds = 100;
+static const int poll_milliseconds = 20;
 
 /// The child's exit statuses. LibreOffice itself exits with others.
 enum { converted = 40, needs_password, unknown_format };
@@ -203,9 +204,11 @@ static time_t now_seconds(void) {
 static struct outcome supervise(pid_t child, int stages, const struct scratch *scratch) {
     time_t deadline = now_seconds() + timeout_seconds;
     int status;
+    bool lacks_memory = false;
     for (pid_t ended; (ended = waitpid(child, &status, WNOHANG)) != child;) {
         if (ended < 0) return (struct outcome){FAILED};
-        bool is_large = scratch_exceeds(scratch, allowed_memory_bytes() / 4);
+        lacks_memory |= kill_if_larger(child, child_memory_bytes(), 0);
+        bool is_large = scratch_exceeds(scratch, child, allowed_memory_bytes() / 4);
         // Without space, LibreOffice would leave out images, or call the file damaged.
         if (is_large || scratch_is_full(scratch) || now_seconds() >= deadline) {
             kill(child, SIGKILL);
@@ -221,6 +224,7 @@ static struct outcome supervise(pid_t child, int stages, const struct scratch *s
     if (code == needs_password) return (struct outcome){.refusal = "password"};
     if (code == unknown_format) return (struct outcome){.refusal = "damaged"};
     int cause = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
+    if (cause == SIGKILL && lacks_memory) return (struct outcome){.refusal = "memory"};
     if (cause == SIGXCPU) return (struct outcome){.refusal = "tooComplex"};
     return (struct outcome){cause == SIGKILL || cause == SIGTERM ? FAILED : UNREADABLE};
 }

@@ -1,5 +1,6 @@
 #define _GNU_SOURCE
 #include "Sandbox.h"
+#include "Memory.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/audit.h>
@@ -34,6 +35,8 @@ static const rlim_t max_memory_bytes = 1536 << 20;
 static const rlim_t processor_seconds = 30;
 /// ffmpeg writes its frame to a file in memory.
 static const rlim_t frame_bytes = 16 << 20;
+/// The addresses for libraries and fonts that are mapped inside the sandbox.
+static const rlim_t library_bytes = 768 << 20;
 
 /// What `READ_SYSTEM_FILES` covers.
 static const char *const system_files[] = {
@@ -57,22 +60,31 @@ static const char *const office_files[] = {
     BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, __NR_##call, 0, 4), LOAD(args[argument]), \
         BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, flags, 1, 0), RETURN(SECCOMP_RET_ALLOW), \
         RETURN(SECCOMP_RET_ERRNO | EPERM)
-/// Allows a system call if the argument has the flag set.
-#define ALLOW_WITH(call, argument, flag) \
-    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, __NR_##call, 0, 4), LOAD(args[argument]), \
-        BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, flag, 0, 1), RETURN(SECCOMP_RET_ALLOW), \
-        RETURN(SECCOMP_RET_ERRNO | EPERM)
 /// Returns the action for a system call if the masked argument has the value.
 #define WHEN(call, argument, mask, value, action) \
     BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, __NR_##call, 0, 5), LOAD(args[argument]), \
         BPF_STMT(BPF_ALU | BPF_AND | BPF_K, mask), \
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, 0, 1), RETURN(action), LOAD(nr)
 
+/// The flags that a mapping may have besides its type. Without MAP_ANONYMOUS, it maps a file.
+#define MAPPING_FLAGS (MAP_FIXED | MAP_NORESERVE | MAP_STACK | MAP_DENYWRITE)
+#define THREAD_FLAGS (CLONE_THREAD | CLONE_VM | CLONE_FILES | CLONE_FS)
+
 /// The system calls that decoding needs. None of them opens anything.
 static const struct sock_filter computing[] = {
     LOAD(arch),
     BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ARCHITECTURE, 1, 0),
     RETURN(SECCOMP_RET_KILL_PROCESS),
+    LOAD(nr),
+    // Later rules see only private mappings, and shared ones of files. Shared anonymous memory
+    // would stay allocated after all but one of its pages were unmapped, and nothing reports it.
+    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, __NR_mmap, 0, 7),
+    LOAD(args[3]),
+    BPF_STMT(BPF_ALU | BPF_AND | BPF_K, ~MAPPING_FLAGS),
+    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, MAP_PRIVATE | MAP_ANONYMOUS, 3, 0),
+    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, MAP_PRIVATE, 2, 0),
+    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, MAP_SHARED, 1, 0),
+    RETURN(SECCOMP_RET_ERRNO | EPERM),
     LOAD(nr),
     ALLOW(read),
     ALLOW(write),
@@ -98,8 +110,8 @@ static const struct sock_filter computing[] = {
     ALLOW(exit),
     ALLOW(exit_group),
     ALLOW_WITHOUT(mprotect, 2, PROT_EXEC),
-    // Some decoders use threads.
-    ALLOW_WITH(clone, 0, CLONE_THREAD),
+    // Some decoders use threads. With descriptors of its own, each could have as many again.
+    WHEN(clone, 0, THREAD_FLAGS, THREAD_FLAGS, SECCOMP_RET_ALLOW),
     // ENOSYS makes glibc fall back to clone, whose flags the filter can inspect.
     BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, __NR_clone3, 0, 1),
     RETURN(SECCOMP_RET_ERRNO | ENOSYS),
@@ -137,7 +149,10 @@ static const struct sock_filter converting[] = {
     WHEN(openat, 2, O_ACCMODE | O_TRUNC, O_RDONLY | O_TRUNC, SECCOMP_RET_ERRNO | EPERM),
     WHEN(openat, 2, O_ACCMODE, O_ACCMODE, SECCOMP_RET_ERRNO | EPERM),
     ALLOW(openat),
-    // The commands up to F_SETLKW. Later ones can direct signals to another process.
+    // Locks take the kernel's memory. Nobody else uses these files, so they only seem to succeed.
+    WHEN(fcntl, 1, ~0u, F_SETLK, SECCOMP_RET_ERRNO | 0),
+    WHEN(fcntl, 1, ~0u, F_SETLKW, SECCOMP_RET_ERRNO | 0),
+    // The commands before those. Later ones can direct signals to another process.
     ALLOW_WITHOUT(fcntl, 1, ~7u),
     ALLOW(mmap),
     ALLOW(pwrite64),
@@ -244,25 +259,21 @@ size_t allowed_memory_bytes(void) {
     return memory_bytes < max_memory_bytes ? memory_bytes : max_memory_bytes;
 }
 
-/// Before Linux 4.7, RLIMIT_DATA ignores mappings, so that a decoder could take all memory. This
-/// then limits the growth of the address space instead.
-static bool limit_mappings(rlim_t memory_bytes) {
-    int flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE;
-    void *excess = mmap(NULL, memory_bytes, PROT_READ | PROT_WRITE, flags, -1, 0);
-    if (excess == MAP_FAILED) return true;
-    munmap(excess, memory_bytes);
+/// Limits the growth of the address space, which counts every kind of mapping.
+static bool limit_addresses(rlim_t growth_bytes) {
     // Each thread's own arena would take 64 MiB of addresses.
     mallopt(M_ARENA_MAX, 1);
     unsigned long pages;
     FILE *sizes = fopen("/proc/self/statm", "re");
     if (sizes == NULL || fscanf(sizes, "%lu", &pages) != 1 || fclose(sizes) != 0) return false;
-    rlim_t bytes = pages * (rlim_t)getpagesize() + memory_bytes;
+    rlim_t bytes = pages * (rlim_t)getpagesize() + growth_bytes;
     return limit(RLIMIT_AS, bytes, bytes);
 }
 
 static bool restrict_resources(rlim_t memory_bytes, rlim_t file_bytes) {
     lower_priority();
     return limit(RLIMIT_CORE, 0, 0) && limit(RLIMIT_FSIZE, file_bytes, file_bytes)
+        && limit(RLIMIT_NOFILE, max_descriptors, max_descriptors)
         && limit(RLIMIT_DATA, memory_bytes, memory_bytes)
         // The soft limit sends SIGXCPU. SIGKILL would be taken for a lack of memory, and retried.
         && limit(RLIMIT_CPU, processor_seconds, processor_seconds + 1)
@@ -270,13 +281,16 @@ static bool restrict_resources(rlim_t memory_bytes, rlim_t file_bytes) {
 }
 
 bool enter_sandbox(enum privilege privilege) {
-    return restrict_resources(allowed_memory_bytes(), frame_bytes)
-        // A kernel with Landlock is new enough to count mappings.
-        && (privilege == COMPUTE ? limit_mappings(allowed_memory_bytes()) : restrict_files(NULL))
-        && restrict_calls(privilege, false);
+    size_t memory_bytes = allowed_memory_bytes();
+    // The watcher repeats the signal that ends its child, and must not dump core either.
+    return limit(RLIMIT_CORE, 0, 0) && continue_watched(memory_bytes)
+        && restrict_resources(memory_bytes, frame_bytes)
+        && limit_addresses(memory_bytes + (privilege == COMPUTE ? 0 : library_bytes))
+        && (privilege == COMPUTE || restrict_files(NULL)) && restrict_calls(privilege, false);
 }
 
 bool enter_office_sandbox(const char *folder, size_t memory_bytes) {
-    return restrict_resources(memory_bytes, memory_bytes) && restrict_files(folder)
+    return restrict_resources(memory_bytes, memory_bytes)
+        && limit_addresses(memory_bytes + library_bytes) && restrict_files(folder)
         && restrict_calls(READ_SYSTEM_FILES, true);
 }

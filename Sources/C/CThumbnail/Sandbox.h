@@ -15,13 +15,16 @@ enum privilege {
 
 #define FFMPEG_PATH "/usr/bin/ffmpeg"
 
+/// Each may be a pipe that holds 64 KiB.
+enum { max_descriptors = 256 };
+
 /// Returns how much memory this job may use.
 size_t allowed_memory_bytes(void);
 
 /// Confines the process, and limits its memory and CPU time. It must have only one thread. Returns
-/// false on failure.
+/// false on failure. It returns in a child, which the original process watches (`Memory.h`).
 bool enter_sandbox(enum privilege privilege);
 
 /// Like `enter_sandbox`, for LibreOffice. The process may load libraries, read LibreOffice's own
-/// files, and change what is in `folder`. It needs Landlock.
+/// files, and change what is in `folder`. It needs Landlock, and a parent that watches it.
 bool enter_office_sandbox(const char *folder, size_t memory_bytes);

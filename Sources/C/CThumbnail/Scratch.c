@@ -1,5 +1,6 @@
 #define _GNU_SOURCE
 #include "Scratch.h"
+#include "Sandbox.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <fts.h>
@@ -7,6 +8,7 @@
 #include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
@@ -60,10 +62,42 @@ bool create_scratch(struct scratch *scratch) {
     return false;
 }
 
-bool scratch_exceeds(const struct scratch *scratch, size_t max_bytes) {
+/// Returns the size of the folder's deleted files that a process keeps open. The size of one that
+/// it only keeps mapped can't be read, so that counts as `unknown_bytes`.
+static size_t deleted_bytes(const struct scratch *scratch, pid_t user, size_t unknown_bytes) {
+    char path[64], *line = NULL;
+    struct stat folder, file;
+    ino_t inodes[max_descriptors];
+    size_t bytes = 0, count = 0, capacity = 0;
+    if (fstat(scratch->folder, &folder) != 0) return 0;
+    for (int number = 0; number < max_descriptors; number++) {
+        snprintf(path, sizeof path, "/proc/%d/fd/%d", user, number);
+        if (stat(path, &file) != 0 || file.st_nlink > 0 || file.st_dev != folder.st_dev) continue;
+        inodes[count++] = file.st_ino;
+        bytes += (size_t)file.st_blocks * S_BLKSIZE;
+    }
+    snprintf(path, sizeof path, "/proc/%d/maps", user);
+    FILE *maps = fopen(path, "re");
+    while (maps != NULL && bytes < unknown_bytes && getline(&line, &capacity, maps) > 0) {
+        unsigned long inode;
+        if (!strstr(line, scratch->path) || !strstr(line, " (deleted)\n")
+            || sscanf(line, "%*s %*s %*s %*s %lu", &inode) != 1)
+            continue;
+        size_t i = 0;
+        while (i < count && inodes[i] != inode) i++;
+        if (i == count) bytes += unknown_bytes;
+    }
+    free(line);
+    if (maps != NULL) fclose(maps);
+    return bytes;
+}
+
+bool scratch_exceeds(const struct scratch *scratch, pid_t user, size_t max_bytes) {
+    size_t bytes = deleted_bytes(scratch, user, max_bytes);
+    // The process may have opened and mapped a file between the two lists.
+    if (bytes >= max_bytes) bytes = deleted_bytes(scratch, user, max_bytes);
     FTS *walk = fts_open((char *[]){(char *)scratch->path, NULL}, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
     if (walk == NULL) return false;
-    size_t bytes = 0;
     for (FTSENT *entry; bytes <= max_bytes && (entry = fts_read(walk)) != NULL;) {
         bytes += entry_bytes;
         if (entry->fts_info == FTS_F) bytes += (size_t)entry->fts_statp->st_blocks * S_BLKSIZE;

@@ -2,6 +2,7 @@
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
+#include <sys/types.h>
 
 struct scratch {
     char path[64];
@@ -14,7 +15,8 @@ struct scratch {
 bool create_scratch(struct scratch *scratch);
 
 /// Returns whether the folder takes more than `max_bytes`, or hides its size.
-bool scratch_exceeds(const struct scratch *scratch, size_t max_bytes);
+/// That includes the deleted files that the process `user` holds on to.
+bool scratch_exceeds(const struct scratch *scratch, pid_t user, size_t max_bytes);
 
 /// Returns whether the file system, which all conversions share, has almost no space left.
 bool scratch_is_full(const struct scratch *scratch);

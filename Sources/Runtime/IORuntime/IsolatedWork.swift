@@ -65,7 +65,9 @@ extension RealEnvironment {
             return .unavailable
         }
         guard let status = await child.exitStatus(by: self.now + timeout) else {
-            child.send(.kill)
+            // A process that watches a decoder first ends and reaps it.
+            child.send(.terminate)
+            if await child.exitStatus(by: self.now + .seconds(1)) == nil { child.send(.kill) }
             _ = await child.exitStatus()
             return .unavailable
         }

@@ -268,13 +268,13 @@ def slow_pdf():
 
 
 def decoders(pdf):
-    """The IDs of the processes that are decoding a PDF."""
-    found = []
+    """The IDs of the processes that are decoding a PDF, without the parents that watch them."""
+    parents = {}
     for path in pathlib.Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError):
             if (path / "cmdline").read_bytes().endswith(b"\0thumbnail\0pdf\0%d\0" % len(pdf)):
-                found.append(int(path.name))
-    return found
+                parents[int(path.name)] = int(re.search(r"PPid:\s*(\d+)", (path / "status").read_text())[1])
+    return [process for process, parent in parents.items() if parent in parents]
 
 
 @pytest.fixture
