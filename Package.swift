@@ -39,7 +39,9 @@ let package = Package(
             name: "CSeededRandom", dependencies: ["COpenSSL"], path: "Sources/C/CSeededRandom",
             linkerSettings: [.linkedLibrary("crypto")]),
         .target(name: "CFuzzing", path: "Sources/C/CFuzzing"),
-        .target(name: "CThumbnail", path: "Sources/C/CThumbnail"),
+        .target(
+            name: "CThumbnail", path: "Sources/C/CThumbnail",
+            linkerSettings: [.linkedLibrary("m")]),
         .target(name: "CCurlShim", path: "Sources/C/CCurlShim"),
         .target(
             name: "CGeoIPShim", path: "Sources/C/CGeoIPShim",

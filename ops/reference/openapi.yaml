@@ -1728,7 +1728,7 @@ paths:
         default: {description: "An error, without a body"}
   /v1/files/{id}/pages/{number}:
     get:
-      summary: Render a page of a PDF or an office file, the cells of a spreadsheet, or a saved mail
+      summary: Render a page of a PDF, office, TIFF or HEIF file, the cells of a spreadsheet, or a saved mail
       description: >
         The error `no-page` says why a page can't be rendered: the file is encrypted, damaged, or larger than 128 MiB,
         or the server lacks a package. The first request for an office file converts it, which can take 90 seconds.
@@ -1740,8 +1740,8 @@ paths:
           required: true
           schema: {type: string}
           description: >
-            A number from 1; `all`, or any name that ends in `.pdf`, for the whole file as a PDF; `grid` for the
-            visible cells of a spreadsheet; or `text` for the first MiB of a saved mail
+            A number from 1; `count` for the number of pages; `all`, or any name that ends in `.pdf`, for a whole document
+            as a PDF; `grid` for the visible cells of a spreadsheet; or `text` for the first MiB of a saved mail
         - {name: version_id, in: query, schema: {type: string}, description: Defaults to the current version}
       responses:
         "200":
@@ -1757,6 +1757,7 @@ paths:
                   `is_truncated` and `has_drawings`. A row has a `number` and `cells`. A cell has a `column` and its
                   displayed `text`, and may have `is_number`, `row_span` and `column_span`. Numbers count from 1.
             text/plain: {schema: {type: string}}
+        "204": {description: "For `count`, only `Holdfast-Page-Count`"}
         "304": {description: The cached page is current}
         default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/encoding:

@@ -1,6 +1,6 @@
 // What libheif needs besides libvips, which calls it for HEIC and AVIF files.
 #pragma once
-#include "Process.h"
+#include "Color.h"
 
 /// Loads the codecs, which are plugins that the sandbox would keep libheif from loading.
 void load_heif_plugins(void);
@@ -11,3 +11,6 @@ const char *missing_heif_package(struct bytes file);
 /// Hides empty color profiles, in a file from `map_file`. Tools that strip metadata leave them, and
 /// libvips then refuses the image.
 void hide_empty_profiles(struct bytes file);
+
+/// Returns the color space that the `nclx` property of the primary image names, if it has one.
+struct color_space heif_color_space(struct bytes file);

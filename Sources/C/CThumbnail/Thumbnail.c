@@ -4,6 +4,7 @@
 #include "Process.h"
 #include "Raw.h"
 #include "Sandbox.h"
+#include "Tiff.h"
 #include "Video.h"
 #include <dlfcn.h>
 #include <stdio.h>
@@ -26,7 +27,7 @@ static const struct {
     {"image", "VipsForeignLoadJpeg"},  {"image", "VipsForeignLoadPng"},
     {"image", "VipsForeignLoadNsgif"}, {"image", "VipsForeignLoadWebp"},
     {"image", "VipsForeignLoadTiff"},  {"heif", "VipsForeignLoadHeif"},
-    {"pdf", "VipsForeignLoadPdf"},     {"video", "VipsForeignLoadJpeg"},
+    {"pdf", "VipsForeignLoadPdf"},     {"video", "VipsForeignLoadPng"},
     {"image", "VipsForeignLoadJxl"},   {"raw", "VipsForeignLoadJpeg"},
 };
 
@@ -60,6 +61,12 @@ enum { size_both = 0, size_down = 2, format_uchar = 0, interpretation_srgb = 22 
     F(int, image_get_orientation, Image *) \
     F(int, image_get_orientation_swap, Image *) \
     F(Image *, image_copy_memory, Image *) \
+    F(int, resize, Image *in, Image **out, double scale, ...) \
+    F(uint8_t *, image_get_data, Image *) \
+    F(int, image_get_bands, const Image *) \
+    F(int, image_get_format, const Image *) \
+    F(double, image_get_xres, const Image *) \
+    F(double, image_get_yres, const Image *) \
     F(int, image_get_width, const Image *) \
     F(int, image_get_height, const Image *) \
     F(size_t, image_get_typeof, const Image *, const char *name) \
@@ -108,6 +115,22 @@ static int longer_side(const Image *image) {
     return width > height ? width : height;
 }
 
+/// Makes the pixels of a TIFF's upright page square. A fax has 204 by 98 of them per inch.
+///
+/// `options` select the page. The result is no larger than `image`.
+static Image *square_pixels(Image *image, struct bytes file, const char *options) {
+    const double max_ratio = 5;
+    Image *stored =
+        is_tiff(file) ? vips.image_new_from_buffer(file.start, file.count, options, NULL) : NULL;
+    if (stored == NULL) return image;
+    double tall = vips.image_get_xres(stored) / vips.image_get_yres(stored);
+    if (vips.image_get_orientation_swap(stored)) tall = 1 / tall;
+    if (tall == 1 || !(tall < max_ratio && tall > 1 / max_ratio)) return image;
+    double width = vips.image_get_width(image), height = vips.image_get_height(image) * tall;
+    double scale = longer_side(image) / (width > height ? width : height);
+    return vips.resize(image, &image, scale, "vscale", scale * tall, NULL) ? NULL : image;
+}
+
 /// Opens a file as an upright image of the largest size, or returns `NULL`. Formats that can be
 /// decoded at a lower resolution or line by line never occupy their full size in memory.
 static Image *open_image(struct bytes file, bool is_pdf) {
@@ -117,7 +140,7 @@ static Image *open_image(struct bytes file, bool is_pdf) {
         int failed = vips.thumbnail_buffer(
             file.start, file.count, &image, side, "height", side, "size",
             is_pdf ? size_both : size_down, "option_string", "fail_on=truncated", NULL);
-        return failed ? NULL : image;
+        return failed ? NULL : square_pixels(image, file, "");
     }
     // libvips would decode a photo of 4032 pixels in full. Half of that is large enough, and needs
     // no resampling.
@@ -128,16 +151,43 @@ static Image *open_image(struct bytes file, bool is_pdf) {
     return failed ? NULL : image;
 }
 
-/// Computes an image's pixels in sRGB, or returns `NULL`.
-static Image *decode(Image *image) {
+/// Returns the color space in the two bytes that follow a marker of 8 bytes, if there is one.
+static struct color_space color_space_after(const char *marker, struct bytes bytes) {
+    if (bytes.count < 10) return (struct color_space){0};
+    const uint8_t *found = memmem(bytes.start, bytes.count - 2, marker, 8);
+    return found ? (struct color_space){found[8], found[9]} : (struct color_space){0};
+}
+
+/// Returns the color space that a file names apart from any ICC profile.
+static struct color_space named_color_space(const char *format, struct bytes file) {
+    if (is(format, "heif")) return heif_color_space(file);
+    bool is_png = file.count > 4 && !memcmp(file.start, "\211PNG", 4);
+    return is_png ? color_space_after("\0\0\0\4cICP", file) : (struct color_space){0};
+}
+
+/// Computes an image's pixels in sRGB, or returns `NULL`. An ICC profile overrides `space`, except
+/// for HDR, which a profile can only name (ICC.1:2022, `cicpTag`).
+static Image *decode(Image *image, struct color_space space) {
     if (image == NULL) return NULL;
     Image *converted;
-    // A broken color profile is ignored.
-    if (vips.image_get_typeof(image, "icc-profile-data")
-        && !vips.icc_transform(image, &converted, "srgb", "embedded", true, NULL))
-        image = converted;
+    struct bytes profile;
+    if (!is_hdr(space) && vips.image_get_typeof(image, "icc-profile-data")
+        && !vips.image_get_blob(image, "icc-profile-data", &profile.start, &profile.count)) {
+        space = color_space_after("cicp\0\0\0\0", profile);
+        if (!is_hdr(space)) {
+            space = (struct color_space){0};
+            // A broken color profile is ignored.
+            if (!vips.icc_transform(image, &converted, "srgb", "embedded", true, NULL))
+                image = converted;
+        }
+    }
     if (vips.colourspace(image, &converted, interpretation_srgb, NULL)) return NULL;
-    return vips.image_copy_memory(converted);
+    if ((image = vips.image_copy_memory(converted)) == NULL) return NULL;
+    int bands = vips.image_get_bands(image);
+    size_t count = (size_t)vips.image_get_width(image) * (size_t)vips.image_get_height(image);
+    if (bands >= 3 && vips.image_get_format(image) == format_uchar)
+        convert_to_srgb(space, vips.image_get_data(image), count, bands);
+    return image;
 }
 
 static Image *shrink(Image *image, int side) {
@@ -158,7 +208,8 @@ static Image *decode_preview(struct preview preview) {
             format_uchar);
     if (stored == NULL) return NULL;
     Image *image = decode(
-        preview.bands == 0 ? open_image(content, false) : shrink(stored, sides[size_count - 1]));
+        preview.bands == 0 ? open_image(content, false) : shrink(stored, sides[size_count - 1]),
+        (struct color_space){0});
     // Some previews have an orientation of their own, and some are stored upright.
     bool is_upright = vips.image_get_orientation(stored) != 1
         || vips.image_get_height(stored) > vips.image_get_width(stored);
@@ -244,11 +295,13 @@ static enum status write_thumbnails(Image *largest, struct bytes tags, size_t al
 }
 
 /// Computes the largest thumbnail, or returns `NULL`. Writes what the libraries find out to `out`.
-static Image *decode_file(const char *format, struct bytes file, FILE *out) {
+static Image *decode_file(const char *format, struct bytes file, struct bytes log, FILE *out) {
     if (is(format, "raw")) return decode_preview(extract_preview(file, out));
     if (is(format, "heif")) hide_empty_profiles(file);
     if (is(format, "heif") || is(format, "image")) describe_header(file, out);
-    return decode(open_image(file, is(format, "pdf")));
+    return decode(
+        open_image(file, is(format, "pdf")),
+        is(format, "video") ? frame_color_space(log) : named_color_space(format, file));
 }
 
 static bool is_jxl(struct bytes file) {
@@ -288,11 +341,11 @@ enum status create_thumbnails(const char *format, int64_t size) {
     size_t allowance = 2 * input.count;
     if (allowance < min_allowance_bytes) allowance = min_allowance_bytes;
     if (allowance > max_allowance_bytes) allowance = max_allowance_bytes;
+    struct bytes log = {"", 0};
     if (is(format, "video")) {
         // A BMP image without its middle would get a black stripe.
         if ((size_t)size > input.count && !memcmp(input.start, "BM", 2)) return refuse("tooLarge");
         if (access(FFMPEG_PATH, X_OK) != 0) return refuse("ffmpeg");
-        struct bytes log;
         enum status status = extract_frame(&input, size, &log);
         if (status != DONE) return status;
         fwrite(log.start, 1, log.count < max_tag_bytes ? log.count : max_tag_bytes, out);
@@ -301,7 +354,7 @@ enum status create_thumbnails(const char *format, int64_t size) {
     // A PDF may use fonts that it doesn't contain.
     if (!enter_sandbox(is(format, "pdf") ? READ_SYSTEM_FILES : COMPUTE)) return UNSUPPORTED;
     if (!is(format, "pdf") && !is(format, "video")) describe_exif(input, out);
-    Image *image = missing ? NULL : decode_file(format, input, out);
+    Image *image = missing ? NULL : decode_file(format, input, log, out);
     if (fclose(out) != 0) return FAILED;
     struct bytes tags = {text, text_bytes};
     enum status status = image ? write_thumbnails(image, tags, allowance) : UNREADABLE;
@@ -310,28 +363,48 @@ enum status create_thumbnails(const char *format, int64_t size) {
     return tags.count == 0 || write_record(tags) ? status : FAILED;
 }
 
+/// Returns the number of pages, or 0 on failure. `index` is libvips's number for page `number`.
+static int count_pages(const char *format, struct bytes file, int64_t number, int *index) {
+    *index = (int)(number - 1);
+    if (is_tiff(file)) return count_tiff_pages(file, number, index);
+    if (is(format, "image")) return 1;
+    Image *image = NULL;
+    if (is(format, "heif")) {
+        hide_empty_profiles(file);
+        image = vips.image_new_from_buffer(file.start, file.count, "", NULL);
+    } else if (vips.pdfload_buffer(file.start, file.count, &image, NULL)) {
+        return 0;
+    }
+    int count;
+    return image == NULL || vips.image_get_int(image, "n-pages", &count) ? 0 : count;
+}
+
 enum status render_page(int64_t number) {
     // Small print stays legible when a phone zooms in.
-    enum { width = 1800, max_height = 5400 };
+    enum { width = 1800, max_height = 5400, pdf_header_bytes = 1024 };
     struct bytes file = map_file(STDIN_FILENO);
     if (file.count == 0) return FAILED;
-    if (load_libraries("pdf") != NULL || !enter_sandbox(READ_SYSTEM_FILES)) return UNSUPPORTED;
-    Image *image;
-    int count = 0;
-    char text[32] = "encrypted";
-    if (!vips.pdfload_buffer(file.start, file.count, &image, NULL)) {
-        if (vips.image_get_int(image, "n-pages", &count)) return UNREADABLE;
-        snprintf(text, sizeof text, "%d", count);
-    } else if (!strstr(vips.error_buffer(), text)) {
-        return UNREADABLE;
-    }
+    size_t head = file.count < pdf_header_bytes ? file.count : pdf_header_bytes;
+    bool is_pdf = !is_tiff(file) && memmem(file.start, head, "%PDF", 4) != NULL;
+    bool is_heif = head >= 8 && !memcmp((const char *)file.start + 4, "ftyp", 4);
+    const char *format = is_pdf ? "pdf" : is_heif ? "heif" : "image";
+    if (load_libraries(format) != NULL || !enter_sandbox(is_pdf ? READ_SYSTEM_FILES : COMPUTE))
+        return UNSUPPORTED;
+    int index, count = count_pages(format, file, number, &index);
+    char text[48] = "encrypted";
+    if (count > 0) snprintf(text, sizeof text, "%d", count);
+    else if (!strstr(vips.error_buffer(), text)) return UNREADABLE;
     if (!write_record((struct bytes){text, strlen(text)})) return FAILED;
     if (number < 1 || number > count) return DONE;
-    snprintf(text, sizeof text, "page=%d", (int)number - 1);
-    if (vips.thumbnail_buffer(file.start, file.count, &image, width, "height", max_height,
-                              "option_string", text, NULL))
+    // Not every loader has the option `page`.
+    text[0] = 0;
+    if (count > 1) snprintf(text, sizeof text, "fail_on=truncated,page=%d", index);
+    Image *image;
+    if (vips.thumbnail_buffer(file.start, file.count, &image, width, "height", max_height, "size",
+                              is_pdf ? size_both : size_down, "option_string", text, NULL))
         return UNREADABLE;
-    struct bytes encoded = encode(decode(image), false, max_allowance_bytes);
+    image = decode(square_pixels(image, file, text), named_color_space(format, file));
+    struct bytes encoded = encode(image, false, max_allowance_bytes);
     if (encoded.count == 0) return UNREADABLE;
     return write_record(encoded) ? DONE : FAILED;
 }

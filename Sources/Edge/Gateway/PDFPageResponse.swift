@@ -6,8 +6,8 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Serves a page of a PDF or an office file as an image, for browsers that have no PDF viewer. It
-/// also serves such a file as a whole PDF, a spreadsheet as a grid, and a saved mail as text.
+/// Serves a page of a PDF, office, TIFF or HEIF file as an image, for browsers that can't show it.
+/// It also serves a document as a whole PDF, a spreadsheet as a grid, and a saved mail as text.
 package enum PDFPageResponse {
     package static let countHeader = "Holdfast-Page-Count"
     /// A mail, the copies of its parts, and their conversion to UTF-8.
@@ -15,8 +15,9 @@ package enum PDFPageResponse {
 
     /// Responds with a page, and records the read in the audit log.
     ///
-    /// - Parameter page: A number from 1, `grid`, `text` for a mail, or `all` for the PDF. A name
-    ///   that ends in `.pdf` means `all`, because a browser's viewer takes its title from the URL.
+    /// - Parameter page: A number from 1, `count` for only the header with the number of pages,
+    ///   `grid`, `text` for a mail, or `all` for the PDF. A name that ends in `.pdf` means `all`,
+    ///   because a browser's viewer takes its title from the URL.
     /// - Throws: 404 with a message for the user if the page can't be rendered.
     package static func serve(
         _ page: String, of found: FoundItem, in drive: BucketName, for subject: Subject,
@@ -32,7 +33,7 @@ package enum PDFPageResponse {
             (page == "all" || page.hasByteSuffix(".pdf")) && (isOffice || format.decoder == .pdf)
         let isGrid = page == "grid" && isOffice && format.type == .spreadsheet
         let isMail = page == "text" && format.viewer == .mail
-        guard number > 0 || isWhole || isGrid || isMail else { throw noSuchPage }
+        guard number > 0 || isWhole || isGrid || isMail || page == "count" else { throw noSuchPage }
         guard file.head.size > 0 else { throw missing("This file is empty") }
         drives.reads.note(found.item, in: drive, by: subject, on: exchange.loop)
         drives.requireReadPermission(to: DriveItem(found.item.number, in: drive), for: subject)
@@ -79,7 +80,10 @@ package enum PDFPageResponse {
             headers.addChecked("Content-Type", "image/jpeg")
             headers.addChecked(Self.countHeader, "\(count)")
             await exchange.respond(.ok, headers, body: jpeg)
-        case .noSuchPage: throw noSuchPage
+        case .noSuchPage(let count):
+            guard number == 0 else { throw noSuchPage }
+            headers.addChecked(Self.countHeader, "\(count)")
+            await exchange.respond(.noContent, headers)
         case .encrypted: throw missing("This file is password protected")
         case .unreadable: throw missing("This file is damaged, or too complex to preview")
         case .tooLarge: throw missing("This file is too large to preview")

@@ -87,10 +87,11 @@ extension ShareLinkPage {
         let preview: String
         switch view {
         case .image: preview = "<img src=\"\(source)\" alt=\"\(name)\">"
-        case .thumbnail:
+        case .thumbnail, .pages:
+            let pages = view == .pages ? " data-pages=\"\(url)\"" : ""
             preview =
                 Self.thumbnailURL(of: item, at: url, .large).map {
-                    "<img src=\"\(Self.escape($0))\" alt=\"\(name)\">"
+                    "<img src=\"\(Self.escape($0))\" alt=\"\(name)\"\(pages)>"
                 } ?? Self.noPreview(of: item)
         case .video: preview = "<video src=\"\(source)\" controls playsinline></video>"
         case .audio: preview = "<audio src=\"\(source)\" controls></audio>"

@@ -5,7 +5,7 @@ import * as format from "./core/format.js";
 import {createDocument} from "./files/document.js";
 import {createEncodingBar} from "./files/encoding-menu.js";
 import {renderMarkdown} from "./files/markdown.js";
-import {noPreview, reasonOf} from "./files/pdf.js";
+import {noPreview, reasonOf, showAllPages} from "./files/pdf.js";
 import {createMailView, createTextView} from "./files/text-view.js";
 import {requireVideoTrack, unplayableVideo} from "./files/video.js";
 import {retryAtEdge, useCacheNode} from "./sharing/link-cache.js";
@@ -53,6 +53,13 @@ async function showMail(node) {
         .catch(error => noPreview(reasonOf(error))));
 }
 
+/** @param {HTMLImageElement} image the first page */
+async function showPages(image) {
+    const file = {url: image.dataset.pages, name: image.alt};
+    if (!await image.decode().then(() => true, () => false)) return;
+    await showAllPages(image, file, number => source.readPage(file, number), new AbortController().signal);
+}
+
 async function showMarkdown(node) {
     node.replaceWith(await renderMarkdown(node.textContent, pathOf(location.pathname), markdownURLs));
 }
@@ -77,6 +84,7 @@ for (const page of document.querySelectorAll("[data-cache-node]")) useCacheNode(
 for (const text of document.querySelectorAll("[data-markdown]")) showMarkdown(text);
 for (const node of document.querySelectorAll("[data-pdf]")) showPDF(node);
 for (const node of document.querySelectorAll("[data-mail]")) showMail(node);
+for (const image of document.querySelectorAll("img")) if ("pages" in image.dataset) showPages(image);
 for (const text of document.querySelectorAll("pre[data-name]:not([data-markdown])")) showText(text);
 for (const node of document.querySelectorAll("[data-encoding]")) {
     const {encoding: name, source} = node.dataset;

@@ -42,6 +42,8 @@ import Testing
             try await ben.expect(200, "PUT content/ben/a.pdf", text: "%PDF new")
             expectEqual(try await ben.get("files/\(id)/pages/1?version_id=\(old)").text, "%PDF old")
             try await ben.expect(404, "GET files/\(id)/pages/0")
+            let counted = try await ben.expect(204, "GET files/\(id)/pages/count")
+            expectEqual(counted.requiredHeader("holdfast-page-count"), "1")
 
             let query = "?thumbnail&page=1"
             let locked = try await ben.link(id, ["password": "open sesame"]).string("url")

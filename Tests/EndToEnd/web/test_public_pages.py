@@ -3,8 +3,9 @@
 import pytest
 from playwright.sync_api import expect
 
+from files.test_pages_and_colors import scan
 from support.cluster import Cluster
-from web.visitor import PHONE
+from web.visitor import DESKTOP, PHONE
 
 LOGO = b'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 4 2" onload="throw 1"><path d="M0 2 2 0 4 2"/></svg>'
 ENCRYPTED = b"/ID[(a)(a)]/Encrypt<</Filter/Standard/V 1/R 2/P -4/O(%s)/U(%s)>>" % (b"o" * 32, b"u" * 32)
@@ -33,6 +34,26 @@ def test_phones_show_the_pages_of_a_pdf_or_say_why_not(user, sign_in, visit):
     guest.page.locator(".pdf-page").last.scroll_into_view_if_needed()
     expect(guest.page.get_by_alt_text("Page 30")).to_be_visible()
     assert not any(request.url.endswith(("page=15", "?show")) for request in guest.requests)
+
+
+@pytest.mark.parametrize("device", [DESKTOP, PHONE], ids=["desktop", "phone"])
+def test_a_scan_shows_all_pages_in_the_app_and_behind_both_kinds_of_link(user, sign_in, visit, tmp_path, device):
+    folder = user.send("POST", "folders", {"path": f"{user.name}/scans"}, status=201)
+    file, _ = [user.send("PUT", f"content/{user.name}/scans/{name}.tif", scan(tmp_path, *grays), status=201)
+               for name, grays in {"a": (50, 120, 200), "b": (50,)}.items()]
+    ada = sign_in(user, device=device)
+    ada.open("scans")
+    ada.open("a.tif")
+    guests = [visit(user.send("POST", f"files/{item['id']}/links", {}, status=201)["url"] + fragment, device=device)
+              for item, fragment in ((file, ""), (folder, "#a.tif"))]
+    for visitor in ada, *guests:
+        expect(visitor.page.locator(".pdf-page")).to_have_count(3)
+        visitor.page.locator(".pdf-page").last.scroll_into_view_if_needed()
+        expect(visitor.page.get_by_alt_text("Page 3")).to_be_visible()
+
+    with ada.page.expect_response(lambda response: "/pages/count" in response.url and response.status == 204):
+        ada.press("Next")
+    expect(ada.page.locator(".stage > img")).to_be_visible()
 
 
 @pytest.fixture

@@ -11,8 +11,8 @@
 ///   has the metadata, as lines of the form `name: value`. One to three images follow, smallest
 ///   first: upright, in sRGB, without metadata, and JPEG, or WebP if they are transparent. Sizes
 ///   that would repeat the previous image are left out.
-/// - "page" renders page `number` of a PDF, counting from 1. The records are the number of pages in
-///   decimal, or "encrypted", and then a JPEG image if the page exists.
+/// - "page" renders page `number` of a PDF, TIFF or HEIF file, counting from 1. The records are the
+///   number of pages in decimal, or "encrypted", and then a JPEG image if the page exists.
 /// - "office" writes an empty record and a PDF. `number` is 0 (Writer), 1 (Calc) or 2 (Impress).
 ///   With 3, it writes the cells of a spreadsheet as JSON instead (`Grid.h`).
 /// - "pdf-text" and "zip-text" write an empty record and the text in UTF-8.

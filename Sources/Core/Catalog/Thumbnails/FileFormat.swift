@@ -4,10 +4,10 @@ import Primitives
 ///
 /// The catalog can't use the system's table of media types, which differs between nodes.
 public struct FileFormat: Sendable, Equatable {
-    /// What shows the file. `thumbnail` is for images that browsers can't decode, and `text` first
-    /// checks that the content is text.
+    /// What shows the file. `thumbnail` is for images that browsers can't decode, `pages` for those
+    /// of them that may have several pages, and `text` first checks that the content is text.
     public enum Viewer: String, Sendable {
-        case image, thumbnail, video, audio, pdf, office, markdown, table, text, mail
+        case image, thumbnail, pages, video, audio, pdf, office, markdown, table, text, mail
     }
 
     /// What generates the thumbnails, unless the content turns out to have another format.
@@ -34,8 +34,9 @@ public struct FileFormat: Sendable, Equatable {
         image image image heif - avif image/avif
         image image image video - bmp image/bmp
         image image image - - svg image/svg+xml
-        image image thumbnail image - tif tiff jxl image/tiff image/jxl
-        image image thumbnail heif - heic heif hif image/heic image/heif
+        image image thumbnail image - jxl image/jxl
+        image image pages image - tif tiff image/tiff
+        image image pages heif - heic heif hif image/heic image/heif
         image image thumbnail raw - 3fr arw cr2 cr3 crw dcr dng erf iiq kdc mrw nef nrw orf pef \
             raf raw rw2 rwl sr2 srf srw
         image image thumbnail - - image/

@@ -45,9 +45,10 @@ public enum ThumbnailSize: UInt8, CaseIterable, WireMessage {
 }
 
 extension FileFormat {
-    private static let tiff = FileFormat(name: "a.tiff", mediaType: nil)
-
     /// The latest `Coverage.currentRevision` that has improved this format's thumbnails, or 0.
-    /// Revision 2 converts the colors of HDR videos, and looks at all pages of a TIFF.
-    public var thumbnailRevision: UInt16 { self.type == .video || self == Self.tiff ? 2 : 0 }
+    /// Revision 2 converts the colors of HDR videos and HEIF images, and looks at all pages of a
+    /// TIFF.
+    public var thumbnailRevision: UInt16 {
+        self.type == .video || self.decoder == .heif || self.viewer == .pages ? 2 : 0
+    }
 }

@@ -17,6 +17,8 @@ package enum FileSignatures {
     private static let signatures: [(Signature, FileFormat.Decoder)] = [
         (Self.jpeg, .image), (Self.png, .image), ([0: "GIF8"], .image), ([8: "WEBP"], .image),
         ([0: "II*\0"], .image), ([0: "MM\0*"], .image), ([0: "%PDF"], .pdf),
+        // BigTIFF.
+        ([0: "II+\0"], .image), ([0: "MM\0+"], .image),
         // JPEG XL, bare and in a container.
         ([0: "\u{ff}\n"], .image), ([0: "\0\0\0\u{c}JXL "], .image),
         ([4: "ftyphe"], .heif), ([4: "ftypmif1"], .heif), ([4: "ftypmsf1"], .heif),

@@ -3,11 +3,12 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// A page of a PDF as an image, or why there is none. Pages aren't stored, since a small file can
-/// have any number of them.
+/// A page of a PDF, TIFF or HEIF file as an image, or why there is none. Pages aren't stored, since
+/// a small file can have any number of them.
 package enum PDFPage {
     case rendered(jpeg: [UInt8], pageCount: UInt32)
-    case noSuchPage, encrypted, unreadable, tooLarge
+    case noSuchPage(pageCount: UInt32)
+    case encrypted, unreadable, tooLarge
     /// This edge lacks libvips or Landlock.
     case unsupported
 
@@ -17,7 +18,7 @@ package enum PDFPage {
     /// Renders a page in one of the thumbnail processes, and charges its time to the tenant.
     ///
     /// - Parameters:
-    ///   - number: The page, counting from 1.
+    ///   - number: The page, counting from 1. With 0, the pages are only counted.
     ///   - deadline: How long to wait for a process.
     package static func render(
         _ number: UInt32, of file: FoundObject, in drive: BucketName, _ drives: DriveAccess,
@@ -33,7 +34,11 @@ package enum PDFPage {
         let reader = try await drives.objects.read(
             file, in: drive, on: loop, deadline: drives.objects.callDeadline)
         let start = try await reader.collect(0..<1_024)
-        guard start[...].containsBytes(ArraySlice("%PDF".utf8)) else { return .unreadable }
+        let decoder = FileSignatures.decoder(for: start, named: nil)
+        let isImage = decoder == .image || decoder == .heif
+        guard isImage || start[...].containsBytes(ArraySlice("%PDF".utf8)) else {
+            return .unreadable
+        }
         let outcome = try await drives.thumbnails.run(
             ["page", "\(number)"], on: [0..<file.head.size], of: reader, in: drive,
             outputBytes: Self.outputBytes, timeout: Self.timeout)
@@ -43,7 +48,8 @@ package enum PDFPage {
             guard let count = UInt32(text) else {
                 return text == "encrypted" ? .encrypted : .unreadable
             }
-            return records.count == 2 ? .rendered(jpeg: records[1], pageCount: count) : .noSuchPage
+            guard records.count == 2 else { return .noSuchPage(pageCount: count) }
+            return .rendered(jpeg: records[1], pageCount: count)
         // A retry would occupy a process for just as long.
         case .invalidInput, .unavailable: return .unreadable
         case .unsupported: return .unsupported

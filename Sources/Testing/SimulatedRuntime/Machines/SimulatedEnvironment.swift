@@ -142,7 +142,9 @@ package final class SimulatedEnvironment: Environment, @unchecked Sendable {
             while let piece = try await work.nextInput() { input += piece }
         } catch { return .unavailable }
         // A PDF has one page, whose image is the file.
-        if work.arguments.contains("page") { return .done(records: [Array("1".utf8), input]) }
+        if work.arguments.contains("page") {
+            return .done(records: [Array("1".utf8)] + (work.arguments.last == "0" ? [] : [input]))
+        }
         guard self.node.hasTools else { return .unsupported }
         if input.starts(with: "damaged".utf8) { return .invalidInput }
         let isKilled = self.randomBytes(1)[0] < 16

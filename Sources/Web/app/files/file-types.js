@@ -52,12 +52,20 @@ export function hasThumbnail(file) {
 /** "image", "video", "audio", "pdf", "office", "markdown", "table", "text" or "mail", or null if the file has no preview. */
 export function viewerOf(file) {
     const viewer = file.kind === "file" ? formatOf(file).viewer : null;
-    return viewer === "thumbnail" ? "image" : viewer;
+    return viewer === "thumbnail" || viewer === "pages" ? "image" : viewer;
 }
 
 /** Whether all browsers can decode an image. Others, such as HEIC, are shown by their thumbnails. */
 export function browserShowsImage(file) {
     return formatOf(file).viewer === "image";
+}
+
+/**
+ * Whether an image's format can hold several pages, of which its thumbnail shows the first.
+ * @param {{name?: string, mime_type?: string}} file
+ */
+export function mayHaveMorePages(file) {
+    return formatOf(file).viewer === "pages";
 }
 
 /** At a row's size, every page is a white square. */

@@ -6,8 +6,9 @@ export const table = [
     "image image image heif - avif image/avif",
     "image image image video - bmp image/bmp",
     "image image image - - svg image/svg+xml",
-    "image image thumbnail image - tif tiff jxl image/tiff image/jxl",
-    "image image thumbnail heif - heic heif hif image/heic image/heif",
+    "image image thumbnail image - jxl image/jxl",
+    "image image pages image - tif tiff image/tiff",
+    "image image pages heif - heic heif hif image/heic image/heif",
     "image image thumbnail raw - 3fr arw cr2 cr3 crw dcr dng erf iiq kdc mrw nef nrw orf pef "
         + "raf raw rw2 rwl sr2 srf srw",
     "image image thumbnail - - image/",

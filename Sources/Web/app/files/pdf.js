@@ -1,5 +1,5 @@
 // Shows a PDF in the browser's own viewer, which can search and print, or else as images that the server renders.
-// The server converts office files to PDF.
+// The server converts office files to PDF, and also renders the pages of TIFF and HEIF files.
 
 import {button, element, icon} from "../core/dom.js";
 
@@ -31,6 +31,21 @@ export async function createPDF(file, {readCached, locate, readPage, signal}) {
         if (src) return element("iframe", {src, title: file.name});
     }
     return createPages(file, await readPage(1), readPage, signal);
+}
+
+/**
+ * Replaces the image of a file's first page with all of its pages, if it has more.
+ * @param {HTMLElement} image
+ * @param {{name: string}} file
+ * @param {(number: number | "count") => Promise<{blob: Blob, count: number, etag: string | null}>} readPage
+ * @param {AbortSignal} signal
+ */
+export async function showAllPages(image, file, readPage, signal) {
+    try {
+        if ((await readPage("count")).count > 1) image.replaceWith(await createPages(file, await readPage(1), readPage, signal));
+    } catch {
+        image.after(element("p", {class: "hint more-pages", role: "status"}, "This file may have more pages. Download it to see all of them."));
+    }
 }
 
 export async function pageOf(response) {

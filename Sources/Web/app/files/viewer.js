@@ -7,16 +7,16 @@ import {element, icon, iconButton, visible} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {createDocument} from "./document.js";
 import {createEncodingBar, showEncodingBar} from "./encoding-menu.js";
-import {browserShowsImage, hasThumbnail, viewerOf} from "./file-types.js";
+import {browserShowsImage, hasThumbnail, mayHaveMorePages, viewerOf} from "./file-types.js";
 import {renderMarkdown} from "./markdown.js";
-import {noPreview, objectURL, reasonOf} from "./pdf.js";
+import {noPreview, objectURL, reasonOf, showAllPages} from "./pdf.js";
 import {decodeText, maxTextBytes} from "./text-encoding.js";
 import {createMailView, createTextView, maxTextLines} from "./text-view.js";
 import {requireVideoTrack, unplayableVideo} from "./video.js";
 
 /** A smaller image arrives as quickly as its thumbnail would. */
 const minBytesForThumbnail = 256 << 10;
-/** The original replaces the thumbnail, for zooming and animation, unless the user has moved on by then. */
+/** The original, for zooming and animation, or all pages replace the thumbnail, unless the user has moved on by then. */
 const originalDelayMilliseconds = 1_000;
 
 /**
@@ -168,6 +168,9 @@ export class Viewer {
             const next = this.#neighbor(1);
             if (next && suitsThumbnail(next)) new Image().src = this.#source.thumbnailURL(next);
             await new Promise(resolve => setTimeout(resolve, originalDelayMilliseconds));
+            if (!signal.aborted && mayHaveMorePages(file)) {
+                await showAllPages(thumbnail, file, number => this.#source.readPage(file, number, {signal}), signal);
+            }
             if (signal.aborted || !browserShowsImage(file)) return true;
         }
         // Browsers recognize all other image formats without a media type.
