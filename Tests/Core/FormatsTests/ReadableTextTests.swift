@@ -65,6 +65,13 @@ import Testing
         }
     }
 
+    @Test func `a header that is converted twice grows at most threefold`() throws {
+        let word = [UInt8](repeating: 0x80, count: PlainText.maxBytes - 100)
+        let mail = Array("\(Self.mime)Subject: =?cp1252?q?".utf8) + word + Array("?=\n\n".utf8)
+        let count = try #require(ReadableText.utf8(of: mail, isComplete: true)).count
+        #expect(count <= 3 * PlainText.maxBytes)
+    }
+
     @Test func `the text of a mail that is nested too deeply is kept`() throws {
         let levels = String(repeating: "Content-Type: message/rfc822\n\n", count: 2_000)
         let mail = Array("\(Self.mime)\(levels)walrus".utf8)

@@ -9,6 +9,9 @@ struct MIMEDecoder {
     /// Opening a converter costs far more than a short word does. Once these are used up, the rest
     /// of the file is read as UTF-8.
     private var conversionsLeft = 4_096
+    /// A conversion may triple a text, which this allows once for a whole file. An encoded word is
+    /// converted again after its header, and would otherwise grow ninefold.
+    private var growthBytesLeft = 2 * PlainText.maxBytes
 
     /// Converts text to valid UTF-8. Without a charset, the encoding is guessed.
     mutating func utf8(of bytes: [UInt8], charset: String?) -> [UInt8] {
@@ -16,9 +19,11 @@ struct MIMEDecoder {
         let charset = charset?.lowercased() == "us-ascii" ? nil : charset
         if charset == nil, bytes.allSatisfy({ $0 < 0x80 && $0 != 0x1b && $0 != 0 }) { return bytes }
         self.conversionsLeft -= 1
-        guard self.conversionsLeft >= 0 else { return PlainText.repairing(bytes) }
-        return PlainText.utf8(of: bytes, isComplete: true, charset: charset)
-            ?? PlainText.repairing(bytes)
+        guard self.conversionsLeft >= 0, 2 * bytes.count <= self.growthBytesLeft,
+            let text = PlainText.utf8(of: bytes, isComplete: true, charset: charset)
+        else { return PlainText.repairing(bytes) }
+        self.growthBytesLeft -= max(text.count - bytes.count, 0)
+        return text
     }
 
     /// Converts a header's value to valid UTF-8, and decodes words such as `=?koi8-r?B?5MEh?=`.

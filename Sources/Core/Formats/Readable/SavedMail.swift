@@ -7,6 +7,8 @@ struct SavedMail {
 
     /// Each level reads its content once more. Deeper parts are shown as they are stored.
     private static let maxDepth = 12
+    /// An encoded message counts as this many levels, since its decoded copy stays in memory.
+    private static let encodedDepth = 4
     private static let maxHeaderNameBytes = 76
     /// The number of different headers that are kept.
     private static let maxHeaders = 256
@@ -75,16 +77,17 @@ struct SavedMail {
         guard ["text/", "message/", "multipart/"].contains(where: { type.hasBytePrefix($0) }),
             type != "text/css", type != "text/javascript"
         else { return text }
-        let bytes: [UInt8] =
+        let decoded: [UInt8]? =
             switch parameters("content-transfer-encoding").value {
             case "base64": MIMEDecoder.base64(body)
             case "quoted-printable": MIMEDecoder.quotedPrintable(body)
-            default: Array(body)
+            default: nil
             }
         if type == "message/rfc822" || type == "message/global", depth < Self.maxDepth {
-            return text + self.text(of: bytes[...], depth: depth + 1)
+            let levels = decoded == nil ? 1 : Self.encodedDepth
+            return text + self.text(of: decoded?[...] ?? body, depth: depth + levels)
         }
-        var plain = self.decoder.utf8(of: bytes, charset: content["charset"])
+        var plain = self.decoder.utf8(of: decoded ?? Array(body), charset: content["charset"])
         if type == "text/html" { plain = HTMLText.text(of: plain) }
         let trimmed = plain.filter { $0 != 0x0d }.trimming { $0 == 0x0a }
         return trimmed.isEmpty ? text : text + trimmed + [0x0a]
