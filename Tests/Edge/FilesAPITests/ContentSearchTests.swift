@@ -191,6 +191,20 @@ extension APIClient {
         }
     }
 
+    @Test func `choosing an encoding for a document under a plain name leaves no work`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            ben.testbed[0].durations.isolated = .milliseconds(1)
+            let file = try await ben.create("ben/a.txt", "%PDF- walrus")
+            expectEqual(try await ben.hits("walrus"), ["a.txt"])
+            let change: JSONValue = [
+                "action": "set-attributes", "id": .text(file), "encoding": "koi8-r",
+            ]
+            try await ben.expect(200, "POST batch", ["changes": [change]])
+            try await ben.eventually { try await WorkRateTests.backlog(ben.testbed)[0] == 0 }
+            expectEqual(try await ben.hits("walrus"), ["a.txt"])
+        }
+    }
+
     @Test func `a snippet needs the right to read, and is audited`() throws {
         try APIClient.run { ada, ben in
             try await ada.create("ada/open/a.txt", "walrus")

@@ -17,7 +17,7 @@ import Testing
     private static let seconds = 3
 
     /// Returns the number of cursors, and of undelivered notices, notifications and audit entries.
-    private static func backlog(_ testbed: Testbed) async throws -> [Int] {
+    static func backlog(_ testbed: Testbed) async throws -> [Int] {
         let node = try testbed.node(0)
         let states = try node.cluster.dataGroups.map { try #require(node.meta?.states[$0]) }
         return try await testbed[0].environment.blocking(.metadata) { () throws -> [Int] in

@@ -57,16 +57,32 @@ enum TextIndexing {
             return true
         }
         if onlySmallText { return false }
+        try await Self.extract(file, format, in: item.drive, drives, on: loop, indexed)
+        // A document under a plain name has no use for a choice, but its task lasts until the
+        // result has it. A failure changes nothing else of a stored text.
+        if kind == .plain, chosen != nil {
+            try await drives.storeDerived(
+                DerivedContent(revision: 0, encoding: chosen), as: .text, of: file, in: item.drive,
+                on: loop, failure: .damaged)
+        }
+        return true
+    }
+
+    /// Stores the text of a document, unless it has a current one.
+    private static func extract(
+        _ file: FoundObject, _ format: FileFormat, in drive: BucketName, _ drives: DriveAccess,
+        on loop: any EventLoop, _ indexed: @escaping @Sendable ([UInt8]) -> DerivedContent
+    ) async throws {
         var source = file
         if format.text == .converted {
             source = try await OfficeConversion.pdf(
-                of: file, format, in: item.drive, drives, on: loop, startingBy: drives.stepDeadline)
+                of: file, format, in: drive, drives, on: loop, startingBy: drives.stepDeadline)
         }
         let job = DecoderJob(
             name: format.text == .zipped ? "zip-text" : "pdf-text", number: 0,
             needs: format.text == .zipped ? .archive : .poppler, outputBytes: Self.outputBytes)
         _ = try await drives.derive(
-            .text, of: file, from: source, by: job, in: item.drive, on: loop,
+            .text, of: file, from: source, by: job, in: drive, on: loop,
             startingBy: drives.stepDeadline
         ) { output in
             await drives.environment.blocking(.compute) { () -> DerivedContent in
@@ -76,7 +92,6 @@ enum TextIndexing {
                 return content
             }
         }
-        return true
     }
 
     /// Returns a result with the filter of a text. Until the upgrade is confirmed, it has the terms
