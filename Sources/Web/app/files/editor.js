@@ -13,7 +13,7 @@ import {viewerOf} from "./file-types.js";
 import {renderMarkdown} from "./markdown.js";
 import {splitName} from "./names.js";
 import {convertToUTF8, encodeDocument, parseDocument} from "./text-document.js";
-import {utf8} from "./text-encoding.js";
+import {decidedOrUTF8, utf8} from "./text-encoding.js";
 
 /** Opens the editor. Once it is closed, returns the file as it was last read or saved. */
 export async function editFile(file, feed) {
@@ -24,7 +24,8 @@ export async function editFile(file, feed) {
 /** @param {string} [name] an encoding to use instead of the file's own */
 async function readDocument({file, bytes}, name) {
     // Should the current version be newer than the bytes, saving reports a conflict.
-    const encoding = bytes && await readEncoding({id: file.id}, {name});
+    const decision = bytes && readEncoding({id: file.id}, {name});
+    const encoding = bytes && await (name ? decision : decidedOrUTF8(decision, bytes, true));
     if (!encoding) throw Object.assign(new Error("It is too large, or isn’t valid text"), {status: 422});
     return parseDocument(bytes, encoding);
 }

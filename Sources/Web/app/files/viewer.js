@@ -10,7 +10,7 @@ import {createEncodingBar, showEncodingBar} from "./encoding-menu.js";
 import {browserShowsImage, hasThumbnail, mayHaveMorePages, viewerOf} from "./file-types.js";
 import {renderMarkdown} from "./markdown.js";
 import {noPreview, objectURL, reasonOf, showAllPages} from "./pdf.js";
-import {decodeText, maxTextBytes} from "./text-encoding.js";
+import {decidedOrUTF8, decodeText, maxTextBytes} from "./text-encoding.js";
 import {createMailView, createTextView, maxTextLines} from "./text-view.js";
 import {requireVideoTrack, unplayableVideo} from "./video.js";
 
@@ -147,7 +147,10 @@ export class Viewer {
         this.#dialog.dataset.kind = kind === "mail" ? "text" : kind;
         try {
             if (kind === "pdf" || kind === "office") return put(await createDocument(file, this.#source, signal));
-            if (kind === "mail") return put(await createMailView(file, await this.#source.readPage(file, "text", {signal})));
+            // An edge of release 0.2.0 can't render a mail, so its source is shown.
+            const mail = kind === "mail" && await this.#source.readPage(file, "text", {signal})
+                .catch((/** @type {{status?: number}} */ error) => error.status === 404 ? null : Promise.reject(error));
+            if (mail) return put(await createMailView(file, mail));
             if (kind === "image" && await this.#showImage(file, put, signal)) return;
             const failure = kind === "video" || kind === "audio" ? await this.#play(kind, file, put, signal) : undefined;
             // An extension proves nothing: `.mts` is MPEG video or TypeScript.
@@ -216,11 +219,10 @@ export class Viewer {
     /** Returns null for a binary file. */
     async #createText(file, signal) {
         const isComplete = Number(file.size) <= maxTextBytes;
-        const [blob, encoding] = await Promise.all([
-            this.#source.read(file, {signal, headers: isComplete ? {} : {Range: `bytes=0-${maxTextBytes - 1}`}}),
-            this.#source.readEncoding(file, {signal}),
-        ]);
-        const bytes = new Uint8Array(await blob.arrayBuffer());
+        const content = this.#source.read(file, {signal, headers: isComplete ? {} : {Range: `bytes=0-${maxTextBytes - 1}`}})
+            .then(async (/** @type {Blob} */ blob) => new Uint8Array(await blob.arrayBuffer()));
+        const [bytes, encoding] =
+            await Promise.all([content, decidedOrUTF8(this.#source.readEncoding(file, {signal}), content, isComplete)]);
         if (encoding === null || signal.aborted) return null;
         this.#dialog.dataset.kind = "text";
         if (isComplete) this.#showActions(file, {isEditable: true});

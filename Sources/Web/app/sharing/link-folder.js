@@ -30,7 +30,8 @@ export const source = {
     markdownURLs,
     read: async (file, options) => (await get(source.contentURL(file), options)).blob(),
     async readEncoding(file, {name, signal}) {
-        const encoding = await (await get(`${file.url}?detect${name ? `&encoding=${name}` : ""}`, {signal})).json();
+        // With `thumbnail`, an edge of release 0.2.0 answers 404, instead of sending the file and counting a download.
+        const encoding = await (await get(`${file.url}?detect&thumbnail${name ? `&encoding=${name}` : ""}`, {signal})).json();
         return encoding.name === null ? null : encoding;
     },
     checkThumbnail: (file, options) => get(source.thumbnailURL(file), options),
