@@ -11,22 +11,41 @@
 #include <unistd.h>
 
 /// The lines of /proc/PID/status that count, and the bytes per unit. The kernel's stack and records
-/// for a thread take up to 32 KiB.
+/// for a thread take up to 32 KiB, and it can keep a closed pipe of 64 KiB alive.
 static const struct {
     const char *name;
     size_t unit_bytes;
-} charges[] = {{"RssAnon:", 1024}, {"VmSwap:", 1024}, {"VmPTE:", 1024}, {"Threads:", 32 << 10}};
+} charges[] = {{"VmSwap:", 1024}, {"VmPTE:", 1024}, {"Threads:", 96 << 10}};
 
 /// For page tables and relocated libraries. With it, an honest decoder meets RLIMIT_DATA first, and
 /// can report that it lacks memory.
 static const size_t margin_bytes = 32 << 20;
 static const struct timespec interval = {.tv_nsec = 10 * 1000 * 1000};
 
+/// Returns the resident bytes that no file backs. `status` has those only since Linux 4.5.
+static size_t anonymous_bytes(pid_t child) {
+    char path[64];
+    snprintf(path, sizeof path, "/proc/%d/statm", child);
+    FILE *sizes = fopen(path, "re");
+    if (sizes == NULL) return 0;
+    size_t resident, shared;
+    bool is_read = fscanf(sizes, "%*u %zu %zu", &resident, &shared) == 2;
+    fclose(sizes);
+    return is_read ? (resident - shared) * (size_t)getpagesize() : 0;
+}
+
+pid_t fork_measurable(void) {
+    // A program with file capabilities isn't dumpable, which would hide the child's files in /proc,
+    // and with `hidepid` all of it.
+    prctl(PR_SET_DUMPABLE, 1, 0, 0, 0);
+    return fork();
+}
+
 bool kill_if_larger(pid_t child, size_t max_bytes, size_t file_bytes) {
     char line[256];
     snprintf(line, sizeof line, "/proc/%d/status", child);
     FILE *status = fopen(line, "re");
-    size_t bytes = file_bytes;
+    size_t bytes = file_bytes + anonymous_bytes(child);
     // A process whose first thread has exited reports no sizes, although its others may run on.
     bool is_measured = false;
     while (status != NULL && fgets(line, sizeof line, status) != NULL) {
@@ -38,7 +57,10 @@ bool kill_if_larger(pid_t child, size_t max_bytes, size_t file_bytes) {
         }
     }
     if (status != NULL) fclose(status);
-    return (!is_measured || bytes > max_bytes + margin_bytes) && kill(child, SIGKILL) == 0;
+    bool is_large = is_measured && bytes > max_bytes + margin_bytes;
+    if (is_large || !is_measured) kill(child, SIGKILL);
+    // A dying process reports no sizes either. If the kernel killed it, its file isn't to blame.
+    return is_large;
 }
 
 static size_t stream_bytes(void) {
@@ -56,7 +78,7 @@ bool continue_watched(size_t max_bytes) {
     sigaddset(&awaited, SIGTERM);
     sigprocmask(SIG_BLOCK, &awaited, &original);
     size_t budget = max_bytes + stream_bytes();
-    pid_t parent = getpid(), child = fork();
+    pid_t parent = getpid(), child = fork_measurable();
     if (child < 0) _exit(FAILED);
     if (child == 0) {
         sigprocmask(SIG_SETMASK, &original, NULL);

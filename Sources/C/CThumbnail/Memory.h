@@ -10,8 +10,11 @@
 #include <stddef.h>
 #include <sys/types.h>
 
-/// Kills a child if its memory and `file_bytes` exceed `max_bytes`, and returns whether it did. The
-/// child may have exited by itself at the same moment, which its status shows.
+/// Forks a child whose entries in /proc its parent may read.
+pid_t fork_measurable(void);
+
+/// Returns whether a child's memory and `file_bytes` exceed `max_bytes`. It kills the child then,
+/// and also if it can't be measured. The child may have exited by itself, which its status shows.
 bool kill_if_larger(pid_t child, size_t max_bytes, size_t file_bytes);
 
 /// Forks, and returns in the child whether it is watched. The parent stays to watch, and ends

@@ -243,7 +243,7 @@ static struct outcome run(const struct component *component, const struct scratc
     int stages[2];
     if (!write_file(scratch->folder, component->input, input) || pipe(stages) != 0)
         return (struct outcome){FAILED};
-    pid_t parent = getpid(), child = fork();
+    pid_t parent = getpid(), child = fork_measurable();
     if (child < 0) return (struct outcome){FAILED};
     if (child == 0) {
         close(stages[0]);

@@ -8,6 +8,7 @@
 #include <linux/landlock.h>
 #include <linux/seccomp.h>
 #include <malloc.h>
+#include <pthread.h>
 #include <sched.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -32,6 +33,7 @@
 
 /// Enough for a progressive JPEG of 200 megapixels.
 static const rlim_t max_memory_bytes = 1536 << 20;
+static const rlim_t stack_bytes = 8 << 20;
 static const rlim_t processor_seconds = 30;
 /// ffmpeg writes its frame to a file in memory.
 static const rlim_t frame_bytes = 16 << 20;
@@ -174,14 +176,15 @@ static const struct sock_filter converting[] = {
     ALLOW(getgid),
     ALLOW(getegid),
     ALLOW(pipe2),
-    ALLOW(ppoll),
+    // One descriptor at a time. Waiting keeps it alive after `close`, and it may be a full pipe.
+    ALLOW_WITHOUT(ppoll, 1, ~1u),
 #ifdef __x86_64__
     ALLOW(mkdir),
     ALLOW(rmdir),
     ALLOW(unlink),
     ALLOW(rename),
     ALLOW(readlink),
-    ALLOW(poll),
+    ALLOW_WITHOUT(poll, 1, ~1u),
 #endif
 };
 
@@ -240,7 +243,12 @@ static bool restrict_files(const char *office_folder) {
     return syscall(SYS_landlock_restrict_self, ruleset, 0) == 0 && close(ruleset) == 0;
 }
 
+/// Lowers a limit. One that is already lower stays, since raising it would fail.
 static bool limit(int resource, rlim_t soft, rlim_t hard) {
+    struct rlimit old;
+    if (getrlimit(resource, &old) != 0) return false;
+    if (hard > old.rlim_max) hard = old.rlim_max;
+    if (soft > hard) soft = hard;
     return setrlimit(resource, &(struct rlimit){.rlim_cur = soft, .rlim_max = hard}) == 0;
 }
 
@@ -270,10 +278,21 @@ static bool limit_addresses(rlim_t growth_bytes) {
     return limit(RLIMIT_AS, bytes, bytes);
 }
 
+/// A thread's whole stack counts as memory, and by default is as large as `ulimit -s` allows.
+static bool limit_stacks(void) {
+    pthread_attr_t defaults;
+    return pthread_attr_init(&defaults) == 0
+        && pthread_attr_setstacksize(&defaults, stack_bytes) == 0
+        && pthread_setattr_default_np(&defaults) == 0
+        && limit(RLIMIT_STACK, stack_bytes, stack_bytes);
+}
+
 static bool restrict_resources(rlim_t memory_bytes, rlim_t file_bytes) {
     lower_priority();
+    // A huge page stays allocated while any part is mapped, but only that part is reported.
+    prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
     return limit(RLIMIT_CORE, 0, 0) && limit(RLIMIT_FSIZE, file_bytes, file_bytes)
-        && limit(RLIMIT_NOFILE, max_descriptors, max_descriptors)
+        && limit(RLIMIT_NOFILE, max_descriptors, max_descriptors) && limit_stacks()
         && limit(RLIMIT_DATA, memory_bytes, memory_bytes)
         // The soft limit sends SIGXCPU. SIGKILL would be taken for a lack of memory, and retried.
         && limit(RLIMIT_CPU, processor_seconds, processor_seconds + 1)

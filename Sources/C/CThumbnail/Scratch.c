@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <fts.h>
 #include <glob.h>
+#include <limits.h>
 #include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -62,6 +63,17 @@ bool create_scratch(struct scratch *scratch) {
     return false;
 }
 
+/// Returns the cost of the folders above a deleted file, which it keeps alive even if they are
+/// deleted too. `link` is its descriptor in /proc.
+static size_t ancestor_bytes(const char *link, size_t unknown_bytes) {
+    char path[PATH_MAX];
+    ssize_t length = readlink(link, path, sizeof path);
+    if (length < 0) return errno == ENAMETOOLONG ? unknown_bytes : 0;
+    size_t bytes = 0;
+    for (ssize_t i = 0; i < length; i++) bytes += path[i] == '/' ? entry_bytes : 0;
+    return bytes;
+}
+
 /// Returns the size of the folder's deleted files that a process keeps open. The size of one that
 /// it only keeps mapped can't be read, so that counts as `unknown_bytes`.
 static size_t deleted_bytes(const struct scratch *scratch, pid_t user, size_t unknown_bytes) {
@@ -74,7 +86,7 @@ static size_t deleted_bytes(const struct scratch *scratch, pid_t user, size_t un
         snprintf(path, sizeof path, "/proc/%d/fd/%d", user, number);
         if (stat(path, &file) != 0 || file.st_nlink > 0 || file.st_dev != folder.st_dev) continue;
         inodes[count++] = file.st_ino;
-        bytes += (size_t)file.st_blocks * S_BLKSIZE;
+        bytes += (size_t)file.st_blocks * S_BLKSIZE + ancestor_bytes(path, unknown_bytes);
     }
     snprintf(path, sizeof path, "/proc/%d/maps", user);
     FILE *maps = fopen(path, "re");

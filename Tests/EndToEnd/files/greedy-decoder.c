@@ -3,6 +3,7 @@
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <pthread.h>
 #include <sched.h>
 #include <stdarg.h>
@@ -11,13 +12,16 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/shm.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 enum { page = 4096, piece = 4 << 20, writable = PROT_READ | PROT_WRITE };
 static char zeros[piece];
+static bool has_huge_pages;
 
 /// Each way takes some more memory, and returns how much, or 0 if it is refused.
 static size_t fill(void *start, size_t count) {
@@ -41,6 +45,18 @@ static size_t system_v(void) {
 static size_t partly_unmapped(void) {
     char *start = map(piece, MAP_SHARED);
     return fill(start, piece) && munmap(start + page, piece - page) == 0 ? piece : 0;
+}
+/// A huge page stays allocated while any part of it is mapped.
+static size_t huge_pages(void) {
+    enum { huge = 2 << 20 };
+    char *start = map(2 * huge, MAP_PRIVATE);
+    if (start == MAP_FAILED) return 0;
+    char *kept = start + huge - (size_t)start % huge;
+    madvise(kept, huge, MADV_HUGEPAGE);
+    *kept = 1;
+    munmap(start, (size_t)(kept - start));
+    munmap(kept + page, (size_t)(start + 2 * huge - kept - page));
+    return has_huge_pages ? huge : 0;
 }
 static size_t made_read_only(void) {
     void *start = map(piece, MAP_PRIVATE);
@@ -72,6 +88,10 @@ static size_t threads(void) {
     int flags = CLONE_THREAD | CLONE_VM | CLONE_SIGHAND | CLONE_FILES | CLONE_FS;
     return clone(idle, stack + sizeof stack, flags, NULL) > 0 ? 16 << 10 : 0;
 }
+static void *finish(void *unused) { return NULL; }
+static size_t thread_with_default_stack(void) {
+    return pthread_create(&(pthread_t){0}, NULL, finish, NULL) == 0 ? page : 0;
+}
 static size_t processes(void) {
     pid_t child = fork();
     if (child == 0) _exit(0);
@@ -87,6 +107,31 @@ static size_t pipes(void) {
     size_t count = put(ends[1], fcntl(ends[1], F_SETPIPE_SZ, 1 << 20) > 0 ? 1 << 20 : 64 << 10);
     close(ends[1]);
     return count;
+}
+enum { polled_count = 100 };
+static volatile bool is_refused;
+static int wait_for(void *files) {
+    ppoll(files, polled_count, NULL, NULL);
+    is_refused = true;
+    return idle(NULL);
+}
+/// A waiting thread keeps pipes alive after their descriptors are closed.
+static size_t polled_pipes(void) {
+    struct pollfd *files = calloc(polled_count, sizeof *files);
+    int ends[polled_count][2];
+    size_t count = 0;
+    for (int i = 0; i < polled_count; i++) {
+        if (pipe2(ends[i], O_NONBLOCK) != 0) return 0;
+        count += (size_t)write(ends[i][1], zeros, 64 << 10);
+        files[i].fd = ends[i][1];
+    }
+    // Closing the other ends would wake the thread, so it waits for those too.
+    for (int i = 0; i < polled_count / 2; i++) files[polled_count / 2 + i].fd = ends[i][0];
+    int flags = CLONE_THREAD | CLONE_VM | CLONE_SIGHAND | CLONE_FILES | CLONE_FS;
+    clone(wait_for, (char *)malloc(16 * page) + 16 * page, flags, files);
+    usleep(20000);
+    for (int i = 0; i < polled_count; i++) close(ends[i][0]), close(ends[i][1]);
+    return is_refused ? 0 : count / 2;
 }
 static size_t sockets(void) {
     int ends[2];
@@ -131,6 +176,25 @@ static size_t mapped_deleted_files(void) {
     close(file);
     return is_held ? piece : 0;
 }
+/// An open folder keeps its deleted ancestors alive. Each costs the kernel about 1 KiB.
+static size_t deleted_folders(void) {
+    enum { depth = 900 };
+    int folder = open(".", O_PATH);
+    for (int i = 0; i < depth; i++) {
+        int child = mkdirat(folder, "d", 0700) == 0 ? openat(folder, "d", O_PATH) : -1;
+        close(folder);
+        if ((folder = child) < 0) return 0;
+    }
+    int at = openat(folder, "..", O_PATH);
+    for (int i = 0; i < depth; i++) {
+        int parent = openat(at, "..", O_PATH);
+        if (unlinkat(at, "d", AT_REMOVEDIR) != 0) return 0;
+        close(at);
+        at = parent;
+    }
+    close(at);
+    return depth << 10;
+}
 
 #define WAY(name) {#name, name}
 static const struct {
@@ -141,6 +205,7 @@ static const struct {
     WAY(partly_unmapped), WAY(made_read_only), WAY(remapped_stack), WAY(page_tables), WAY(threads),
     WAY(processes), WAY(memory_files), WAY(pipes), WAY(sockets), WAY(input_file), WAY(input_hole),
     WAY(files), WAY(deleted_files), WAY(replaced_files), WAY(mapped_deleted_files),
+    WAY(huge_pages), WAY(polled_pipes), WAY(deleted_folders), WAY(thread_with_default_stack),
 };
 
 static void report(const char *word) { dprintf(atoi(getenv("REPORT")), "%s ", word); }
@@ -166,6 +231,7 @@ long syscall(long number, ...) {
     for (int i = 0; i < 6; i++) a[i] = va_arg(list, long);
     va_end(list);
     long (*original)(long, ...) = dlsym(RTLD_NEXT, "syscall");
+    if (number == SYS_seccomp) has_huge_pages = prctl(PR_GET_THP_DISABLE, 0, 0, 0, 0) == 0;
     long result = original(number, a[0], a[1], a[2], a[3], a[4], a[5]);
     if (number != SYS_seccomp || result != 0) return result;
     if (getenv("ORPHANED") == NULL) attack(NULL);
