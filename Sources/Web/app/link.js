@@ -47,8 +47,8 @@ async function showPDF(node) {
 
 /** @param {HTMLElement} node */
 async function showMail(node) {
-    const file = {url: node.dataset.mail, size: node.dataset.size, name: document.title};
-    node.querySelector("p").textContent = "Loading…";
+    const file = {kind: "file", url: node.dataset.mail, size: Number(node.dataset.size), name: document.title};
+    /** @type {HTMLElement} */ (node.querySelector("p")).textContent = "Loading…";
     node.replaceWith(await source.readPage(file, "text").then(page => createMailView(file, page))
         .catch(error => noPreview(reasonOf(error))));
 }
@@ -87,7 +87,8 @@ for (const node of document.querySelectorAll("[data-mail]")) showMail(node);
 for (const image of document.querySelectorAll("img")) if ("pages" in image.dataset) showPages(image);
 for (const text of document.querySelectorAll("pre[data-name]:not([data-markdown])")) showText(text);
 for (const node of document.querySelectorAll("[data-encoding]")) {
-    const {encoding: name, source} = node.dataset;
+    const {encoding: name, source} =
+        /** @type {{encoding: string, source: import("./files/text-encoding.js").Encoding["source"]}} */ (node.dataset);
     node.replaceWith(createEncodingBar({name, source}, chosen => location.replace(`?encoding=${chosen}`)));
 }
 for (const player of document.querySelectorAll(".preview > video")) checkVideo(player);

@@ -34,11 +34,15 @@ async function start() {
         return user ? showShell(user) : showSignIn();
     }
     // Render from the cached profile without waiting for the response. Views report their own errors.
-    pending.then(user => { if (user) refresh(user, cached); }, () => {});
+    pending?.then(user => { if (user) refresh(user, cached); }, () => {});
     await showShell(cached);
 }
 
-/** Applies the differences between the cached profile and the current one. */
+/**
+ * Applies the differences between the cached profile and the current one.
+ *
+ * @param {Me} user
+ */
 function refresh(user, cached) {
     const isSame = user.username === cached.username && user.administrator === cached.administrator
         && user.drive.id === cached.drive.id && !user.needs_two_factor === !cached.needs_two_factor;
@@ -52,12 +56,13 @@ function standaloneView() {
 }
 
 async function showStandalone() {
-    const View = (await loadDeferred())[standaloneView()];
+    const View = (await loadDeferred())[/** @type {string} */ (standaloneView())];
     const view = new View(currentRoute().slice(1));
     root.replaceChildren(view.element);
     view.focus();
 }
 
+/** @param {Me} user */
 async function showShell(user) {
     if (user.needs_two_factor) {
         return root.replaceChildren((await loadDeferred()).twoFactorSetupPage(restart));

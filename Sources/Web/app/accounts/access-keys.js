@@ -17,6 +17,7 @@ export class AccessKeyCard {
     element = element("section");
     #drive;
 
+    /** @param {Me} user */
     constructor({drive}) {
         this.#drive = drive;
     }
@@ -41,10 +42,14 @@ export class AccessKeyCard {
     }
 }
 
-/** A key's list item. `reload()` is called after its deletion. */
+/**
+ * A key's list item. `reload()` is called after its deletion.
+ *
+ * @param {AccessKey} key
+ */
 export function keyRow(key, reload) {
     const details = [
-        key.bucket ? `${modes.find(mode => mode.key === key.access).title}: ${key.bucket}/${key.prefix}*`
+        key.bucket ? `${modes.find(mode => mode.key === key.access)?.title ?? "Limited"}: ${key.bucket}/${key.prefix ?? ""}*`
             : "All your files and buckets",
         key.expires_at && `${key.expired ? "Expired" : "Expires"} ${format.fullDate(key.expires_at)}`,
         !key.active && "Disabled by an administrator",
@@ -64,7 +69,8 @@ export async function createScopedKey(bucket) {
             field("Days until it expires", "days", {type: "number", min: 1, max: 3650, placeholder: "Never"}),
         ],
         save: ({access, prefix, days}) =>
-            createAccessKey({bucket, access, prefix, lifetime_seconds: days === "" ? null : days * 86400}),
+            createAccessKey({bucket, access: /** @type {"read" | "write" | "read-write"} */ (access), prefix,
+                lifetime_seconds: days === "" ? null : Number(days) * 86400}),
     });
     if (key) showSecret(key);
 }
@@ -74,6 +80,7 @@ export function prefixField() {
         hint: "Only objects whose names start with this, such as logs/"});
 }
 
+/** @param {Reply<"access-keys", "POST">} key */
 function showSecret({id, secret}) {
     openResultDialog("Your new access key", [
         copyField("Access key ID", id), copyField("Secret key", secret),
@@ -81,6 +88,7 @@ function showSecret({id, secret}) {
     ]);
 }
 
+/** @param {AccessKey} key */
 async function deleteKey(key, reload) {
     const isConfirmed = await confirmAction("Delete this access key?",
         `Apps that use ${key.id} will lose access to your files.`, "Delete key");

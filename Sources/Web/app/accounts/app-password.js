@@ -14,7 +14,13 @@ const roles = [
     {key: "viewer", title: "Read-only access to files"},
 ];
 
-/** @returns whether a password was created */
+/** @param {string} key one of `roles` */
+const scopeOf = key => ({role: /** @type {API.Role} */ (key)});
+
+/**
+ * @param {Me} user
+ * @returns whether a password was created
+ */
 export async function createAppPassword({username, may_have_password: hasPassword}, {needsCode}) {
     const created = await showFormDialog({
         title: "New app password", action: "Create",
@@ -26,8 +32,8 @@ export async function createAppPassword({username, may_have_password: hasPasswor
             needsCode && codeField(),
         ],
         save: ({label, role, password, code}) => hasPassword
-            ? send("POST", "sessions", {body: {username, password, label, code: code?.trim(), scope: {role}}})
-            : send("POST", "me/file-sessions", {body: {label, scope: {role}}}),
+            ? send("POST", "sessions", {body: {username, password, label, code: code?.trim(), scope: scopeOf(role)}})
+            : send("POST", "me/file-sessions", {body: {label, scope: scopeOf(role)}}),
     });
     if (!created) return false;
     // The password can't be shown again, so it must not depend on the library.

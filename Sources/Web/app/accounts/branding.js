@@ -14,8 +14,10 @@ export async function brandingCard() {
     const preview = element("canvas", {class: "brand-logo", role: "img", "aria-label": "Current logo", hidden: true});
     const problem = element("small", {class: "problem", role: "alert"});
     const remove = button("Remove", () => choose(null));
-    const picker = element("input", {type: "file", accept: "image/*", hidden: true, onchange: () => choose(picker.files[0])});
+    const picker = element("input", {type: "file", accept: "image/*", hidden: true, onchange: () => choose(picker.files?.[0])});
+    /** @type {string | Promise<string>} */
     let logo = "";
+    /** @param {Blob | "" | null} [file] */
     const choose = file => {
         const previous = logo;
         picker.value = problem.textContent = "";
@@ -42,7 +44,11 @@ export async function brandingCard() {
     return element("section", {class: "card"}, element("h2", {}, "Branding"), form);
 }
 
-/** Draws any image on a canvas, and returns it as a small PNG in Base64. That drops scripts and metadata. */
+/**
+ * Draws any image on a canvas, and returns it as a small PNG in Base64. That drops scripts and metadata.
+ *
+ * @param {Blob} file
+ */
 async function convert(file, canvas) {
     const image = element("img", {src: URL.createObjectURL(file)});
     await image.decode().finally(() => URL.revokeObjectURL(image.src));

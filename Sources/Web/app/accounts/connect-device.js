@@ -16,7 +16,11 @@ const homeScreen = how => step("Or add Holdfast to your home screen", `Scan the 
 const mount = how => step("Or open files without syncing",
     `${how}. Enter the WebDAV address, your username and an app password.`);
 
-/** The first whose `agent` matches the browser is preselected. */
+/**
+ * The first whose `agent` matches the browser is preselected.
+ *
+ * @type {{key: string, title: string, agent: RegExp, isPhone?: boolean, steps(user: Me): (Node | string)[]}[]}
+ */
 const systems = [
     {key: "android", title: "Android", agent: /Android/, isPhone: true, steps: () => [
         phoneApp("https://play.google.com/store/apps/details?id=com.nextcloud.client"),
@@ -36,15 +40,16 @@ const systems = [
         mount("Use your file manager or davfs2")]},
 ];
 
+/** @param {Me} user */
 export async function showConnectDialog(user) {
     const code = await qrCode(edgeURL("/"), "QR code of the server address");
     const instructions = element("div", {class: "result"});
     const show = key => {
-        const {steps, isPhone} = systems.find(system => system.key === key);
+        const {steps, isPhone} = systems.find(system => system.key === key) ?? systems[0];
         instructions.replaceChildren(...steps(user), copyField("Server address", edgeURL("")),
             isPhone ? code : copyField("WebDAV address", edgeURL("/dav/")));
     };
-    const {key} = systems.find(({agent}) => agent.test(navigator.userAgent));
+    const {key} = systems.find(({agent}) => agent.test(navigator.userAgent)) ?? systems[0];
     show(key);
     const isLoopback = /^(localhost|127\.[\d.]+|\[::1\])$/.test(location.hostname);
     openDialog({

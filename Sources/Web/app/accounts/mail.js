@@ -15,9 +15,10 @@ const topics = {
 export class MailCard {
     element = element("section", {class: "card", hidden: true});
     isAvailable = false;
-    /** Changes are saved one after the other, so that none overwrites another. */
+    /** @type {Promise<unknown>} Changes are saved one after the other, so that none overwrites another. */
     #saving = Promise.resolve();
 
+    /** @param {Me} user */
     async load({email, email_confirmed: isConfirmed, administrator, may_have_password: hasPassword}) {
         const preferences = await mailPreferences();
         this.isAvailable = preferences.available;

@@ -8,7 +8,10 @@ import {element} from "../core/dom.js";
 import {linkTo, navigate} from "../core/route.js";
 import {showConnectDialog} from "./connect-device.js";
 
-/** @param usage a description of the storage used */
+/**
+ * @param {Me} user
+ * @param usage a description of the storage used
+ */
 export function openAccountMenu(user, usage, anchor) {
     const {username, display_name: name, email, administrator} = user;
     openMenu([

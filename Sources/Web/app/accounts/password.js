@@ -10,7 +10,10 @@ import {cachedUser} from "../core/storage.js";
 import {confirmAtProvider} from "./sign-on.js";
 import {codeField} from "./two-factor.js";
 
-/** @returns whether it was changed */
+/**
+ * @param {Me} user
+ * @returns whether it was changed
+ */
 export async function showPasswordDialog({username}, {needsCode}) {
     const isChanged = await showFormDialog({
         title: "Change your password", action: "Change",

@@ -5,7 +5,12 @@ import {showFormDialog} from "../components/dialog.js";
 import {field} from "../components/form.js";
 import {toast} from "../components/toasts.js";
 
-/** Also used when an administrator invites or edits a user. */
+/**
+ * Also used when an administrator invites or edits a user.
+ *
+ * @param {Partial<API.User>} user
+ * @param {string} [emailHint]
+ */
 export function profileFields({display_name: name = "", email = ""}, emailHint) {
     return [
         field("Name", "display_name", {maxlength: 60, value: name, hint: "Optional"}),
@@ -13,7 +18,10 @@ export function profileFields({display_name: name = "", email = ""}, emailHint) 
     ];
 }
 
-/** @returns the changed user, or null */
+/**
+ * @param {Me} user
+ * @returns the changed user, or null
+ */
 export async function showProfileDialog(user, hasMail) {
     const changed = await showFormDialog({
         title: "Edit profile", action: "Save",

@@ -42,29 +42,33 @@ function explain(title, ...content) {
     return openDialog({title, content: element("div", {class: "result instructions"}, content)}).finished;
 }
 
-/** The key never passes through the browser, where a stolen session could read it. */
+/**
+ * The key never passes through the browser, where a stolen session could read it.
+ *
+ * @param {Reply<"cluster/setup">} setup
+ */
 function confirmKey(title, setup) {
     const confirmation = checkbox("I have a copy outside this server", "saved");
-    confirmation.firstChild.required = true;
+    confirmation.children[0].setAttribute("required", "");
     return showFormDialog({
         title, action: "Done",
         content: element("div", {class: "result instructions"},
             text("Copy ", code("master.keys"), " from the server’s identity directory to a safe place, such as a "
                 + "password manager. Keep it apart from the backups."), identityDirectory(), confirmation),
-        save: () => send("PATCH", "cluster/setup", {body: {saved_master_key: setup.master_key}}),
+        save: () => send("PATCH", "cluster/setup", {body: {saved_master_key: /** @type {string} */ (setup.master_key)}}),
     });
 }
 
 /**
- * @param watch a `ClusterWatch`
- * @param options `isPermanent`: the list stays when all steps are done
+ * @param {Context["cluster"]} watch a `ClusterWatch`
+ * @param {{signal: AbortSignal, isPermanent?: boolean}} options `isPermanent`: the list stays when all steps are done
  */
 export function setupSteps(watch, {signal, isPermanent = false}) {
     const section = element("section", {class: "setup"});
     const show = () => {
         const {setup, stepsLeft} = watch;
         section.hidden = !setup || stepsLeft === 0 && !isPermanent;
-        if (section.hidden) return;
+        if (!setup || section.hidden) return;
         section.replaceChildren(
             element("h2", {}, stepsLeft > 0 ? "Finish setting up " : "You’re all set ",
                 element("small", {}, `${tasks.length - stepsLeft} of ${tasks.length} done`)),
@@ -81,6 +85,7 @@ export class SetupView {
     #watch;
     #lifetime = new AbortController();
 
+    /** @param {Context} context */
     constructor({cluster}) {
         this.#watch = cluster;
         this.element = element("div", {class: "view"}, element("header", {class: "top"}, tabs("setup")),

@@ -51,9 +51,11 @@ export function visitProvider() {
 export class SignOnCard {
     element = element("section", {class: "card", hidden: true});
 
+    /** @param {Me} user */
     async load({sso: isLinked, administrator}) {
         const {provider} = await signInMethods();
         this.element.hidden = provider === null;
+        if (provider === null) return;
         const link = async () => {
             const text = administrator ? "As an administrator, you keep your password."
                 : "Your password and two-factor authentication will be removed. WebDAV then needs an app password.";

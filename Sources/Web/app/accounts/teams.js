@@ -21,7 +21,7 @@ import {
 export function create() {
     const id = field("ID", "name", {...nameRules, hint: `For paths and commands. ${nameHint}`});
     // The default value stops showing once the user has typed their own.
-    const suggest = ({target}) => id.querySelector("input").setAttribute("value",
+    const suggest = ({target}) => id.querySelector("input")?.setAttribute("value",
         target.value.toLowerCase().normalize("NFKD").replace(/\p{M}/gu, "").match(/[a-z0-9]+/g)?.join("-") ?? "");
     return showFormDialog({
         title: "New team", action: "Create",
@@ -37,6 +37,7 @@ function titleField(attributes) {
     return field("Name", "title", {maxlength: 60, required: true, ...attributes});
 }
 
+/** @param {API.Team} team */
 export function rename(team) {
     return showFormDialog({
         title: `Rename ${team.display_name}`, action: "Save", content: titleField({value: team.display_name}),
@@ -44,7 +45,10 @@ export function rename(team) {
     });
 }
 
-/** @param asAdministrator false for one of the team's managers */
+/**
+ * @param {API.Team} team
+ * @param asAdministrator false for one of the team's managers
+ */
 export async function changeMembers(team, asAdministrator = false) {
     const dialog = new SavingDialog();
     const load = async () => {
@@ -69,7 +73,11 @@ export async function changeMembers(team, asAdministrator = false) {
                 element("small", {}, "Their links stop working if you turn this off or they leave")), links))]);
 }
 
-/** Lists the team's drives with their usage and quotas, and creates new ones. */
+/**
+ * Lists the team's drives with their usage and quotas, and creates new ones.
+ *
+ * @param {API.Team} team
+ */
 export async function changeDrives(team) {
     const list = element("ul", {class: "plain-list"});
     const load = async () => list.replaceChildren(...(await drivesOf(team.name)).map(drive =>
@@ -93,6 +101,7 @@ export async function changeDrives(team) {
     await opened.finished;
 }
 
+/** @param {API.Team} team */
 export async function remove(team) {
     const owner = newOwnerField(team.name);
     await showFormDialog({

@@ -8,6 +8,7 @@ import {qrCode} from "../components/qr-code.js";
 import {toast, showError} from "../components/toasts.js";
 import {button, element} from "../core/dom.js";
 
+/** @param {string | null} hint */
 export function codeField(hint = null) {
     return field("Authentication code", "code",
         {required: true, maxlength: 64, autocomplete: "one-time-code", spellcheck: "false", hint});
@@ -77,6 +78,6 @@ function showRecoveryCodes(codes) {
         copyField("All codes", codes.join(" ")),
         element("p", {class: "hint"}, "Save them somewhere safe. They won’t be shown again."),
     ], {action: "I’ve saved them"});
-    opened.dialog.querySelector(".copy-field button").focus();
+    opened.dialog.querySelector(".copy-field button")?.focus();
     return opened.finished;
 }

@@ -16,7 +16,8 @@ export async function showUserImport() {
         title: "Add users from a CSV file", action: "Check file",
         content: field("CSV file", "file", {type: "file", accept: ".csv,.txt,text/csv", required: true,
             hint: "The first row names the columns: username, and optionally display_name, email, quota_gb and administrator"}),
-        save: async ({file}) => {
+        save: async values => {
+            const file = /** @type {File} */ (/** @type {unknown} */ (values.file));
             if (file.size > maxBytes) throw new Error("The file exceeds 1 MiB");
             const csv = await file.text();
             return {csv, rows: await importUsers(csv, true)};
@@ -61,10 +62,12 @@ async function add({csv, rows}) {
     await opened.finished;
 }
 
+/** @param {Reply<"user-imports", "POST">["rows"]} rows */
 function withStatus(rows, status) {
     return rows.filter(row => row.status === status);
 }
 
+/** @param {Reply<"user-imports", "POST">["rows"]} rows */
 function list(rows) {
     return element("ul", {class: "imported"}, rows.map(({row, username, status, detail, invitation_path: path}) =>
         element("li", {}, element("b", {}, username || "No username"), " ",
@@ -72,6 +75,7 @@ function list(rows) {
             path && copyField(`Invitation link for ${username}`, edgeURL(path)))));
 }
 
+/** @param {Reply<"user-imports", "POST">["rows"]} rows */
 function invitations(rows) {
     const lines = ["username,invitation", ...rows.map(row => `"${row.username}",${edgeURL(row.invitation_path)}`)];
     return element("p", {class: "hint"}, "Send each user their link. The links expire in 7 days, and won’t be shown again. ",

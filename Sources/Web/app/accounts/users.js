@@ -41,10 +41,11 @@ export async function add() {
             }),
         }),
     });
-    if (created) await showInvitation(created, created.invitation);
+    if (created?.invitation) await showInvitation(created, created.invitation);
     return created?.username ?? null;
 }
 
+/** @param {API.User} user */
 export function edit(user) {
     const isUnconfirmed = user.email && !user.email_confirmed;
     return showFormDialog({
@@ -54,6 +55,7 @@ export function edit(user) {
     });
 }
 
+/** @param {API.User} user */
 export async function resetTwoFactor(user) {
     const isConfirmed = await confirmAction(`Reset two-factor authentication for ${fullName(user.username)}?`,
         "They can sign in with only their password, and set it up again. "
@@ -87,6 +89,7 @@ export async function changePolicy() {
     });
 }
 
+/** @param {API.User} user */
 export async function resetPassword(user) {
     const isConfirmed = await confirmAction(`Reset the password of ${fullName(user.username)}?`,
         "Their password and access keys will stop working, and they will be signed out everywhere. "
@@ -95,12 +98,13 @@ export async function resetPassword(user) {
             + "The reset appears in their activity log.", "Reset");
     if (!isConfirmed) return;
     try {
-        await showInvitation(user, await invite(user));
+        await showInvitation(user, /** @type {NonNullable<API.Invitation>} */ (await invite(user)));
     } catch (error) {
         showError(error, `Couldn’t reset the password of ${fullName(user.username)}`);
     }
 }
 
+/** @param {API.User} user */
 export async function unlink(user) {
     const name = fullName(user.username);
     const isConfirmed = await confirmAction(`Unlink ${name} from single sign-on?`,
@@ -109,7 +113,12 @@ export async function unlink(user) {
     if (isConfirmed) await unlinkIdentity(user).then(() => toast(`Unlinked ${name}`), error => showError(error, `Couldn’t unlink ${name}`));
 }
 
-/** Shows the invitation link, which can't be retrieved later. */
+/**
+ * Shows the invitation link, which can't be retrieved later.
+ *
+ * @param {Pick<API.User, "username" | "display_name">} user
+ * @param {NonNullable<API.Invitation>} invitation
+ */
 function showInvitation({username, display_name: name}, {path, lifetime_seconds: seconds, mailed_to: address}) {
     const days = format.count(Math.round(seconds / 86_400), "day");
     const opened = openResultDialog(address ? `Invited ${name || username}` : `Send this link to ${name || username}`, [
@@ -118,31 +127,37 @@ function showInvitation({username, display_name: name}, {path, lifetime_seconds:
         element("p", {class: "hint"},
             `The link lets them set a password. It works once, expires in ${days}, and won’t be shown again.`),
     ], {isPersistent: false});
-    opened.dialog.querySelector(".copy-field button").focus();
+    opened.dialog.querySelector(".copy-field button")?.focus();
     return opened.finished;
 }
 
-/** Prompts for a drive's quota. */
+/**
+ * Prompts for a drive's quota.
+ *
+ * @param {{name: string, quota_bytes: API.Size | null}} drive
+ */
 export async function setQuota({name, quota_bytes: quota}) {
     await showFormDialog({
         title: `Storage quota for ${name}`, action: "Save",
-        content: quotaField(quota === null ? "" : Number(quota) / bytesPerGB),
+        content: quotaField(quota === null ? "" : String(Number(quota) / bytesPerGB)),
         save: async ({quota: wanted}) => {
-            await limitDrive(name, bytesOf(wanted));
-            toast(wanted === "" ? `Removed the quota for ${name}`
-                : `Set the quota for ${name} to ${format.size(bytesOf(wanted))}`);
+            const bytes = bytesOf(wanted);
+            await limitDrive(name, bytes);
+            toast(bytes === null ? `Removed the quota for ${name}` : `Set the quota for ${name} to ${format.size(bytes)}`);
             return true;
         },
     });
 }
 
+/** @param {API.Drive} drive */
 export function describeUsage({file_bytes: used, quota_bytes: quota}) {
     return quota === null ? `${format.size(used)} used, no quota` : `${format.size(used)} of ${format.size(quota)}`;
 }
 
 /**
+ * @param {API.User} user
  * @param changes the API's fields, such as `{disabled: true}`
- * @param question a confirmation `{title, text, choice}`, or null for harmless changes
+ * @param {{title: string, text: string, choice: string} | null} question a confirmation, or null for harmless changes
  */
 export async function change(user, changes, outcome, question = null) {
     if (question && !await confirmAction(question.title, question.text, question.choice)) return;
@@ -163,13 +178,14 @@ export function newOwnerField(deleted) {
     const picker = recipientPicker({label: "Transfer files to", teams: false, exclude: ({name}) => name === deleted});
     picker.input.placeholder = "Name or email address";
     const discard = checkbox("Don’t transfer: delete all files", "discard");
-    discard.addEventListener("change", ({target}) => { picker.input.disabled = target.checked; });
+    discard.addEventListener("change", () => { picker.input.disabled = discard.querySelector(":checked") !== null; });
     return {
         element: element("div", {class: "field"}, element("span", {}, "Transfer files to"), picker.element, discard),
         resolve: async () => picker.input.disabled ? "nobody" : (await picker.resolve()).name,
     };
 }
 
+/** @param {API.User} user */
 export async function remove(user) {
     const owner = newOwnerField(user.username);
     await showFormDialog({

@@ -16,10 +16,11 @@ const titles = {active: "Active", retrying: "Retrying", suspended: "Suspended", 
 
 export class WebhookCard {
     element = element("section", {class: "webhooks"});
+    /** @type {"webhooks" | "cluster/webhooks"} */
     #path;
     #isOwn;
     #webhooks = new PagedList({
-        read: cursor => send("GET", this.#path, {query: this.#isOwn ? {} : {limit: pageSize, cursor}})
+        read: cursor => send("GET", this.#path, {query: this.#isOwn ? undefined : {limit: pageSize, cursor}})
             .then(page => ({...page, items: page.webhooks})),
         show: webhooks => this.#show(webhooks),
     });
@@ -68,6 +69,7 @@ export class WebhookCard {
     async #create() {
         const folder = await pickFolder({
             title: "Choose the folder to watch", action: "Next", start: {path: `${ownDrivePath()}/`}, excluded: [],
+            /** @param {Item} file */
             allows: ({role}) => role !== "uploader",
         });
         const created = folder && await showFormDialog({
@@ -85,6 +87,7 @@ export class WebhookCard {
         await this.load().catch(showError);
     }
 
+    /** @param {API.Webhook} webhook */
     async #showDeliveries({id, host}) {
         const deliveries = (await this.load()).find(webhook => webhook.id === id)?.deliveries ?? [];
         openDialog({
@@ -97,18 +100,21 @@ export class WebhookCard {
         });
     }
 
+    /** @param {API.Webhook} webhook */
     async #test({id}) {
         const {succeeded, detail} = await send("POST", `webhooks/${id}/test`);
         toast(detail, succeeded ? {} : {kind: "problem"});
         await this.load();
     }
 
+    /** @param {API.Webhook} webhook */
     async #enable({id}) {
         await send("POST", `webhooks/${id}/enable`);
         toast("Webhook enabled");
         await this.load();
     }
 
+    /** @param {API.Webhook} webhook */
     async #delete({id, host}) {
         const isConfirmed = await confirmAction("Delete this webhook?",
             `${host} will no longer be told about changes.`, "Delete webhook");

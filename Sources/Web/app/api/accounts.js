@@ -3,36 +3,49 @@
 import {send} from "./client.js";
 
 /**
- * @param query `limit`, and either `cursor` or the search `q`
+ * @param {Query<"users">} query `limit`, and either `cursor` or the search `q`
  * @returns `{items, next_cursor, truncated}`
  */
 export function pageOfUsers(query) {
     return send("GET", "users", {query}).then(page => ({...page, items: page.users}));
 }
 
-/** @returns the new user's invitation */
+/**
+ * @param {Payload<"users">} user
+ * @returns the new user's invitation
+ */
 export function addUser(user) {
     return send("POST", "users", {body: user}).then(response => response.invitation);
 }
 
+/** @param {API.User} user @param {Payload<"users/NAME", "PATCH">} changes */
 export function updateUser({username}, changes) {
     return send("PATCH", `users/${username}`, {body: changes});
 }
 
-/** Creates an invitation, which clears the user's password and revokes their sessions. */
+/**
+ * Creates an invitation, which clears the user's password and revokes their sessions.
+ *
+ * @param {API.User} user
+ */
 export function invite({username}) {
     return send("POST", `users/${username}/invitation`);
 }
 
-/** @param newOwner the user who receives the drive, or `nobody` to delete it */
+/**
+ * @param {API.User} user
+ * @param newOwner the user who receives the drive, or `nobody` to delete it
+ */
 export function removeUser({username}, newOwner) {
     return send("DELETE", `users/${username}`, {query: {new_owner: newOwner}});
 }
 
+/** @param {API.User} user */
 export function unlinkIdentity({username}) {
     return send("DELETE", `users/${username}/sso`);
 }
 
+/** @param {API.User} user */
 export function resetTwoFactor({username}) {
     return send("DELETE", `users/${username}/two-factor`);
 }
@@ -52,6 +65,7 @@ export function branding() {
     return send("GET", "branding");
 }
 
+/** @param {API.Branding} body */
 export function setBranding(body) {
     return send("PUT", "branding", {body});
 }
@@ -69,10 +83,12 @@ export function accessKeys() {
     return send("GET", "access-keys").then(response => response.access_keys);
 }
 
+/** @param {Payload<"access-keys">} scope */
 export function createAccessKey(scope = {}) {
     return send("POST", "access-keys", {body: scope});
 }
 
+/** @param {AccessKey} key */
 export function deleteAccessKey({id}) {
     return send("DELETE", `access-keys/${id}`);
 }

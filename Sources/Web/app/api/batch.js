@@ -13,7 +13,9 @@ let pending = [];
  * Applies an operation to a file. Operations that are requested in the same task share a request.
  *
  * @param action `delete`, `move`, `copy`, `restore` or `delete-permanently`
- * @returns `{file}` or `{deleted_at}`, or neither after a permanent deletion
+ * @param {Item} file
+ * @returns {Promise<{file?: Item, deleted_at?: string}>} `{file}` or `{deleted_at}`, or neither after a permanent
+ * deletion
  */
 export function change(action, file, details = {}) {
     return new Promise((resolve, reject) => {
@@ -49,7 +51,7 @@ async function sendBatch(left) {
             else if (error) entry.reject(error);
             else entry.resolve(result);
         });
-        if (results.some(result => !result.problem)) retries = 0;
+        if (results.some(result => !("problem" in result))) retries = 0;
         left.unshift(...refused);
         if (refused.length > 0) await backOff({}, retries++);
     }

@@ -11,21 +11,26 @@ const maxBytes = 512 << 20;
 /** A response has stalled if it brings less than this in `stallMilliseconds`. */
 const minProgressBytes = 160 << 10;
 
-/** Whether `readCached` would try the cache node. */
+/**
+ * Whether `readCached` would try the cache node.
+ *
+ * @param {Item} file
+ */
 export function suitsCacheNode(file) {
     const size = Number(file.size);
     return hasCacheNode() && file.kind === "file" && size > minBytes && size <= maxBytes && Boolean(crypto.subtle);
 }
 
 /**
- * Requests signed URLs for files in one drive, each given as `{id, version_id, thumbnail}`.
+ * Requests signed URLs for files in one drive.
  *
- * @returns for each file `{url, size, content_hash}`, or null if it should come from an edge
+ * @param {Payload<"download-urls">["files"]} files
+ * @returns {Promise<(SignedURL | null)[]>} null for a file that should come from an edge
  */
 export async function signForCacheNode(files) {
     try {
         const response = await send("POST", "download-urls", {body: {files}, timeoutMilliseconds: stallMilliseconds});
-        return response.files.map(signed => signed.url === signed.origin_url ? null : signed);
+        return response.files.map(signed => "problem" in signed || signed.url === signed.origin_url ? null : signed);
     } catch {
         avoidCacheNode();
         return files.map(() => null);
@@ -35,8 +40,8 @@ export async function signForCacheNode(files) {
 /**
  * Returns a file's verified content as a blob, or null if it should come from an edge.
  *
- * @param file has `isOlder` if it is a previous version
- * @param options `signal`, which makes it return null; `onProgress(fraction)`
+ * @param {Item} file has `isOlder` if it is a previous version
+ * @param {{signal?: AbortSignal, onProgress?(fraction: number): void}} options an abort makes it return null
  */
 export async function readCached(file, {signal, onProgress} = {}) {
     if (!suitsCacheNode(file)) return null;
@@ -68,7 +73,11 @@ export async function readCached(file, {signal, onProgress} = {}) {
     }
 }
 
-/** Throws unless the stream has exactly the expected content. It hashes one block at a time. */
+/**
+ * Throws unless the stream has exactly the expected content. It hashes one block at a time.
+ *
+ * @param {SignedURL} expected
+ */
 async function readVerified(stream, expected, onProgress) {
     const size = Number(expected.size);
     const reader = stream.getReader();

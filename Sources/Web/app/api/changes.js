@@ -29,16 +29,19 @@ export class ChangeFeed extends EventTarget {
     #id;
     #isReported;
     #channel;
+    /** @type {string | null} */
     #cursor = null;
-    /** The user's role in the folder, or null until the server has reported it. */
+    /** @type {API.Role | null} The user's role in the folder, or null until the server has reported it. */
     #role = null;
+    /** @type {string | null} */
     #lockState = null;
     /** Whether changes may have happened before the next cursor that this tab gets. */
     #mayHaveMissed = false;
     #lifetime = new AbortController();
 
     /**
-     * @param folder a shared folder; defaults to the user's drive
+     * @param {Me} user
+     * @param {Item | null} folder a shared folder; defaults to the user's drive
      * @param isReported returns whether the WebSocket reports the folder, which it doesn't before its share is accepted
      */
     constructor(user, notifications, folder = null, isReported = () => true) {
@@ -58,7 +61,7 @@ export class ChangeFeed extends EventTarget {
             navigator.locks.request(this.#name, {ifAvailable: true}, lock => {
                 if (lock) return this.#lead(resolve);
                 this.#mayHaveMissed = true;
-                resolve();
+                resolve(undefined);
                 return null;
             }).then(() => this.#waitForLock());
         });

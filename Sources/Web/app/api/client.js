@@ -7,6 +7,7 @@ import {queryString} from "./queries.js";
 
 /** A failed request (RFC 9457). Its message is meant for users. */
 export class Problem extends Error {
+    /** @param {number} status @param {Partial<API.Problem>} problem @param {number | null} retryAfterSeconds */
     constructor(status, {detail, type = "", field} = {}, retryAfterSeconds = null) {
         super(detail);
         /** The HTTP status, or 0 if there was no response. */
@@ -75,14 +76,25 @@ export function noteSuccess() {
     halvings = Math.max(halvings - 1 / scaling.successes, 0);
 }
 
-/** Waits for the error's `Retry-After` or an exponential backoff, whichever is longer, plus jitter. */
+/**
+ * Waits for the error's `Retry-After` or an exponential backoff, whichever is longer, plus jitter.
+ *
+ * @param {{retryAfterSeconds?: number | null}} options
+ */
 export function backOff({retryAfterSeconds}, retries) {
     const seconds = Math.max(Math.min(retryAfterSeconds ?? 0, maxRetryAfterSeconds),
         Math.min(2 ** retries, maxBackoffSeconds));
     return sleep(seconds * (1_000 + 500 * Math.random()));
 }
 
-/** Repeats `attempt` while the server is busy. */
+/**
+ * Repeats `attempt` while the server is busy.
+ *
+ * @template T
+ * @param {() => Promise<T>} attempt
+ * @param {RequestOptions} options
+ * @returns {Promise<T>}
+ */
 export async function whileBusy(attempt, {signal, onBusy} = {}) {
     for (let retries = 0; ; retries += 1) {
         try {
@@ -102,13 +114,17 @@ export const defaultHeaders = {"X-Requested-With": "holdfast", "Accept": "applic
 /**
  * Sends a request and returns the response's JSON, or null if it has no body.
  *
- * @param options `waitSeconds`: how long the server may hold the request; `timeoutMilliseconds`: a custom timeout,
- * which disables most retries; `mayPrompt`: false for a background request, which must not ask for the password;
- * `onBusy()`: called before each wait for a busy server; `isPaged`: `query.limit` may be lowered
+ * @template {Method} M
+ * @template {string} Path
+ * @param {M} method
+ * @param {KnownPath<M, Path>} operation
+ * @param {RequestOptions & {query?: Query<Path, M>, body?: Payload<Path, M>}} options
+ * @returns {Promise<Reply<Path, M>>}
  * @throws {Problem}
  */
 export async function send(method, operation, options = {}) {
-    const {query = {}, body, headers = {}, signal, waitSeconds = 0, timeoutMilliseconds = null} = options;
+    const {query = {}, body, headers = {}, signal, waitSeconds = 0, timeoutMilliseconds = null} =
+        /** @type {RequestOptions & {query?: {limit?: number}, body?: object}} */ (options);
     const isRead = method === "GET";
     const delays = isRead && waitSeconds === 0 && timeoutMilliseconds === null ? [...readRetryDelaysMilliseconds] : [];
     const timeout = timeoutMilliseconds ?? responseTimeoutMilliseconds + waitSeconds * 1000;
@@ -165,7 +181,12 @@ async function sendOnce(url, options, prefetched) {
     return json;
 }
 
-/** Creates a `Problem` from an error response, which may come from a proxy. */
+/**
+ * Creates a `Problem` from an error response, which may come from a proxy.
+ *
+ * @param {Partial<API.Problem> | null} json
+ * @param {string | null} retryAfter
+ */
 export function problem(status, json, retryAfter = null) {
     const cause = status === 429 ? "The server is busy"
         : [502, 503, 504].includes(status) ? "The server is unavailable" : "Something went wrong";
@@ -178,7 +199,15 @@ export function problem(status, json, retryAfter = null) {
     return found;
 }
 
-/** Fetches a path from `contentURL`, and returns the result of `read(response)`. */
+/**
+ * Fetches a path from `contentURL`, and returns the result of `read(response)`.
+ *
+ * @template T
+ * @param path
+ * @param {(response: Response) => Promise<T>} read
+ * @param {RequestInit} options
+ * @returns {Promise<T>}
+ */
 export function readContent(path, read, {signal, ...options} = {}) {
     return whileBusy(() => withFailover(async ({origin, abandoned}) => {
         const response = await fetch(origin + path,
@@ -188,12 +217,20 @@ export function readContent(path, read, {signal, ...options} = {}) {
     }, {isIdempotent: true}), {signal});
 }
 
-/** The URL of a file's content, without an origin. */
+/**
+ * The URL of a file's content, without an origin.
+ *
+ * @param {string} path
+ */
 export function contentURL(path) {
     return "/v1/content/" + path.split("/").map(encodeURIComponent).join("/");
 }
 
-/** The URL that downloads a file, or a folder as a zip archive. `isOlder` selects the file's `version_id`. */
+/**
+ * The URL that downloads a file, or a folder as a zip archive. `isOlder` selects the file's `version_id`.
+ *
+ * @param {Item} file
+ */
 export function downloadURL(file) {
     if (file.kind === "folder") return `/v1/archive/${file.id}?format=zip`;
     return contentURL(file.path) + queryString({download: true, version_id: file.isOlder ? file.version_id : null});

@@ -10,17 +10,25 @@ const timeoutMilliseconds = 6_000;
 
 /** Polls the cluster's status for an administrator while the tab is visible. Dispatches `change` after each attempt. */
 export class ClusterWatch extends EventTarget {
-    /** The last response, or null before the first. */
+    /** @type {Cluster | null} The last response, or null before the first. */
     state = null;
-    /** When it arrived, in milliseconds since 1970. */
+    /** @type {number | null} When it arrived, in milliseconds since 1970. */
     updated = null;
     /** Whether the last attempt failed. */
     isStale = false;
-    /** The failing checks, most severe first. */
+    /**
+     * The failing checks, most severe first.
+     *
+     * @type {{severity: string, summary: string, advice: string, details: string[]}[]}
+     */
     problems = [];
     /** Whether the state needs the password. Until `unlock`, only `problems` is updated, without details. */
     isLocked = false;
-    /** Which steps of the setup are done, or null until that is known. A change dispatches `setup`. */
+    /**
+     * Which steps of the setup are done, or null until that is known. A change dispatches `setup`.
+     *
+     * @type {Reply<"cluster/setup"> | null}
+     */
     setup = null;
 
     async run(signal) {

@@ -39,39 +39,45 @@ export function get(id) {
 /**
  * Yields the pages of a folder's children, each with `files`.
  *
- * @param options `page`: the first page, if `open` has fetched it; `more`: an additional field to request
+ * @param {Item} folder
+ * @param {{signal?: AbortSignal, page?: Page | null, more?: string | null}} options `page`: the first page, if `open`
+ * has fetched it; `more`: an additional field to request
  */
 export async function* pagesOf(folder, {signal, page: first = null, more = null} = {}) {
     const query = {fields: more ? `${fields},${more}` : fields};
     const fetchPage = (limit, cursor) =>
         send("GET", `files/${folder.id}/children`, {query: {limit, cursor, ...query}, signal, isPaged: true})
             .then(page => withParentFields(page, folder));
-    let response = first ?? fetchPage(firstPageSize);
+    /** @type {Promise<Page> | null} */
+    let response = Promise.resolve(first ?? fetchPage(firstPageSize));
     while (response) {
         const page = await response;
-        response = page.next_cursor && fetchPage(pageSize, page.next_cursor);
+        response = page.next_cursor ? fetchPage(pageSize, page.next_cursor) : null;
         // Avoids an unhandled rejection if the caller stops early.
         response?.catch(() => {});
         yield page;
     }
 }
 
+/** @param {API.Children} page @param {Item} folder @returns {Page} */
 function withParentFields(page, folder) {
     const start = `${folder.path}/`;
-    for (const file of page.files) {
+    for (const file of /** @type {Item[]} */ (page.files)) {
         file.path = start + file.name;
         file.parent_id = folder.id;
         file.owner = folder.owner;
     }
-    return page;
+    return /** @type {Page} */ (page);
 }
 
+/** @param {Item} folder @param {Parameters<typeof pagesOf>[1]} [options] */
 export async function childrenOf(folder, options) {
     const all = [];
     for await (const page of pagesOf(folder, options)) all.push(...page.files);
     return all;
 }
 
+/** @param {Item} parent */
 export function createFolder(parent, name) {
     return send("POST", "folders", {body: {parent_id: parent.id, name}});
 }
@@ -86,17 +92,27 @@ export async function ensureFolder(path) {
     }
 }
 
+/** @param {Item} file */
 export function rename(file, name) {
-    return send("PATCH", `files/${file.id}`, {body: {name}});
+    // Only a move to another drive can be a job.
+    return /** @type {Promise<API.File>} */ (send("PATCH", `files/${file.id}`, {body: {name}}));
 }
 
-/** @returns the moved file, or a job if it moves to another drive */
+/**
+ * @param {Item} file
+ * @param {{id: string}} folder
+ * @returns the moved file, or a job if it moves to another drive
+ */
 export function move(file, folder, {name = file.name, replace = false} = {}) {
     if (areInDriveOf(folder, [file])) return fileOf(change("move", file, {parent_id: folder.id, name, replace}));
     return send("PATCH", `files/${file.id}`, {body: {parent_id: folder.id, name, replace}, headers: respondAsync});
 }
 
-/** @returns the copy, or a job */
+/**
+ * @param {Item} file
+ * @param {{id: string}} folder
+ * @returns the copy, or a job
+ */
 export function copy(file, folder, {name = file.name, replace = false} = {}) {
     const isBatchable = file.kind !== "folder" && areInDriveOf(folder, [file]);
     if (isBatchable) return fileOf(change("copy", file, {parent_id: folder.id, name, replace}));
@@ -107,47 +123,73 @@ function fileOf(pending) {
     return pending.then(({file}) => file);
 }
 
-/** Whether all files are in the folder's drive, so that moving or copying them transfers no content. */
+/**
+ * Whether all files are in the folder's drive, so that moving or copying them transfers no content.
+ *
+ * @param {{id: string}} folder
+ * @param {{id: string}[]} files
+ */
 export function areInDriveOf(folder, files) {
     return files.every(file => driveOf(file) === driveOf(folder));
 }
 
+/** @param {{id: string}} file */
 export function driveOf({id}) {
     return id.split(":")[0];
 }
 
-/** Moves a file to the trash, and returns the time of the deletion. */
+/**
+ * Moves a file to the trash, and returns the time of the deletion.
+ *
+ * @param {Item} file
+ */
 export function remove(file) {
     return change("delete", file).then(result => result.deleted_at);
 }
 
+/** @param {Item} file */
 export function locksOf(file) {
     return send("GET", `files/${file.id}/locks`).then(response => response.locks);
 }
 
+/** @param {Reply<"files/ID/locks">["locks"][number]} lock */
 export function unlock(lock) {
     return send("DELETE", `files/${lock.file_id}/locks/${lock.id}`);
 }
 
-/** @returns `{items, next_cursor}` */
+/**
+ * @param {Item} file
+ * @returns `{items, next_cursor}`
+ */
 export function versionsOf(file, query) {
     return send("GET", `files/${file.id}/versions`, {query}).then(page => ({...page, items: page.versions}));
 }
 
+/** @param {Item} file @param {{version_id: string}} version */
 export function restoreVersion(file, version) {
     return send("POST", `files/${file.id}/versions/${version.version_id}/restore`);
 }
 
-/** Permanently deletes one old version, or all of them if none is given. */
+/**
+ * Permanently deletes one old version, or all of them if none is given.
+ *
+ * @param {Item} file
+ * @param {{version_id: string} | null} version
+ */
 export function deleteVersions(file, version = null) {
-    return send("DELETE", `files/${file.id}/versions${version ? `/${version.version_id}` : ""}`);
+    return version ? send("DELETE", `files/${file.id}/versions/${version.version_id}`)
+        : send("DELETE", `files/${file.id}/versions`);
 }
 
-/** @returns `{count, links}` of the links to a file or folder and to everything in it; only managers get `links` */
+/**
+ * @param {Item} file
+ * @returns `{count, links}` of the links to a file or folder and to everything in it; only managers get `links`
+ */
 export function nestedLinksOf(file) {
     return send("GET", `files/${file.id}/nested-links`);
 }
 
+/** @param drive @param {RequestOptions} options */
 export async function* pagesOfTrash(drive, {signal} = {}) {
     let cursor;
     do {
@@ -157,7 +199,10 @@ export async function* pagesOfTrash(drive, {signal} = {}) {
     } while (cursor);
 }
 
-/** @returns the restored file, which is renamed if its name is taken */
+/**
+ * @param {Item} file
+ * @returns the restored file, which is renamed if its name is taken
+ */
 export function restore(file) {
     return fileOf(change("restore", file));
 }
@@ -166,6 +211,16 @@ export function emptyTrash() {
     return send("DELETE", "trash");
 }
 
+/** @param {Item} file */
 export function deletePermanently(file) {
     return change("delete-permanently", file);
+}
+
+/**
+ * Returns the folder that holds an item, which must not be a root.
+ *
+ * @param {Item} file
+ */
+export function parentOf({parent_id: id}) {
+    return {id: /** @type {string} */ (id)};
 }

@@ -73,8 +73,11 @@ function appURLAt(origin) {
 /**
  * Runs a request on the current edge. If there is no response, fails over before retrying or throwing.
  *
- * @param run receives the edge; its errors have a positive `status` if the edge responded
+ * @template T
+ * @param {(edge: {origin: string, abandoned: AbortSignal}) => Promise<T>} run receives the edge; its errors have a
+ * positive `status` if the edge responded
  * @param isIdempotent whether the request may be retried on the next edge
+ * @returns {Promise<T>}
  */
 export async function withFailover(run, {isIdempotent}) {
     for (let failovers = 0; ; failovers += 1) {
@@ -156,7 +159,8 @@ export function save(path, name) {
 
 /** After a failover, sends clicks on download links to the current edge. */
 addEventListener("click", event => {
-    const link = event.target.closest?.("a[download]");
+    const link = /** @type {HTMLAnchorElement | null} */ (
+        event.target instanceof Element ? event.target.closest("a[download]") : null);
     if (!link?.href || event.defaultPrevented || current.origin === location.origin) return;
     const {pathname, search} = new URL(link.href);
     if (!pathname.startsWith("/v1/")) return;

@@ -28,6 +28,7 @@ export function resetPassword(username, token, password) {
     return send("PUT", "password-reset", {body: {username, token, password}});
 }
 
+/** @param {Item} file @param {{id: string}} link */
 export function mailLink(file, link, addresses) {
     return send("POST", `files/${file.id}/links/${link.id}/mail`, {body: {to: addresses}});
 }

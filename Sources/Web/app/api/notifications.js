@@ -21,10 +21,11 @@ export class Notifications extends EventTarget {
     #counts = new Map();
     #countOfAll = 0;
     #isLeader = false;
-    /** Closes the socket, or is null if none is open. */
+    /** @type {(() => void) | null} Closes the socket, or is null if none is open. */
     #disconnect = null;
     #lifetime = new AbortController();
 
+    /** @param {Me} user */
     constructor({username}) {
         super();
         this.#name = `holdfast-notifications-${username}`;

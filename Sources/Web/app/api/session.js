@@ -6,7 +6,7 @@ import {Problem, send, sessionEvents} from "./client.js";
 /** Returns the user and their drive, or null if the session has expired. */
 export async function currentUser() {
     try {
-        const user = await send("GET", "me");
+        const user = /** @type {Me} */ (await send("GET", "me"));
         cacheUser(user);
         return user;
     } catch (error) {
@@ -15,7 +15,7 @@ export async function currentUser() {
     }
 }
 
-/** @param code the authentication code, required after the problem `code-needed` */
+/** @param {string | null} code the authentication code, required after the problem `code-needed` */
 export async function signIn(username, password, code = null) {
     await send("POST", "sessions", {body: {username, password, code, label: deviceLabel()}});
     return currentUser();
@@ -32,12 +32,20 @@ export function updateProfile(profile) {
     return send("PATCH", "me", {body: profile});
 }
 
-/** Revokes all other sessions, and with two-factor authentication this one too. */
+/**
+ * Revokes all other sessions, and with two-factor authentication this one too.
+ *
+ * @param {string | null} code
+ */
 export function changePassword(current, password, code = null) {
     return send("PUT", "me/password", {body: {current_password: current, password, code}});
 }
 
-/** Allows sensitive actions for ten minutes. */
+/**
+ * Allows sensitive actions for ten minutes.
+ *
+ * @param {string | null} code
+ */
 export function reauthenticate(password, code = null) {
     return send("POST", "me/reauthenticate", {body: {password, code}});
 }
@@ -52,7 +60,11 @@ export function beginSignOn(request) {
     return send("POST", "sso/sign-ins", {body: {...request, label: deviceLabel()}}).then(response => response.url);
 }
 
-/** Like `beginSignOn`, for a signed-in user. Without a route, the browser ends on a page that says to close it. */
+/**
+ * Like `beginSignOn`, for a signed-in user. Without a route, the browser ends on a page that says to close it.
+ *
+ * @param {string | null} route
+ */
 export function beginConfirmation(route = null) {
     return send("POST", "me/sso", {body: {route}}).then(response => response.url);
 }

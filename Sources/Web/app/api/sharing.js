@@ -4,54 +4,79 @@ import {canLink, canShare} from "../core/roles.js";
 import {send} from "./client.js";
 import {wholeList} from "./lists.js";
 
-/** @returns `{grants, links, inherited, complete}`; each `inherited` link has its folder as `through` */
+/** @param {Item} file @returns {Promise<Access>} */
 export async function accessTo(file) {
     const {linked_folders: folders, ...access} = await send("GET", `files/${file.id}/access`).catch(async error => {
         if (error.status !== 404) throw error;
         // An edge that still runs release 0.1.0 has only these two lists.
         const [grants, links] = await Promise.all([canShare(file) ? grantsOn(file) : [], canLink(file) ? linksTo(file) : []]);
-        return {grants, links, linked_folders: [], complete: false};
+        return {grants, links, linked_folders: /** @type {Reply<"files/ID/access">["linked_folders"]} */ ([]), complete: false};
     });
     return {...access, inherited: folders.flatMap(({folder, links}) => links.map(link => ({...link, through: folder})))};
 }
 
+/** @param {Item} file */
 export function grantsOn(file) {
     return send("GET", `files/${file.id}/grants`).then(response => response.grants);
 }
 
-/** @param expires a date, null for never, or undefined to keep that of an existing grant */
+/**
+ * @param {Item} file
+ * @param expires a date, null for never, or undefined to keep that of an existing grant
+ */
 export function grant(file, username, role, expires) {
     return send("POST", `files/${file.id}/grants`, {body: {username, role, expires_at: expires}});
 }
 
+/** @param {Item} file */
 export function revoke(file, username) {
     return send("DELETE", `files/${file.id}/grants/${encodeURIComponent(username)}`);
 }
 
+/** @param {Item} file */
 export function linksTo(file) {
     return send("GET", `files/${file.id}/links`).then(response => response.links);
 }
 
-/** @param options any of `label`, `role`, `lifetime_seconds`, `password`, `max_downloads`, `public_cache_seconds` */
+/**
+ * @param {Item} file
+ * @param {Payload<"files/ID/links">} options
+ */
 export function createLink(file, options) {
     return send("POST", `files/${file.id}/links`, {body: options});
 }
 
-/** Fetches the URL of an existing link, which the server records in the audit log. */
+/**
+ * Fetches the URL of an existing link, which the server records in the audit log.
+ *
+ * @param {Item} file
+ * @param {{id: string}} link
+ */
 export function revealLink(file, link) {
     return send("POST", `files/${file.id}/links/${link.id}/reveal`);
 }
 
-/** Changes a link's settings. Its URL stays the same. */
+/**
+ * Changes a link's settings. Its URL stays the same.
+ *
+ * @param {Item} file
+ * @param {Link} link
+ * @param {Payload<"files/ID/links/ID", "PATCH">} options
+ */
 export function updateLink(file, link, options) {
     return send("PATCH", `files/${file.id}/links/${link.id}`, {body: options});
 }
 
+/** @param {Item} file @param {Link} link */
 export function deleteLink(file, link) {
     return send("DELETE", `files/${file.id}/links/${link.id}`);
 }
 
-/** Unless `includesOlder` is set, it returns only the first page: answered shares, and each sender's newest ones. */
+/**
+ * Unless `includesOlder` is set, it returns only the first page: answered shares, and each sender's newest ones.
+ *
+ * @param {RequestOptions & {includesOlder?: boolean}} options
+ */
 export async function sharedWithMe({includesOlder = false, ...options} = {}) {
     const list = includesOlder ? wholeList("shares/with-me", ["shares"], options)
         : send("GET", "shares/with-me", options);
@@ -68,6 +93,7 @@ export function inbox(options) {
     return send("GET", "me/notifications", options);
 }
 
+/** @param {InboxEntry[]} notifications */
 export function markRead(notifications) {
     return send("POST", "me/notifications/read", {body: {ids: notifications.map(({id}) => id)}});
 }
@@ -82,11 +108,12 @@ export function rules() {
     return send("GET", "rules");
 }
 
-/** @param list "me/links", or "links" for those of all users */
+/** @param {"me/links" | "links"} list "me/links", or "links" for those of all users */
 export function pageOfLinks(list, query) {
     return send("GET", list, {query});
 }
 
+/** @param {"me/links" | "links"} list @param {API.LinkPage["links"][number]} link */
 export function revokeListed(list, {drive, id}) {
     return send("DELETE", `${list}/${drive}/${id}`);
 }

@@ -19,33 +19,44 @@ export function getTeam(name) {
     });
 }
 
-/** @param team `{name, display_name, quota_bytes}` */
+/** @param {Payload<"teams">} team `{name, display_name, quota_bytes}` */
 export function createTeam(team) {
     return send("POST", "teams", {body: team});
 }
 
+/** @param {API.Team} team */
 export function renameTeam({name}, title) {
     return send("PATCH", `teams/${name}`, {body: {display_name: title}});
 }
 
+/** @param {API.Team} team */
 export function allowMemberLinks({name}, isOn) {
     return send("PATCH", `teams/${name}`, {body: {member_links: isOn}});
 }
 
+/** @param {API.Team} team */
 export function createDrive({name: team}, name) {
     return send("POST", `teams/${team}/drives`, {body: {name}});
 }
 
-/** @param newOwner who receives the team's files, or `nobody` to delete them */
+/**
+ * @param {API.Team} team
+ * @param newOwner who receives the team's files, or `nobody` to delete them
+ */
 export function removeTeam({name}, newOwner) {
     return send("DELETE", `teams/${name}`, {query: {new_owner: newOwner}});
 }
 
-/** Adds a member or changes their role. */
+/**
+ * Adds a member or changes their role.
+ *
+ * @param {API.Team} team
+ */
 export function setMember({name}, username, role) {
     return send("PUT", `teams/${name}/members/${encodeURIComponent(username)}`, {body: {role}});
 }
 
+/** @param {API.Team} team */
 export function removeMember({name}, username) {
     return send("DELETE", `teams/${name}/members/${encodeURIComponent(username)}`);
 }

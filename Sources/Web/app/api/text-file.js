@@ -8,17 +8,24 @@ import * as drive from "./drive.js";
 import {withFailover} from "./edges.js";
 import {queryString} from "./queries.js";
 
+/** @typedef {import("../files/text-encoding.js").Encoding} Encoding */
+
 /** Bounds the retries while others keep renaming or moving the file. */
 const maxAttempts = 3;
 
-/** Returns the current `{file, bytes, etag}`, without the last two if the file is too large. */
+/**
+ * Returns the file with its current content, unless that is too large.
+ *
+ * @param {Item} file
+ * @returns {Promise<{file: Item, bytes?: Uint8Array, etag?: string}>}
+ */
 export async function readCurrent({id}) {
     const file = await drive.get(id);
     if (Number(file.size) > maxTextBytes) return {file};
     return readContent(contentURL(id), async response => ({
         file, bytes: new Uint8Array(await response.arrayBuffer()),
         // A proxy that compresses the response weakens its ETag.
-        etag: response.headers.get("ETag").replace(/^W\//, ""),
+        etag: /** @type {string} */ (response.headers.get("ETag")).replace(/^W\//, ""),
     }), {cache: "no-store"});
 }
 
@@ -27,17 +34,17 @@ export async function readCurrent({id}) {
  *
  * @param {{id: string, version_id?: string}} file
  * @param {{name?: string, signal?: AbortSignal}} options `name` is an encoding to use instead of the file's own
- * @returns {Promise<import("../files/text-encoding.js").Encoding | null>}
+ * @returns {Promise<Encoding | null>}
  */
 export async function readEncoding({id, version_id}, {name, signal} = {}) {
     const encoding = await send("GET", `files/${id}/encoding`, {query: {version_id, encoding: name}, signal});
-    return encoding.name === null ? null : encoding;
+    return encoding.name === null ? null : /** @type {Encoding} */ (encoding);
 }
 
 /**
  * Corrects a file's encoding for all users, and for search.
  *
- * @param {{id: string, version_id?: string}} file
+ * @param {Item} file
  * @param {string} encoding
  */
 export function chooseEncoding(file, encoding) {
@@ -67,12 +74,20 @@ export async function saveIfUnchanged(base, bytes, encoding) {
     }
 }
 
-/** Writes a new version, and returns the next base. Without `etag` it replaces any version. */
+/**
+ * Writes a new version, and returns the next base. Without `etag` it replaces any version.
+ *
+ * @param {Item} file
+ */
 export function overwrite(file, bytes, encoding, etag = "*") {
     return put(contentURL(file.id), bytes, encoding, {"If-Match": etag, "Content-Type": file.mime_type});
 }
 
-/** Creates a file unless the name is taken, and returns its base. */
+/**
+ * Creates a file unless the name is taken, and returns its base.
+ *
+ * @param {string} folder
+ */
 export function create(folder, name, bytes, encoding) {
     return put(`${contentURL(folder)}/${encodeURIComponent(name)}`, bytes, encoding, {"If-None-Match": "*"});
 }

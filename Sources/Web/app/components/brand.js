@@ -4,7 +4,8 @@ import {element, icon} from "../core/dom.js";
 
 /** The logo and the heading of a sign-in card. */
 export function brandHeading(title) {
-    const {content: name, dataset: {color, logo} = {}} = document.querySelector("meta[name=brand]") ?? {};
+    const brand = /** @type {HTMLMetaElement | null} */ (document.querySelector("meta[name=brand]"));
+    const [name, color, logo] = [brand?.content, brand?.dataset.color, brand?.dataset.logo];
     if (color) document.documentElement.style.setProperty("--brand", `#${color}`);
     return [
         logo ? element("img", {class: "brand-logo", src: logo, alt: ""}) : !name && icon("holdfast"),

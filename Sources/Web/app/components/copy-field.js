@@ -2,6 +2,7 @@
 
 import {button, element} from "../core/dom.js";
 
+/** @param {string} label @param {string} text */
 export function copyField(label, text) {
     const input = element("input",
         {type: "text", readonly: true, value: text, onfocus: () => input.select()});

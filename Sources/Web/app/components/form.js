@@ -4,7 +4,13 @@ import {element} from "../core/dom.js";
 
 let lastNumber = 0;
 
-/** An input with a label and an optional hint. */
+/**
+ * An input with a label and an optional hint.
+ *
+ * @param {Children} label
+ * @param {string} name
+ * @param {Attributes & {hint?: string | null}} attributes
+ */
 export function field(label, name, {hint = null, ...attributes} = {}) {
     const id = `hint-${lastNumber += 1}`;
     const input = element("input", {
@@ -14,11 +20,17 @@ export function field(label, name, {hint = null, ...attributes} = {}) {
         hint && element("small", {id}, hint));
 }
 
-/** Any control with a label. */
+/**
+ * Any control with a label.
+ *
+ * @param {Children} label
+ * @param {Children} control
+ */
 export function labelled(label, control) {
     return element("div", {class: "field"}, element("label", {}, label, control));
 }
 
+/** @param {Children} label @param {string} name */
 export function checkbox(label, name, checked = false) {
     return element("label", {class: "check"}, element("input", {type: "checkbox", name, checked}), label);
 }
@@ -30,8 +42,9 @@ export function select(options, chosen, attributes) {
 }
 
 /**
- * @param options `send(values)` receives the values by field name, and the form displays what it throws. `action` is
- * the text of the submit button, and `buttons` precede it.
+ * @param {{content: Children, action: string, send(values: Values): unknown, kind?: string, buttons?: Child[]}} options
+ * `send(values)` receives the values by field name, and the form displays what it throws. `action` is the text of the
+ * submit button, and `buttons` precede it.
  */
 export function createForm({content, action, send, kind = "primary", buttons = []}) {
     const problem = element("p", {class: "problem", role: "alert"});
@@ -40,10 +53,10 @@ export function createForm({content, action, send, kind = "primary", buttons = [
         event.preventDefault();
         submit.disabled = true;
         try {
-            await send(Object.fromEntries(new FormData(form)));
+            await send(/** @type {Values} */ (Object.fromEntries(new FormData(form))));
         } catch (error) {
             problem.textContent = error.message;
-            const wrong = form.elements.namedItem(error.field ?? "");
+            const wrong = /** @type {HTMLElement | null} */ (form.elements.namedItem(error.field ?? ""));
             (wrong ?? form.querySelector("input:not([readonly]), select"))?.focus();
         } finally {
             submit.disabled = false;

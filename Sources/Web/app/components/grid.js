@@ -4,16 +4,7 @@ import {element, icon, iconButton} from "../core/dom.js";
 import {Selection} from "./selection.js";
 import {VirtualList} from "./virtual-list.js";
 
-/**
- * Options:
- * - `label`: the accessible name
- * - `columns`: `{key, title, cell(item), sorts}`; the first one is the item's name
- * - `preview(item, size)`: the icon or thumbnail before the name
- * - `onMenu(files, anchor)`, `onSelect(items)`, `onSort(key)`
- * - `onKey(event, items)`: keys that the grid doesn't handle
- * - `decorate(row, item)`: adds drag and drop
- * - `areTiles`: whether to start in the tile layout
- */
+/** @template {{id: string}} T */
 export class Grid {
     element;
     selection = new Selection();
@@ -25,6 +16,7 @@ export class Grid {
     #selectAll = element("button", {type: "button", class: "select-all", role: "checkbox", "aria-label": "Select all",
         "aria-checked": "false", onclick: () => this.#toggleAll()}, icon("check"));
 
+    /** @param {GridOptions<T>} options */
     constructor(options) {
         this.#options = options;
         this.#body = element("div", {role: "rowgroup", class: "rows"});
@@ -45,6 +37,7 @@ export class Grid {
             (row, index) => row.setAttribute("aria-rowindex", index + 2), options);
     }
 
+    /** @param {T[]} items */
     show(items) {
         this.selection.show(items);
         this.element.setAttribute("aria-rowcount", items.length + 1);
@@ -71,11 +64,16 @@ export class Grid {
         this.#renderSelection();
     }
 
+    /** @param {{id: string}} item */
     rowOf(item) {
         return this.#list.rowOf(item.id);
     }
 
-    /** Scrolls to an item and makes it the active one. */
+    /**
+     * Scrolls to an item and makes it the active one.
+     *
+     * @param {{id: string}} item
+     */
     reveal(item) {
         const index = this.#list.items.findIndex(({id}) => id === item.id);
         if (index < 0) return;
@@ -109,7 +107,7 @@ export class Grid {
     #createHeader() {
         const cells = this.#options.columns.map(column => {
             const content = column.sorts
-                ? element("button", {type: "button", onclick: () => this.#options.onSort(column.key)},
+                ? element("button", {type: "button", onclick: () => this.#options.onSort?.(column.key)},
                     column.title, icon("arrow-up"))
                 : column.title;
             const head = element("div",

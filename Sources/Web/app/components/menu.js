@@ -3,7 +3,7 @@
 import {element, icon} from "../core/dom.js";
 
 /**
- * @param entries `{text, icon, run, kind, hint}`, null for a separator, or an element
+ * @param {(MenuItem | Element | null)[]} entries null stands for a separator
  * @param anchor an element, or `{x, y}`
  */
 export function openMenu(entries, anchor, label = "Actions") {
@@ -12,7 +12,7 @@ export function openMenu(entries, anchor, label = "Actions") {
         onkeydown: event => moveFocus(event, menu),
         ontoggle: event => { if (event.newState === "closed") menu.remove(); },
     }, entries.map(entry => createItem(entry, () => menu.hidePopover())));
-    const opener = document.activeElement;
+    const opener = /** @type {HTMLElement | null} */ (document.activeElement);
     menu.addEventListener("beforetoggle", event => {
         if (event.newState === "closed" && menu.contains(document.activeElement)) opener?.focus();
     });

@@ -11,7 +11,11 @@ export function newPasswordFields() {
     ];
 }
 
-/** Returns the password from a form's values. Throws if the confirmation differs. */
+/**
+ * Returns the password from a form's values. Throws if the confirmation differs.
+ *
+ * @param {Values} values
+ */
 export function newPassword({password, repeated}) {
     if (password === repeated) return password;
     throw Object.assign(new Error("Passwords don’t match"), {field: "repeated"});

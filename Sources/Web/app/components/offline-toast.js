@@ -8,6 +8,7 @@ const checkIntervalMilliseconds = 2_000;
 
 /** Shows the toast until `signal` aborts. Offers to sign in on another host if an edge there responds. */
 export async function showOfflineToast(signal) {
+    /** @type {ReturnType<typeof toast> | null} */
     let shown = null;
     let close = () => {};
     const show = (text, action) => {

@@ -13,6 +13,7 @@ export class PagedList {
     more = button("Show more", () => this.#load(this.items, this.#cursor, 1).catch(showError), {hidden: true});
     status = element("p", {class: "search-status", "aria-live": "polite"});
     #options;
+    /** @type {string | null} */
     #cursor = null;
     /** Only the latest load may show its result. */
     #loads = 0;

@@ -75,6 +75,10 @@ export class RoleList {
                 faceAndName(name, fullName), element("span", {class: "hint"}, titleOfRole(role)))))));
     }
 
+    /**
+     * @param {{name: string, role: API.Role, isSelf?: boolean, details?: Child[], fixed?: string, more?: MenuItem[]}}
+     * options
+     */
     #createRow({name, role, isSelf, details = [], fixed, more = []}) {
         const {roles, set, remove} = this.#options;
         const entries = () => [

@@ -8,19 +8,29 @@ import {showError} from "./toasts.js";
 export class SavingDialog {
     #status = element("small", {role: "status"});
     #last = Promise.resolve(true);
-    /** The part with fields, if any. It has `isChanged`, and `flush()`, which returns whether they were saved. */
+    /**
+     * The part with fields, if any. It has `isChanged`, and `flush()`, which returns whether they were saved.
+     *
+     * @type {import("../sharing/links.js").LinkCard | null | undefined}
+     */
     editor = null;
     /** Submits what only Done may submit, unlike dismissing the dialog, and returns whether that succeeded. */
     confirm = async () => true;
 
-    /** Resolves when the dialog is closed and nothing is being saved. */
+    /**
+     * Resolves when the dialog is closed and nothing is being saved.
+     *
+     * @param {string} title
+     * @param {Node} image
+     * @param {Children} content
+     */
     async show(title, image, content) {
         const done = button("Done", async () => {
             if (this.editor && !await this.editor.flush()) return;
             if (await this.confirm().catch(error => this.#showProblem(error))) close(true);
         }, {kind: "primary"});
         const {dialog, finished, close} = openDialog({title, content, kind: "sharing", buttons: [this.#status, done]});
-        dialog.firstChild.prepend(image);
+        dialog.children[0].prepend(image);
         // A phone's keyboard would cover the link.
         const first = matchMedia("(pointer: coarse)").matches ? ".link-card .button" : ".content :is([role=combobox], .button)";
         (dialog.querySelector(first) ?? done).focus();
@@ -49,14 +59,22 @@ export class SavingDialog {
         this.showStatus(element("span", {class: "problem"}, `Not saved. ${error.message}`));
     }
 
-    showStatus(text = this.editor?.isChanged && "Not saved yet") {
+    /** @param {Child} text */
+    showStatus(text = this.editor?.isChanged ? "Not saved yet" : null) {
         this.#status.replaceChildren(...(text ? [text] : [icon("check"), "All changes saved"]));
     }
 }
 
-/** A text that opens the menu `entries()`. */
+/**
+ * A text that opens the menu `entries()`.
+ *
+ * @param {Child} text
+ * @param {() => (MenuItem | null | false)[]} entries
+ * @param {Attributes} attributes
+ */
 export function choice(text, entries, attributes = {}) {
     const control = element("button", {type: "button", class: "choice", "aria-haspopup": "menu", ...attributes,
-        onclick: () => openMenu(entries().filter(entry => entry !== false), control)}, text, icon("chevron-down"));
+        onclick: () => openMenu(entries().flatMap(entry => entry === false ? [] : [entry]), control)},
+    text, icon("chevron-down"));
     return control;
 }

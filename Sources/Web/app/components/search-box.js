@@ -19,7 +19,7 @@ export class SearchBox {
         this.#field.addEventListener("focus", () => send("GET", "search", {query: {limit: 1}}).catch(() => {}),
             {once: true});
         document.addEventListener("keydown", event => {
-            if (event.key !== "/" || event.target.closest("input, textarea, select, dialog")) return;
+            if (event.key !== "/" || /** @type {Element} */ (event.target).closest("input, textarea, select, dialog")) return;
             event.preventDefault();
             event.stopPropagation();
             this.focus();

@@ -3,8 +3,9 @@
 /** Tracks items by ID, so that the selection survives sorting, filtering and updates. */
 export class Selection {
     ids = new Set();
-    /** The item that has the keyboard focus. */
+    /** @type {string | null} The item that has the keyboard focus. */
     activeId = null;
+    /** @type {string | null} */
     #anchorId = null;
     #items = [];
 

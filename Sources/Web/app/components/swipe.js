@@ -16,7 +16,7 @@ export function onSwipe(area, callback) {
     area.addEventListener("touchstart", ({touches, target}) => {
         const {clientX, clientY} = touches[0];
         const isSeeking = target.matches("video, audio") && clientY > target.getBoundingClientRect().bottom - controlsPixels;
-        const isPanning = visualViewport.scale > 1.01
+        const isPanning = (visualViewport?.scale ?? 1) > 1.01
             || target.closest(".zoomed, .text-view:has(table), .sheet-bar, .markdown :is(pre, table)") !== null;
         start = touches.length > 1 || isSeeking || isPanning ? null : {clientX, clientY};
         shift(0);

@@ -11,7 +11,7 @@ const groups = [
 ];
 
 export function tabs(current) {
-    const {label, views} = groups.find(group => current in group.views);
+    const {label, views} = /** @type {typeof groups[0]} */ (groups.find(group => current in group.views));
     return element("div", {class: "tabbed"}, element("h1", {}, label),
         element("nav", {class: "tabs", "aria-label": label}, Object.entries(views).map(([name, title]) =>
             element("a", {href: linkTo(name), "aria-current": name === current ? "page" : null}, title))));

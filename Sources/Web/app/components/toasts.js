@@ -16,8 +16,10 @@ new MutationObserver(bringToFront).observe(document.body, {childList: true});
 /**
  * Shows a toast.
  *
- * @param options `action`: a button `{text, run}`; `kind`: "done", "problem", "busy" or "warning"; `isPersistent`:
- * whether it stays until closed, as the last two kinds do by default
+ * @param {string} text
+ * @param {{action?: MenuItem | null | false, kind?: string, isPersistent?: boolean, onDismiss?(): unknown}} options
+ * `action`: a button `{text, run}`; `kind`: "done", "problem", "busy" or "warning"; `isPersistent`: whether it stays
+ * until closed, as the last two kinds do by default
  * @returns a function that closes the toast; its `setText(text)` changes the text
  */
 export function toast(text, {action, kind = "done", isPersistent = ["busy", "warning"].includes(kind), onDismiss} = {}) {
@@ -47,7 +49,7 @@ export function toast(text, {action, kind = "done", isPersistent = ["busy", "war
     container.append(node);
     bringToFront();
     while (container.children.length > maxToasts) {
-        (container.querySelector(transient) ?? container.firstElementChild).remove();
+        (container.querySelector(transient) ?? container.children[0]).remove();
     }
     if (!isPersistent) startTimer();
     return Object.assign(close, {setText: other => { message.textContent = other; }});

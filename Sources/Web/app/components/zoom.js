@@ -84,6 +84,6 @@ export class Zoom {
         });
         this.#scale = scale;
         this.#area.classList.toggle("zoomed", scale > 1);
-        this.#area.style.setProperty("--zoom", `matrix(${scale}, 0, 0, ${scale}, ${this.#offset})`);
+        this.#area.style.setProperty("--zoom", `matrix(${scale}, 0, 0, ${scale}, ${this.#offset.join()})`);
     }
 }

@@ -3,8 +3,8 @@
 const url = new URL("deferred.js", import.meta.url);
 let deferred = null;
 
-/** @returns the exports of app/deferred.js */
+/** @returns {Promise<typeof import("../deferred.js")>} */
 export async function loadDeferred() {
     // Browsers cache a failed import by URL, so the retry needs a different one.
-    return deferred ??= await import(url).catch(() => import(`${url}?${Date.now()}`));
+    return deferred ??= await import(url.href).catch(() => import(`${url}?${Date.now()}`));
 }

@@ -14,7 +14,12 @@ const lookups = new Map();
 
 sessionEvents.addEventListener("signed-out", () => [accounts, lookups].forEach(cache => cache.clear()));
 
-/** Saves the lookups for documents of users, teams or the directory. */
+/**
+ * Saves the lookups for documents of users, teams or the directory.
+ *
+ * @param {Partial<DirectoryEntry & Omit<API.User, "email"> & Pick<API.Team, "members"> & {granted_by: string}>[]}
+ * documents
+ */
 export function remember(documents) {
     for (const {username, name = username, display_name: title, kind, members, email, granted_by} of documents) {
         const known = accounts.get(name);
@@ -56,7 +61,11 @@ export function identityOf(name) {
     return [isTeam(name) && "Team", name, accounts.get(name)?.email].filter(Boolean).join(" · ");
 }
 
-/** An element with `describe(name)`, which it updates after the lookup. */
+/**
+ * An element with `describe(name)`, which it updates after the lookup.
+ *
+ * @param {string} name
+ */
 export function nameOf(name, describe = displayName) {
     const node = element("span", {title: name, dir: "auto"}, describe(name));
     loadNames([name]).then(() => { node.textContent = visible(describe(name)); });

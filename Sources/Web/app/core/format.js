@@ -4,7 +4,11 @@ import {dateFormat} from "./locale.js";
 
 const sizeUnits = ["KB", "MB", "GB", "TB", "PB"];
 
-/** Formats a size in decimal units. The API sends sizes above 2^53 as strings. */
+/**
+ * Formats a size in decimal units. The API sends sizes above 2^53 as strings.
+ *
+ * @param {API.Size} bytes
+ */
 export function size(bytes) {
     let amount = Number(bytes);
     if (amount < 1000) return `${amount} B`;
@@ -16,6 +20,7 @@ export function size(bytes) {
     return `${amount < 9.95 ? amount.toFixed(1) : Math.round(amount)} ${sizeUnits[unit]}`;
 }
 
+/** @param {Item[]} files */
 export function totalSize(files) {
     return size(files.reduce((sum, file) => sum + Number(file.size), 0));
 }
@@ -27,7 +32,11 @@ export const fullDate = dateFormat({dateStyle: "medium", timeStyle: "short"});
 /** The date and time, including seconds. */
 export const exactDate = dateFormat({dateStyle: "medium", timeStyle: "medium"});
 
-/** The time of day for today, and the date for other days. */
+/**
+ * The time of day for today, and the date for other days.
+ *
+ * @param {string | number} text
+ */
 export function date(text) {
     const time = new Date(text);
     const now = new Date();
@@ -41,11 +50,16 @@ export function inputDay(time) {
     return `${time.getFullYear()}-${two(time.getMonth() + 1)}-${two(time.getDate())}`;
 }
 
-/** "10,000" */
+/**
+ * "10,000"
+ *
+ * @param {API.Size} count
+ */
 export function number(count) {
     return String(count).replace(/\B(?=(\d{3})+$)/g, ",");
 }
 
+/** @param {API.Size} amount @param {string} one */
 export function count(amount, one, many = `${one}s`) {
     return `${number(amount)} ${Number(amount) === 1 ? one : many}`;
 }
@@ -56,12 +70,20 @@ export function duration(seconds) {
     return `${Math.floor(seconds / 3600)} h ${Math.round(seconds % 3600 / 60)} min`;
 }
 
-/** The quoted name of a single file, or a count such as "3 items". */
+/**
+ * The quoted name of a single file, or a count such as "3 items".
+ *
+ * @param {{name: string}[]} files
+ */
 export function items(files) {
     return files.length === 1 ? `“${files[0].name}”` : count(files.length, "item");
 }
 
-/** Who stored a file or version. The sender of a file request may have given any name. */
+/**
+ * Who stored a file or version. The sender of a file request may have given any name.
+ *
+ * @param {Pick<API.Entry, "uploaded_by" | "sent_by">} entry
+ */
 export function author({uploaded_by: user, sent_by: sender}) {
-    return sender ? `${sender} (guest)` : user;
+    return sender ? `${sender} (guest)` : user ?? "";
 }

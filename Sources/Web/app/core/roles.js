@@ -7,23 +7,31 @@ export const roles = [
     {key: "manager", title: "Can edit and share"},
 ];
 
+/** @param {Item} file */
 export function rolesFor(file) {
     return roles.filter(role => file.kind === "folder" || !role.isForFolders);
 }
 
+/** @param {API.Role} key */
 export function titleOfRole(key) {
-    return roles.find(role => role.key === key).title;
+    return roles.find(role => role.key === key)?.title ?? key;
 }
 
-/** Uploaders can't see the folder's content. */
+/**
+ * Uploaders can't see the folder's content.
+ *
+ * @param {{role?: API.Role | null}} options
+ */
 export function canRead({role}) {
     return role !== "uploader";
 }
 
+/** @param {{role?: API.Role | null}} options */
 export function canEdit({role}) {
     return role === "editor" || role === "manager";
 }
 
+/** @param {{role?: API.Role | null}} options */
 export function canShare({role}) {
     return role === "manager";
 }
@@ -35,6 +43,7 @@ export function setLinkableDrives(names) {
     linkableDrives = names;
 }
 
+/** @param {{role?: API.Role | null, id?: string}} options */
 export function canLink({role, id}) {
     return role === "manager" || role === "editor" && linkableDrives.includes(id?.split(":")[0]);
 }

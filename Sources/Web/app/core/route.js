@@ -19,7 +19,11 @@ export function linkToPath(path) {
     return linkTo("files", ...path.split("/"));
 }
 
-/** The route of a file or folder by its ID. Unlike a path, it is the same for everyone who has access. */
+/**
+ * The route of a file or folder by its ID. Unlike a path, it is the same for everyone who has access.
+ *
+ * @param {{id: string}} options
+ */
 export function linkToFile({id}) {
     return linkTo("files", id).replace("%3A", ":");
 }
@@ -31,4 +35,14 @@ export function navigate(link, {replace = false} = {}) {
     }
     history.replaceState(null, "", link);
     dispatchEvent(new HashChangeEvent("hashchange"));
+}
+
+/**
+ * Puts an item's ID in the address bar, unless the user has left `route`. A drive's name is as good as its ID.
+ *
+ * @param {Item} file
+ */
+export function showAddress(file, route) {
+    if (location.hash !== route || route === linkToFile(file) || !/[/:]/.test(file.path)) return;
+    history.replaceState(history.state, "", linkToFile(file));
 }

@@ -22,13 +22,14 @@ export function mayBeSignedIn() {
 /** The cached profile, or null if the user may have to sign in. */
 export function cachedUser() {
     try {
-        const user = JSON.parse(localStorage.getItem(profileKey));
+        const user = JSON.parse(localStorage.getItem(profileKey) ?? "null");
         return user?.username === localStorage.getItem(userKey) ? user : null;
     } catch {
         return null;
     }
 }
 
+/** @param {Me} user */
 export function cacheUser(user) {
     localStorage.setItem(userKey, user.username);
     localStorage.setItem(profileKey, JSON.stringify(user));

@@ -40,6 +40,7 @@ export class FileActions {
         return this.#feed;
     }
 
+    /** @param {Item} parent */
     async createFolder(parent) {
         return promptForName({
             title: "New folder", label: "Name", name: "New folder", action: "Create",
@@ -55,7 +56,10 @@ export class FileActions {
         loadDeferred().then(({createTextFile}) => createTextFile(parent, extension, this.#feed), showError);
     }
 
-    /** @returns whether the file now has the name */
+    /**
+     * @param {Item} file
+     * @returns whether the file now has the name
+     */
     async rename(file, name) {
         if (name === file.name) return true;
         try {
@@ -67,7 +71,10 @@ export class FileActions {
         }
     }
 
-    /** @returns whether anything was deleted */
+    /**
+     * @param {Item[]} files
+     * @returns whether anything was deleted
+     */
     async remove(files) {
         // "9" sorts after every timestamp. It is a placeholder until the real times are known.
         const deletion = {drive: drive.driveOf(files[0]), since: "9", until: "9"};
@@ -82,7 +89,7 @@ export class FileActions {
                 if (!isGone(error)) throw error;
             }
             this.#left(file);
-            if (time === null) return false;
+            if (!time) return false;
             if (time < deletion.since) deletion.since = time;
             if (time > last) last = time;
             return true;
@@ -96,15 +103,20 @@ export class FileActions {
         return true;
     }
 
-    /** Restores files from the trash, renaming those whose names are taken. */
+    /**
+     * Restores files from the trash, renaming those whose names are taken.
+     *
+     * @param {Item[]} files
+     */
     async restore(files) {
         const restored = [];
+        /** @param {Item} file */
         const restore = async file => {
             restored.push(await withRetries(() => drive.restore(file)));
         };
         // Restore in reverse order of deletion, folders first, so that items return into their restored parents.
         const folders = files.filter(file => file.kind === "folder" && file.deleted_at)
-            .sort((one, two) => one.deleted_at < two.deleted_at ? 1 : -1);
+            .sort((one, two) => String(one.deleted_at) < String(two.deleted_at) ? 1 : -1);
         await this.#each(folders, "Restoring", restore, 1);
         await this.#each(files.filter(file => !folders.includes(file)), "Restoring", restore, maxPendingChanges);
         this.#feed.publish(...restored.map(file => ({kind: "changed", file})));
@@ -112,18 +124,21 @@ export class FileActions {
         else if (restored.length > 1) toast(`Restored ${format.items(restored)}`);
     }
 
+    /** @param {Item[]} files */
     async deletePermanently(files) {
         const deleted = await this.#each(files, "Deleting",
             file => withRetries(() => drive.deletePermanently(file), isGone), maxPendingChanges);
         if (deleted.length > 0) toast(`Permanently deleted ${format.items(deleted)}`);
     }
 
+    /** @param {Item[]} files */
     async chooseAndMove(files) {
         const title = `Move ${format.items(files)} to`;
         const folder = await pickFolder({title, action: "Move here", start: files[0], excluded: files});
         if (folder) await this.move(files, folder);
     }
 
+    /** @param {Item[]} files @param {Item} folder */
     async move(files, folder) {
         const moving = files.filter(file => file.parent_id !== folder.id && file.id !== folder.id);
         const crossDrive = moving.filter(file => !drive.areInDriveOf(folder, [file]));
@@ -148,7 +163,12 @@ export class FileActions {
         toast(`Moved ${format.items(moved)} to “${folderName(folder)}”`, {action: {text: "Undo", run: undo}});
     }
 
-    /** A move to another drive deletes links. If these files have any, lists them and asks for confirmation. */
+    /**
+     * A move to another drive deletes links. If these files have any, lists them and asks for confirmation.
+     *
+     * @param {Item[]} files
+     * @param {Item} folder
+     */
     async #confirmCrossDriveMove(files, folder) {
         let count = 0;
         const links = [];
@@ -161,22 +181,27 @@ export class FileActions {
         return count === 0 || await confirmLinkDeletion(count, links.slice(0, maxListedLinks), folder);
     }
 
-    /** Restores a file that was moved over another, and reverts the other to its previous version. */
+    /**
+     * Restores a file that was moved over another, and reverts the other to its previous version.
+     *
+     * @param {Item} file
+     */
     async #undoReplace(file, replaced) {
         // Only a file with its own history, shares or links went to the trash.
         this.#changed(await drive.restore(file).catch(error => {
             if (!isGone(error)) throw error;
-            return finished(drive.copy(replaced, {id: file.parent_id}, {name: file.name}));
+            return finished(drive.copy(replaced, drive.parentOf(file), {name: file.name}));
         }));
         this.#changed(await drive.restoreVersion(replaced, {version_id: replaced.version_id}));
     }
 
+    /** @param {Item[]} files */
     async #moveBack(files, newIDs) {
-        const isSameDrive = files.every(file => drive.areInDriveOf({id: file.parent_id}, [{id: newIDs.get(file)}]));
+        const isSameDrive = files.every(file => drive.areInDriveOf(drive.parentOf(file), [{id: newIDs.get(file)}]));
         await this.#each(files, "Moving back", async file => {
             const id = newIDs.get(file);
             const moved = {...file, id};
-            const back = {id: file.parent_id};
+            const back = drive.parentOf(file);
             const move = options => transfer(moved, back, () => drive.move(moved, back, options));
             const result = await move({}).catch(error => {
                 if (error.kind !== "name-taken") throw error;
@@ -186,13 +211,18 @@ export class FileActions {
         }, isSameDrive ? maxPendingChanges : maxConcurrentRequests);
     }
 
+    /** @param {Item[]} files */
     async chooseAndCopy(files) {
         const title = `Copy ${format.items(files)} to`;
         const folder = await pickFolder({title, action: "Copy here", start: files[0], excluded: []});
         if (folder) await this.copy(files, folder);
     }
 
-    /** @returns whether anything was copied */
+    /**
+     * @param {Item[]} files
+     * @param {Item} folder
+     * @returns whether anything was copied
+     */
     async copy(files, folder, {keepsBoth = false} = {}) {
         const copied = await this.#transferAll(files, folder, "Copying", async (file, options) => {
             const copy = () => drive.copy(file, folder, options);
@@ -203,19 +233,26 @@ export class FileActions {
         return copied.length > 0;
     }
 
+    /** @param {Item} file */
     showLocks(file) {
         return loadDeferred().then(({showLocks}) => showLocks(file, this.#feed), showError);
     }
 
+    /** @param {Item} folder */
     showRewind(folder) {
         loadDeferred().then(({showRewind}) => showRewind(folder), showError);
     }
 
+    /** @param {Item} file */
     showVersions(file) {
         return loadDeferred().then(({showVersions}) => showVersions(file, this.#feed), showError);
     }
 
-    /** Downloads files, and folders as zip archives. */
+    /**
+     * Downloads files, and folders as zip archives.
+     *
+     * @param {Item[]} files
+     */
     download(files) {
         // Browsers drop downloads that start at the same time.
         files.forEach((file, index) => setTimeout(() => {
@@ -227,6 +264,8 @@ export class FileActions {
      * Moves or copies files into a folder, and prompts once for all name conflicts. Copies within the same folder get
      * unique names without a prompt, as do all files with `keepsBoth`.
      *
+     * @param {Item[]} files
+     * @param {Item} folder
      * @returns the files that were transferred
      */
     async #transferAll(files, folder, verb, run, keepsBoth = false) {
@@ -263,7 +302,11 @@ export class FileActions {
         return [...result, ...renamed];
     }
 
-    /** Runs an operation on files concurrently, with progress and a Stop button. Returns those that succeeded. */
+    /**
+     * Runs an operation on files concurrently, with progress and a Stop button. Returns those that succeeded.
+     *
+     * @param {Item[]} files
+     */
     async #each(files, verb, run, concurrency = maxConcurrentRequests) {
         const finished = [];
         const failed = [];
@@ -292,7 +335,11 @@ export class FileActions {
         return finished;
     }
 
-    /** Returns a function that closes the toast. */
+    /**
+     * Returns a function that closes the toast.
+     *
+     * @param {Item[]} files
+     */
     #showProgress(files, verb, finished, stop) {
         const progress = toast(`${verb} ${format.items(files)}…`, {kind: "busy", action: {text: "Stop", run: stop}});
         const timer = setInterval(() => {
@@ -304,16 +351,23 @@ export class FileActions {
         };
     }
 
+    /** @param {Item} file */
     #changed(file) {
         this.#feed.publish({kind: "changed", file});
     }
 
+    /** @param {Item} file */
     #left(file) {
         this.#feed.publish({kind: "left", id: file.id, name: file.name, parent_id: file.parent_id});
     }
 }
 
-/** "“a.txt”", "7 items", or "5 of 10,000 items". */
+/**
+ * "“a.txt”", "7 items", or "5 of 10,000 items".
+ *
+ * @param {Item[]} some
+ * @param {Item[]} files
+ */
 function describePart(some, files) {
     const isPart = some.length < files.length && files.length > progressThreshold;
     return isPart ? `${format.number(some.length)} of ${format.items(files)}` : format.items(some);
@@ -327,7 +381,10 @@ function isGone({status}) {
 /**
  * Retries a request after transient errors.
  *
- * @param isDone returns whether a retry's error means that an earlier attempt succeeded
+ * @template T
+ * @param {() => Promise<T>} request
+ * @param {(error: {status: number, kind: string}) => boolean} isDone returns whether a retry's error means that an
+ * earlier attempt succeeded
  * @returns the response, or undefined if it was lost
  */
 async function withRetries(request, isDone = () => false) {
@@ -342,7 +399,13 @@ async function withRetries(request, isDone = () => false) {
     }
 }
 
-/** Moves or copies a file and returns the result. Retries only within a drive, since jobs recover by themselves. */
+/**
+ * Moves or copies a file and returns the result. Retries only within a drive, since jobs recover by themselves.
+ *
+ * @param {Item} file
+ * @param {{id: string}} folder
+ * @param {(error: {status: number, kind: string}) => boolean} [isDone]
+ */
 function transfer(file, folder, send, isDone) {
     return drive.areInDriveOf(folder, [file]) ? withRetries(() => finished(send()), isDone) : finished(send());
 }
@@ -353,7 +416,10 @@ async function finished(operation) {
     return response.total_items === undefined ? response : waitForJob(response);
 }
 
-/** @param links those of the `count` links that the user may see */
+/**
+ * @param {Reply<"files/ID/nested-links">["links"]} links those of the `count` links that the user may see
+ * @param {Item} folder
+ */
 function confirmLinkDeletion(count, links, folder) {
     const rows = links.map(link => element("li", {}, element("div", {},
         element("strong", {}, link.file.name),
@@ -368,7 +434,11 @@ function confirmLinkDeletion(count, links, folder) {
     ], "Move and delete links");
 }
 
-/** @returns "replace", "keep", "skip", or null */
+/**
+ * @param {Item[]} files
+ * @param {Item} folder
+ * @returns "replace", "keep", "skip", or null
+ */
 export function promptForConflict(files, folder) {
     const isOne = files.length === 1;
     const title = isOne ? `“${files[0].name}” already exists`

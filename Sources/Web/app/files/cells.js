@@ -13,6 +13,7 @@ import {splitEnding} from "./names.js";
 /**
  * Links to folders and previewable files open them. Other links download.
  *
+ * @param {Item} file
  * @param summary replaces the other columns in a narrow list
  */
 export function nameCell(file, summary) {
@@ -29,7 +30,11 @@ export function nameCell(file, summary) {
         file.snippet ? snippetLine(file.snippet) : null);
 }
 
-/** The text before the first match is a box of its own, which loses its start if the line is too narrow. */
+/**
+ * The text before the first match is a box of its own, which loses its start if the line is too narrow.
+ *
+ * @param {API.SnippetPart[]} pieces
+ */
 function snippetLine(pieces) {
     const nodes = pieces.map(({text, match}) => match ? element("mark", {}, text) : text);
     // An ordinary space at the end would move to the other side, since the box has the opposite direction.
@@ -52,17 +57,24 @@ export function dateCell(time) {
     return cell;
 }
 
-/** The face and the name of whoever stored a file or version. A guest can't borrow a user's face. */
+/**
+ * The face and the name of whoever stored a file or version. A guest can't borrow a user's face.
+ *
+ * @param {Item | Version} file
+ * @returns {[HTMLElement, HTMLElement]}
+ */
 export function authorOf(file, size = "") {
     return file.sent_by
         ? [element("span", {class: `avatar soft ${size}`}, icon("user")), element("span", {}, format.author(file))]
-        : [faceOf(file.uploaded_by, size), nameOf(file.uploaded_by)];
+        : [faceOf(format.author(file), size), nameOf(format.author(file))];
 }
 
+/** @param {Item} file */
 export function isByOthers(file) {
     return Boolean(file.sent_by) || file.uploaded_by !== ownDrivePath();
 }
 
+/** @param {Item} file */
 function sharingMarks({shared, has_links: hasLinks}) {
     if (!shared && !hasLinks) return null;
     const title = !hasLinks ? "Shared" : shared ? "Shared with users and by link" : "Shared by link";

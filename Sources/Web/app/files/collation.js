@@ -15,6 +15,7 @@ function prepareCollator() {
 /**
  * Returns a comparator for the names of these files. The first listing avoids the collator if all names are ASCII.
  *
+ * @param {{name: string}[]} files
  * @returns `{keyOf, compare}`, where `compare` takes the results of `keyOf(name)`
  */
 export function nameOrder(files) {

@@ -17,8 +17,9 @@ export class DetailsPanel {
     toggle = button("Details", () => this.#setOpen(this.element.hidden), {icon: "panel", kind: "quiet details-toggle"});
     #options;
     #wide = matchMedia("(min-width: 1000px)");
-    /** `{id, state, view}` */
+    /** @type {{id?: string, state: string, view: import("./details.js").Details} | null} */
     #shown = null;
+    /** @type {number | null} */
     #timer = null;
 
     constructor(options) {
@@ -28,6 +29,7 @@ export class DetailsPanel {
         this.#setOpen(localStorage.getItem(openKey) === "true");
     }
 
+    /** @param {Item} file */
     open(file) {
         if (!this.#wide.matches) {
             return loadDeferred().then(({showDetails}) => showDetails(file, this.#options), showError);
@@ -44,7 +46,7 @@ export class DetailsPanel {
         const files = items.length > 0 ? items : [this.#options.folder?.()].filter(Boolean);
         const file = files.length === 1 ? files[0] : null;
         const state = file && [file.change, file.path, file.role, file.size, file.locked_by].join();
-        if (file && file.id === this.#shown?.id) {
+        if (file && this.#shown && file.id === this.#shown.id) {
             if (state !== this.#shown.state) this.refresh();
             this.#shown.state = state;
             return;

@@ -22,11 +22,16 @@ const verbs = {
 };
 const maxVersions = 3;
 
-/** Shows an item's details in a dialog, which any action closes. */
+/**
+ * Shows an item's details in a dialog, which any action closes.
+ *
+ * @param {Item} file
+ */
 export function showDetails(file, options) {
     const details = new Details([file], options);
     const {close} = openDialog({title: titleOf(file), kind: "details", content: details.element});
-    details.element.addEventListener("click", ({target}) => target.closest("a, button") && close(null), true);
+    details.element.addEventListener("click", ({target}) => /** @type {Element} */ (target).closest("a, button") && close(null),
+        true);
     return details.load();
 }
 
@@ -37,6 +42,7 @@ export class Details {
     #options;
     #loads = 0;
 
+    /** @param {Item[]} files */
     constructor(files, options) {
         this.#options = options;
         [this.#file] = files;
@@ -57,13 +63,14 @@ export class Details {
             // The list learns of a deletion a moment later.
             sections = file.status === "deleted" ? [element("p", {class: "hint"}, "This item is in the trash.")]
                 : await Promise.all([access, versions, locks, properties, activity]
-                    .map(load => load(file, this.#options).catch(failure)));
+                    .map(load => load(/** @type {FullItem} */ (file), this.#options).catch(failure)));
         } catch (error) {
             sections = [failure(error)];
         }
         if (number === this.#loads) this.#show(file, sections);
     }
 
+    /** @param {Item} file @param {Child[] | null} sections */
     #show(file, sections = null) {
         const buttons = () => [...this.element.querySelectorAll("button, a")];
         const focused = buttons().find(control => control === document.activeElement);
@@ -82,9 +89,12 @@ export class Details {
     }
 }
 
+/** @param {FullItem} file */
 async function access(file, {share}) {
     const {grants, links, inherited, complete} = await accessTo(file);
+    /** @param {{through?: Item}} options */
     const source = ({through = file}) => through.id !== file.id && `Through “${folderName(through)}”`;
+    /** @param {API.Grant | Link} grant */
     const expiry = ({expires_at: time}) => time && `Expires ${format.day(time)}`;
     return section("Who has access", canLink(file) && action("Manage", "Manage access", () => share(file)), [
         entry(faceOf(file.owner), nameOf(file.owner), ["Owner"]),
@@ -97,10 +107,12 @@ async function access(file, {share}) {
     ]);
 }
 
+/** @param {FullItem} file */
 async function versions(file, {actions}) {
     if (file.kind === "folder") return null;
     const {items: older} = await drive.versionsOf(file, {limit: maxVersions});
-    const control = version => version === file ? element("span", {class: "tag"}, "Current")
+    /** @param {FullItem | Version} version */
+    const control = version => !("replaced_at" in version) ? element("span", {class: "tag"}, "Current")
         : canEdit(file) && action("Restore", `Restore the version from ${format.exactDate(version.uploaded_at)}`,
             () => restoreVersion(file, version, actions.feed));
     return section("Version history",
@@ -109,13 +121,18 @@ async function versions(file, {actions}) {
             [format.date(version.uploaded_at), format.size(version.size)], control(version))));
 }
 
-/** Includes the locks within a folder, which its row doesn't show. */
+/**
+ * Includes the locks within a folder, which its row doesn't show.
+ *
+ * @param {Item} file
+ */
 async function locks(file, {actions}) {
     const held = canEdit(file) ? await drive.locksOf(file) : [];
     return held.length > 0 && section("Locks", action("See all", "See all locks", () => actions.showLocks(file)),
         [...new Set(held.map(lock => lock.locked_by))].map(name => entry(faceOf(name), nameOf(name), [])));
 }
 
+/** @param {FullItem} file */
 async function properties(file) {
     const folder = file.path.split("/").slice(0, -1).join("/");
     return section("Properties", null, element("dl", {}, [
@@ -127,6 +144,7 @@ async function properties(file) {
     ].filter(Boolean).flatMap(([term, value]) => [element("dt", {}, term), element("dd", {}, value)])));
 }
 
+/** @param {Item} file */
 async function activity(file) {
     const {entries, complete} = await send("GET", `files/${file.id}/activity`);
     return entries.length > 0 && section("Activity", null, [
@@ -136,6 +154,7 @@ async function activity(file) {
     ]);
 }
 
+/** @param {Item} file */
 function titleOf(file) {
     return /[/:]/.test(file.path) ? file.name : folderName(file);
 }
@@ -144,6 +163,7 @@ function section(title, control, content) {
     return element("section", {}, element("div", {class: "entry"}, element("h3", {}, title), control), content);
 }
 
+/** @param {Child} face @param {Children} text @param {Child} control */
 function entry(face, text, notes, control = null) {
     return element("div", {class: "entry"}, face,
         element("p", {}, text, element("small", {}, notes.filter(Boolean).join(" · "))), control);

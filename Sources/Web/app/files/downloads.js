@@ -11,7 +11,11 @@ const slots = new Semaphore(2);
 /** How long the browser has to start saving a blob. */
 const blobLifetimeMilliseconds = 10_000;
 
-/** Returns the attributes of a link that downloads a file. */
+/**
+ * Returns the attributes of a link that downloads a file.
+ *
+ * @param {Item} file
+ */
 export function downloadAttributes(file) {
     const onclick = event => {
         if (!suitsCacheNode(file)) return;
@@ -21,7 +25,11 @@ export function downloadAttributes(file) {
     return {href: downloadURL(file), download: file.name, onclick};
 }
 
-/** Downloads a file, or a folder as a zip archive. */
+/**
+ * Downloads a file, or a folder as a zip archive.
+ *
+ * @param {Item} file
+ */
 export async function download(file, name = file.name) {
     const cancellation = new AbortController();
     const {signal} = cancellation;

@@ -20,7 +20,11 @@ export class DragAndDrop {
         this.#options = options;
     }
 
-    /** Makes a row draggable, and a drop target if it is a folder. */
+    /**
+     * Makes a row draggable, and a drop target if it is a folder.
+     *
+     * @param {Item} file
+     */
     decorate(row, file) {
         if (!this.#options.folder()) return;
         row.draggable = true;
@@ -29,7 +33,11 @@ export class DragAndDrop {
         if (file.kind === "folder") this.#accept(row, () => file, true);
     }
 
-    /** Makes a breadcrumb a drop target for list items. */
+    /**
+     * Makes a breadcrumb a drop target for list items.
+     *
+     * @param {HTMLElement} link
+     */
     acceptFilesOfDrive(link, path) {
         this.#accept(link, () => drive.find(path), false);
     }
@@ -68,6 +76,7 @@ export class DragAndDrop {
         view.addEventListener("drop", drop);
     }
 
+    /** @param {Item} file */
     #begin(event, file) {
         if (event.target.closest("input")) return;
         const selected = this.#options.selected();
@@ -80,6 +89,7 @@ export class DragAndDrop {
         setTimeout(() => label.remove());
     }
 
+    /** @param {HTMLElement} target */
     #accept(target, findFolder, takesFiles) {
         const fits = event => event.dataTransfer.types.includes(ownType)
             ? !this.#dragged.some(({id}) => id === target.dataset.id)

@@ -15,13 +15,20 @@ import {splitName} from "./names.js";
 import {convertToUTF8, encodeDocument, parseDocument} from "./text-document.js";
 import {decidedOrUTF8, utf8} from "./text-encoding.js";
 
-/** Opens the editor. Once it is closed, returns the file as it was last read or saved. */
+/**
+ * Opens the editor. Once it is closed, returns the file as it was last read or saved.
+ *
+ * @param {Item} file
+ */
 export async function editFile(file, feed) {
     const base = await readCurrent(file);
     return new Editor(base, await readDocument(base), feed).closed;
 }
 
-/** @param {string} [name] an encoding to use instead of the file's own */
+/**
+ * @param {{file: Item, bytes?: Uint8Array}} base
+ * @param {string} [name] an encoding to use instead of the file's own
+ */
 async function readDocument({file, bytes}, name) {
     // Should the current version be newer than the bytes, saving reports a conflict.
     const decision = bytes && readEncoding({id: file.id}, {name});
@@ -30,7 +37,11 @@ async function readDocument({file, bytes}, name) {
     return parseDocument(bytes, encoding);
 }
 
-/** Prompts for a name, creates an empty file and opens the editor. */
+/**
+ * Prompts for a name, creates an empty file and opens the editor.
+ *
+ * @param {Item} folder
+ */
 export async function createTextFile(folder, extension, feed) {
     const bytes = new Uint8Array();
     const base = await promptForName({
@@ -42,6 +53,7 @@ export async function createTextFile(folder, extension, feed) {
     await new Editor(base, parseDocument(bytes, {...utf8, source: "guessed"}), feed).closed;
 }
 
+/** @param {string} folder */
 function createNamed(folder, name, bytes, encoding = null) {
     return create(folder, name, bytes, encoding).catch(error => {
         throw error.status === 412 ? new Error(`“${name}” already exists`) : error;
@@ -60,7 +72,7 @@ class Editor {
     #field = element("textarea", {"aria-label": "Text", oninput: () => this.#showState()});
     #stage = element("div", {class: "stage"}, this.#field);
     #footer = element("div");
-    /** The save in progress. */
+    /** @type {Promise<void> | null} The save in progress. */
     #saving = null;
 
     constructor(base, content, feed) {
@@ -138,7 +150,7 @@ class Editor {
         const isOn = toggle.getAttribute("aria-pressed") !== "true";
         const preview = isOn && await renderMarkdown(this.#field.value, this.#base.file.path, source.markdownURLs);
         this.#stage.querySelector("article")?.remove();
-        if (isOn) this.#stage.append(preview);
+        if (preview) this.#stage.append(preview);
         // Hiding the field, unlike removing it, keeps its undo history.
         this.#field.hidden = isOn;
         toggle.setAttribute("aria-pressed", isOn);
@@ -208,6 +220,7 @@ class Editor {
             {text: "Save a copy", outcome: true, kind: "primary"}) && this.#saveCopy(ownDrivePath(), bytes, encoding);
     }
 
+    /** @param {string} folder */
     #saveCopy(folder, bytes, encoding) {
         const [stem, suffix] = splitName(this.#base.file.name);
         return promptForName({

@@ -18,23 +18,30 @@ export async function loadFavorites(options) {
     return response;
 }
 
-/** A star that is visible while the file is a favorite. */
+/**
+ * A star that is visible while the file is a favorite.
+ *
+ * @param {Item} file
+ */
 export function favoriteMark(file) {
     return element("span", {class: "favorite", role: "img", "aria-label": "Starred", "data-id": file.id,
         hidden: !ids.has(file.id)}, icon("star"));
 }
 
+/** @param {Item} file */
 export function favoriteButton(file) {
     return iconButton("star", "Star", () => setFavorites([file], !ids.has(file.id)),
         {"data-stars": file.id, "aria-pressed": String(ids.has(file.id))});
 }
 
+/** @param {Item[]} files */
 export function favoriteMenuItem(files) {
     const isAdding = !files.every(file => ids.has(file.id));
     return {text: isAdding ? "Star" : "Unstar", icon: "star", isMenuOnly: true,
         run: () => setFavorites(files, isAdding)};
 }
 
+/** @param {Item[]} files */
 async function setFavorites(files, isAdding) {
     try {
         for (const {id} of files) {

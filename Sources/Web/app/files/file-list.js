@@ -14,6 +14,7 @@ const tilesKeys = {photos: "holdfast.photo-tiles", other: "holdfast.tiles"};
 
 /** Options: `onSelect`, `onMenu`, `onKey` and `decorate`, as for `Grid`. */
 export class FileList {
+    /** @type {Grid<Item>} */
     grid;
     /** The visible files, in order. */
     shown = [];
@@ -33,7 +34,11 @@ export class FileList {
         this.grid.element.classList.toggle("is-shared", isShared);
     }
 
-    /** Empties the list, and picks the layout for another folder's files. Later changes don't switch it. */
+    /**
+     * Empties the list, and picks the layout for another folder's files. Later changes don't switch it.
+     *
+     * @param {Item[]} files
+     */
     reset(files) {
         const key = tilesKeyOf(files);
         const choice = localStorage.getItem(key);
@@ -41,6 +46,7 @@ export class FileList {
         this.grid.showTiles(choice ? choice === "true" : key === tilesKeys.photos);
     }
 
+    /** @param {Item[]} files */
     show(files) {
         this.grid.element.classList.toggle("has-authors", files.some(isByOthers));
         this.#files = files;
@@ -84,13 +90,18 @@ export class FileList {
 
 const columns = [
     {key: "name", title: "Name", sorts: true,
+        /** @param {Item} file */
         cell: file => nameCell(file, [dateCell(changedAt(file)), ` · ${format.size(file.size)}`])},
     {key: "user", title: "Modified by", sorts: true, cell: file => authorOf(file, "small")},
     {key: "modified", title: "Modified", sorts: true, cell: file => dateCell(changedAt(file))},
     {key: "size", title: "Size", sorts: true, cell: file => format.size(file.size)},
 ];
 
-/** Only the first page is known when a folder opens. */
+/**
+ * Only the first page is known when a folder opens.
+ *
+ * @param {Item[]} files
+ */
 function tilesKeyOf(files) {
     return arePhotos(files.slice(0, firstPageSize)) ? tilesKeys.photos : tilesKeys.other;
 }
@@ -98,7 +109,7 @@ function tilesKeyOf(files) {
 function readOrder() {
     const fallback = {key: "name", isDescending: false};
     try {
-        const order = JSON.parse(localStorage.getItem(orderKey));
+        const order = JSON.parse(localStorage.getItem(orderKey) ?? "null");
         return orders.some(({key}) => key === order?.key) ? order : fallback;
     } catch {
         return fallback;

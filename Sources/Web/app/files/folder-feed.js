@@ -13,8 +13,10 @@ export class FolderFeed extends EventTarget {
     #notifications;
     #received;
     #root = null;
+    /** @type {ChangeFeed | null} */
     #shared = null;
 
+    /** @param {Context} context */
     constructor({feed, notifications, received, user}, signal) {
         super();
         this.#user = user;
@@ -42,16 +44,20 @@ export class FolderFeed extends EventTarget {
         this.#root = root;
     }
 
+    /** @param {Item} folder */
     async #listenTo(folder) {
         const isAccepted = () => this.#received.shares.some(({id, state}) => id === folder.id && state === "accepted");
         const feed = new ChangeFeed(this.#user, this.#notifications, folder, isAccepted);
         this.#shared?.stop();
         this.#shared = feed;
         this.#relay(feed);
-        feed.addEventListener("changes", ({detail}) => { if (detail.reset) this.#readName(folder); });
+        feed.addEventListener("changes", event => {
+            if (/** @type {CustomEvent} */ (event).detail.reset) this.#readName(folder);
+        });
         await feed.start();
     }
 
+    /** @param {Item} file */
     async #readName({id}) {
         // The view reports why the folder can't be read.
         const folder = await drive.get(id).catch(() => null);

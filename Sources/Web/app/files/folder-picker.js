@@ -9,9 +9,13 @@ import {canEdit} from "../core/roles.js";
 import {readShares} from "../sharing/received.js";
 
 /**
- * @param start a file whose folder is expanded initially
- * @param excluded the items that are being moved, which can't be destinations
- * @returns the folder, or null if cancelled
+ * @param {object} options
+ * @param {string} options.title
+ * @param {string} options.action
+ * @param {{path: string}} options.start a file whose folder is expanded initially
+ * @param {Item[]} options.excluded the items that are being moved, which can't be destinations
+ * @param {(folder: Item) => boolean} [options.allows]
+ * @returns {Promise<Item | null>} the folder, or null if cancelled
  */
 export async function pickFolder({title, action, start, excluded, allows = canEdit}) {
     let roots;
@@ -42,6 +46,19 @@ async function findRoots(allows) {
     return [own, ...folders.filter(({isDrive}) => isDrive), ...folders.filter(({isDrive}) => !isDrive)];
 }
 
+/**
+ * @typedef {object} Branch
+ * @property {Item} folder
+ * @property {number} level
+ * @property {Branch[] | null} branches null until it is opened
+ * @property {HTMLUListElement} group
+ * @property {HTMLElement & {branch?: Branch}} item
+ * @property {Branch} [parent]
+ */
+
+/** @param {Branch["item"] | undefined} item */
+const branchOf = item => item?.branch;
+
 class FolderTree {
     chosen;
     element;
@@ -50,6 +67,7 @@ class FolderTree {
     /** Whether the user has interacted with the tree. */
     #isTouched = false;
 
+    /** @param {Item[]} roots */
     constructor(roots, excluded) {
         this.#excluded = excluded;
         this.#roots = roots.map(root => this.#createBranch(root, 1));
@@ -60,7 +78,11 @@ class FolderTree {
         this.#choose(this.#roots[0]);
     }
 
-    /** Expands the folders along a path, or the user's drive if the path isn't in the tree. */
+    /**
+     * Expands the folders along a path, or the user's drive if the path isn't in the tree.
+     *
+     * @param {string[]} string
+     */
     async openPath([root, ...names]) {
         let branch = this.#roots.find(({folder}) => folder.path === root) ?? this.#roots[0];
         await this.#open(branch);
@@ -101,8 +123,9 @@ class FolderTree {
 
     #current;
 
+    /** @param {Item} folder */
     #createBranch(folder, level) {
-        const branch = {folder, level, branches: null, group: element("ul", {role: "group"})};
+        const branch = /** @type {Branch} */ ({folder, level, branches: null, group: element("ul", {role: "group"})});
         const row = element("div", {class: "branch"},
             element("span", {class: "expander", onclick: event => {
                 event.stopPropagation();
@@ -123,6 +146,7 @@ class FolderTree {
         return branch;
     }
 
+    /** @param {Item} folder */
     #addBranch(parent, folder) {
         const branch = this.#createBranch(folder, parent.level + 1);
         branch.parent = parent;
@@ -168,8 +192,8 @@ class FolderTree {
             .filter(item => item.offsetParent !== null);
         const at = shown.indexOf(branch.item);
         let next = null;
-        if (event.key === "ArrowDown") next = shown[at + 1]?.branch;
-        else if (event.key === "ArrowUp") next = shown[at - 1]?.branch;
+        if (event.key === "ArrowDown") next = branchOf(shown[at + 1]);
+        else if (event.key === "ArrowUp") next = branchOf(shown[at - 1]);
         else if (event.key === "ArrowRight") isOpen ? next = branch.branches?.[0] : this.#open(branch);
         else if (event.key === "ArrowLeft") isOpen ? this.#toggle(branch) : next = branch.parent;
         else return;

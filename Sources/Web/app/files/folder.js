@@ -9,11 +9,16 @@ export class Folder {
     file;
     isComplete = false;
     #files = new Map();
-    /** Changes that arrived during loading. They may be newer than the listing. Null after loading. */
+    /**
+     * Changes that arrived during loading. They may be newer than the listing. Null after loading.
+     *
+     * @type {unknown[] | null}
+     */
     #pendingChanges = null;
     /** Counts calls of `load`, to discard the responses of earlier ones. */
     #loads = 0;
 
+    /** @param {Item} file */
     constructor(file) {
         this.file = file;
     }
@@ -80,6 +85,7 @@ export class Folder {
         return this.#files.delete(id);
     }
 
+    /** @param {Item} file */
     #upsert(file) {
         const known = this.#files.get(file.id);
         // Unlocking a file doesn't advance its change number.

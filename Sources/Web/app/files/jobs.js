@@ -15,7 +15,11 @@ const verbs = {
     rewind: {running: "Rewinding", finished: "Rewound"},
 };
 
-/** Polls a job and shows its progress. Returns the resulting file. */
+/**
+ * Polls a job and shows its progress. Returns the resulting file.
+ *
+ * @param {API.Job} job
+ */
 export async function waitForJob(job) {
     let progress = null;
     try {
@@ -33,10 +37,11 @@ export async function waitForJob(job) {
     } finally {
         progress?.();
     }
-    if (job.status === "failed") throw new Problem(409, {detail: job.detail});
+    if (job.status === "failed") throw new Problem(409, {detail: job.detail ?? "The job failed"});
     return drive.get(job.file_id);
 }
 
+/** @param {API.Job} job */
 function describe({kind, name, items, total_items: total}) {
     const done = total > 1 ? `: ${items.toLocaleString("en-GB")} of ${format.count(total, "item")}` : "";
     return `${verbs[kind].running} “${name}”${done}`;

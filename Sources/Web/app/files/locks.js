@@ -11,8 +11,11 @@ import {canShare} from "../core/roles.js";
 /** Each listed lock may cost a request for its file's name. */
 const maxListed = 50;
 
+/** @param {Item} file */
 export async function showLocks(file, feed) {
-    let locks, names;
+    /** @type {Reply<"files/ID/locks">["locks"]} */
+    let locks;
+    let names;
     try {
         locks = await drive.locksOf(file);
         names = await Promise.all(locks.slice(0, maxListed).map(async ({file_id: id}) =>
@@ -21,6 +24,7 @@ export async function showLocks(file, feed) {
         showError(error, `Couldn’t load the locks of “${file.name}”`);
         return;
     }
+    /** @param {typeof locks[0]} lock */
     const unlock = async (lock, name) => {
         try {
             await drive.unlock(lock);

@@ -130,7 +130,11 @@ function createLink(url, children, {folder, linkURL, isInLink}) {
     return element("a", {href: url, target: "_blank", rel: "noopener noreferrer"}, children);
 }
 
-/** Resolves a relative URL to a path. Returns null for other URLs, and for those that leave the drive or share. */
+/**
+ * Resolves a relative URL to a path. Returns null for other URLs, and for those that leave the drive or share.
+ *
+ * @param {string[]} folder
+ */
 function resolve(url, folder) {
     if (/^([a-z][a-z\d+.-]*:|[/#?]|$)/i.test(url)) return null;
     const names = [...folder];

@@ -12,7 +12,13 @@ import {showRewind} from "./rewind.js";
 
 const maxBanners = 2;
 
-/** Keeps a banner in `area` for each unread warning. */
+/** @typedef {InboxEntry & {mass_change: {}}} MassChange */
+
+/**
+ * Keeps a banner in `area` for each unread warning.
+ *
+ * @param {Me} user
+ */
 export function showMassChanges(area, received, user) {
     const unread = received.notifications.filter(({mass_change: change, read}) => change && !read);
     const own = unread.filter(warning => wasHere(warning, user));
@@ -30,25 +36,34 @@ export function showMassChanges(area, received, user) {
     }
 }
 
+/** @param {MassChange} change */
 export function damageOf({name, mass_change: {changed, deleted}}) {
     const verbs = [changed > 0 && "rewritten", deleted > 0 && "deleted"].filter(Boolean).join(" or ");
     return `${format.count(changed + deleted, "file")} were ${verbs} in “${titleOfRoot(name)}”`;
 }
 
+/** @param {MassChange} change */
 export function causeOf({mass_change: {username, device, rewind_to: time}}) {
     return element("span", {}, nameOf(username, fullName), device && ` · ${device}`, ` · ${format.date(time)}`);
 }
 
+/** @param {MassChange} warning @param {string} [kind] */
 export function rewindButton(warning, received, kind) {
     const options = {to: warning.mass_change.rewind_to, onDone: () => dismiss([warning], received)};
     return button("Preview rewind", () => get(warning.file_id).then(root => showRewind(root, options), showError), {kind});
 }
 
+/** @param {InboxEntry[]} warnings */
 function dismiss(warnings, received) {
     markRead(warnings).then(() => received.refresh()).catch(showError);
 }
 
-/** Whether it began and ended with deletions in this tab, which has offered to undo them. */
+/**
+ * Whether it began and ended with deletions in this tab, which has offered to undo them.
+ *
+ * @param {MassChange} change
+ * @param {Me} user
+ */
 function wasHere({file_id: id, time: last, mass_change: {username, rewind_to: before}}, user) {
     const first = new Date(Date.parse(before) + 1).toISOString();
     return username === user.username && [first, last].every(time =>

@@ -6,8 +6,9 @@ import {openFileRequest} from "../sharing/dialog.js";
 import {favoriteMenuItem} from "./favorites.js";
 
 /**
+ * @param {Item[]} files
  * @param options the folder's `role`, `actions`, `rename(file)`, `share(file)` and `showDetails(file)`
- * @returns menu items, some with a shortcut `key`
+ * @returns {(MenuItem | null)[]}
  */
 export function menuItems(files, {role, actions, rename, share, showDetails}) {
     const [file] = files;
@@ -37,5 +38,5 @@ export function menuItems(files, {role, actions, rename, share, showDetails}) {
         isChangeable && null,
         isChangeable && {text: "Delete", icon: "trash", kind: "danger", key: "Delete",
             run: () => actions.remove(files)},
-    ].filter(entry => entry !== false);
+    ].flatMap(entry => entry === false ? [] : [entry]);
 }

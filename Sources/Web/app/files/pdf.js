@@ -9,7 +9,7 @@ const maxEmbeddedBytes = 200_000_000;
 const maxPages = 5_000;
 
 /**
- * @param {{name: string, size: string | number}} file
+ * @param {Pick<Item, "name" | "size">} file
  * @param {object} options
  * @param {() => Promise<Blob | null> | undefined} options.readCached may return the PDF from a cache node
  * @param {(name: string) => Promise<string>} options.locate returns a URL that ends in `name`, once it has the PDF
@@ -63,7 +63,11 @@ export async function urlOf(response) {
     return response.url;
 }
 
-/** Loads one page at a time: those in view, and then the next. So pages that scroll past cost nothing. */
+/**
+ * Loads one page at a time: those in view, and then the next. So pages that scroll past cost nothing.
+ *
+ * @param {{name: string}} file
+ */
 async function createPages(file, first, readPage, signal) {
     const sheets = Array.from({length: Math.min(first.count, maxPages)}, () => element("div", {class: "pdf-page"}));
     const indexes = new Map(sheets.map((sheet, index) => [sheet, index]));
@@ -95,7 +99,9 @@ async function createPages(file, first, readPage, signal) {
     };
     await put(0, first);
     const observer = new IntersectionObserver(entries => {
-        for (const {target, isIntersecting} of entries) inView[isIntersecting ? "add" : "delete"](indexes.get(target));
+        for (const {target, isIntersecting} of entries) {
+            inView[isIntersecting ? "add" : "delete"](indexes.get(/** @type {HTMLDivElement} */ (target)));
+        }
         const ends = new Set([Math.min(...inView) + 1, Math.max(...inView) + 1]);
         if (inView.size > 0) position.textContent = `${[...ends].join("–")} of ${first.count}`;
         load();
@@ -118,7 +124,7 @@ export function reasonOf(error) {
     return error.status && error.message || undefined;
 }
 
-/** @param download the attributes of a download link, unless the page has a prominent one */
+/** @param {Attributes | null} download the attributes of a download link, unless the page has a prominent one */
 export function noPreview(reason = "No preview available", download = null) {
     return element("div", {class: "message"}, icon("hidden"),
         element("h2", {}, reason), element("p", {}, "Download the file to view it."),

@@ -3,7 +3,12 @@
 import {element} from "../core/dom.js";
 import {splitName} from "./names.js";
 
-/** Shows the field and resolves when it closes. If `save(name)` returns false, the field stays open. */
+/**
+ * Shows the field and resolves when it closes. If `save(name)` returns false, the field stays open.
+ *
+ * @param {Item} file
+ * @returns {Promise<void>}
+ */
 export async function editName(row, file, save) {
     // The field may still be open after a rejected name.
     if (row.dataset.keep !== undefined) return row.querySelector(".names input").focus();

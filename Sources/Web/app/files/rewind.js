@@ -32,9 +32,11 @@ const actions = {
     older_version: [null, "Gets an older version: the one from that time is no longer kept"],
 };
 
-/** @param to the time to preselect */
+/**
+ * @param {Item} folder
+ * @param {{to?: string, onDone?(): unknown}} to the time to preselect
+ */
 export async function showRewind(folder, {to, onDone} = {}) {
-    const operation = `files/${folder.id}/rewind`;
     const body = element("div", {}, element("p", {class: "hint", role: "status"}, "Loading activity…"));
     const preview = element("div", {class: "rewind-preview", "aria-live": "polite"});
     let time = null;
@@ -58,7 +60,7 @@ export async function showRewind(folder, {to, onDone} = {}) {
         if (Number.isNaN(chosen.getTime())) return;
         time = chosen.toISOString();
         const {signal} = request = new AbortController();
-        const load = cursor => send("GET", operation, {query: {to: time, ...(cursor && {cursor})}, signal, waitSeconds});
+        const load = cursor => send("GET", `files/${folder.id}/rewind`, {query: {to: time, cursor}, signal, waitSeconds});
         preview.append(element("p", {class: "hint"}, "Looking for changes…"));
         timer = setTimeout(() => load().then(page => {
             if (signal.aborted) return;
@@ -69,7 +71,7 @@ export async function showRewind(folder, {to, onDone} = {}) {
     };
     try {
         const [{earliest, activity}, {jobs}] = await Promise.all(
-            [send("GET", `${operation}/activity`, {waitSeconds}), send("GET", "jobs")]);
+            [send("GET", `files/${folder.id}/rewind/activity`, {waitSeconds}), send("GET", "jobs")]);
         const last = jobs.filter(job => job.kind === "rewind" && job.source_id === folder.id)
             .sort((a, b) => a.created_at.localeCompare(b.created_at)).at(-1);
         body.replaceChildren(timePicker(earliest, activity, last, choose, to), preview);
@@ -78,11 +80,17 @@ export async function showRewind(folder, {to, onDone} = {}) {
     }
 }
 
+/** @param {Item} folder */
 function title(folder) {
     return `“${folderName(folder)}”`;
 }
 
-/** A chart of changes per day, a list of bursts that it selects from, and a field for any other time. */
+/**
+ * A chart of changes per day, a list of bursts that it selects from, and a field for any other time.
+ *
+ * @param {Reply<"files/ID/rewind/activity">["activity"]} activity
+ * @param {API.Job | undefined} lastRewind
+ */
 function timePicker(earliest, activity, lastRewind, choose, initial) {
     const local = time => new Date(time - time.getTimezoneOffset() * 60_000).toISOString().slice(0, 19);
     const field = element("input", {
@@ -92,9 +100,11 @@ function timePicker(earliest, activity, lastRewind, choose, initial) {
             choose(new Date(field.value), typingDelayMilliseconds);
         },
     });
+    /** @param {typeof activity[0]} burst */
     const before = burst => new Date(Date.parse(burst.first_at) - 1).toISOString();
+    /** @type {(Partial<typeof activity[0]> & {to: string, first_at: string})[]} */
     const choices = activity.toReversed().map(burst => ({...burst, to: before(burst)}));
-    if (lastRewind) choices.unshift({to: lastRewind.undo_to, first_at: lastRewind.created_at});
+    if (lastRewind?.undo_to) choices.unshift({to: lastRewind.undo_to, first_at: lastRewind.created_at});
     const list = element("div", {role: "radiogroup", "aria-label": "Rewind to just before"});
     const more = button("Show older changes", () => extend(list.children.length + burstsPerPage), {kind: "quiet"});
     const extend = count => {
@@ -116,6 +126,7 @@ function timePicker(earliest, activity, lastRewind, choose, initial) {
     if (initial) select(initial);
 
     const byDay = Map.groupBy(activity, burst => format.day(burst.first_at));
+    /** @param {typeof activity} bursts */
     const total = bursts => bursts.reduce((sum, burst) => sum + burst.changes, 0);
     const peak = Math.max(1, ...[...byDay.values()].map(total));
     const dates = Array.from({length: days}, (_, index) => {
@@ -143,7 +154,11 @@ function timePicker(earliest, activity, lastRewind, choose, initial) {
         labelled("Or to a time", field));
 }
 
-/** Says who did what, with a line for each device. A burst without `changes` is the user's last rewind. */
+/**
+ * Says who did what, with a line for each device. A burst without `changes` is the user's last rewind.
+ *
+ * @param {Partial<Reply<"files/ID/rewind/activity">["activity"][number]> & {to: string, first_at: string}} reply
+ */
 function burstRow({to, first_at: time, changes, actions: done = []}, select) {
     const devices = [...Map.groupBy(done, ({username, device}) => `${username} ${device}`).values()];
     const phrase = ({action, count, name}) =>
@@ -158,13 +173,16 @@ function burstRow({to, first_at: time, changes, actions: done = []}, select) {
             changes ? format.count(changes, "change") : "Your last rewind", element("small", {}, format.exactDate(time)))));
 }
 
+/** @param {Reply<"files/ID/rewind">} page @param {Item} folder */
 function describe(page, folder, load) {
     if (page.changes.length === 0) return element("p", {}, "Nothing has changed since then.");
-    const counts = Object.entries(actions).map(([action, [text]]) => [text, page.counts[action]]);
+    const counts = Object.entries(actions).map(([action, [text]]) =>
+        /** @type {[string | null, number]} */ ([text, page.counts[action]]));
     const problems = counts.reduce((sum, [text, count]) => text ? sum : sum + count, 0);
     const relative = path => path?.slice(folder.path.length + 1);
     const list = element("ul", {class: "plain-list"});
     const more = button("Show more", () => load(page.next_cursor).then(add, showError));
+    /** @param {typeof page} next */
     const add = next => {
         page = next;
         more.hidden = page.next_cursor === null;
@@ -177,7 +195,7 @@ function describe(page, folder, load) {
     return element("div", {},
         element("ul", {class: "rewind-counts"},
             counts.filter(([text, count]) => text && count > 0).map(([text, count]) =>
-                element("li", {}, element("strong", {}, format.count(count, "item")), ` will be ${text}`)),
+                element("li", {}, element("strong", {}, format.count(count, "item")), " will be ", text)),
             problems > 0 && element("li", {class: "problem"},
                 element("strong", {}, format.count(problems, "item")), " can’t be put back exactly")),
         page.may_evict_history && element("p", {class: "problem"},
@@ -186,6 +204,7 @@ function describe(page, folder, load) {
             list, more));
 }
 
+/** @param {Item} folder */
 async function rewind(folder, time, onDone) {
     let job;
     // Undoing also reverses what was changed since the rewind, so it needs a preview too.

@@ -6,8 +6,10 @@ import {foldName} from "./names.js";
 /** Sort keys by column. */
 const keys = {
     name: () => 0,
+    /** @param {Item} file */
     size: file => Number(file.size),
     modified: changedAt,
+    /** @param {Item} file */
     user: file => file.sent_by ?? file.uploaded_by,
 };
 
@@ -18,7 +20,13 @@ export const orders = [
     {key: "user", title: "last editor"},
 ];
 
-/** When sorting by name, folders come first in both directions. Other orders break ties by name. */
+/**
+ * When sorting by name, folders come first in both directions. Other orders break ties by name.
+ *
+ * @template {Pick<Item, "id" | "name" | "size" | "modified_at"> & {kind: string}} T
+ * @param {T[]} files
+ * @returns {T[]}
+ */
 export function sorted(files, {key, isDescending}) {
     const sign = isDescending ? -1 : 1;
     const nameSign = key === "name" ? sign : 1;
@@ -32,7 +40,11 @@ export function sorted(files, {key, isDescending}) {
     return entries.map(({file}) => file);
 }
 
-/** Returns the files whose names contain every word of the text. */
+/**
+ * Returns the files whose names contain every word of the text.
+ *
+ * @param {Item[]} files
+ */
 export function matching(files, text) {
     const words = withoutAccents(text).split(/\s+/).filter(word => word !== "");
     if (words.length === 0) return files;
@@ -46,7 +58,11 @@ function withoutAccents(text) {
     return foldName(text).normalize("NFKD").replace(/[\u0300-\u036f]/g, "");
 }
 
-/** The client's modification time if known, and otherwise the server's. */
+/**
+ * The client's modification time if known, and otherwise the server's.
+ *
+ * @param {Item} file
+ */
 export function changedAt(file) {
     return file.modified_at ?? file.updated_at;
 }

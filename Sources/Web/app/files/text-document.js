@@ -203,7 +203,8 @@ function splice(characters, text) {
         const same = new Map(match(before.map(piece => piece.text), after).map(([from, to]) => [to, before[from]]));
         after.forEach((item, index) => {
             const piece = same.get(index) ?? (item.length > 1 ? removed.get(item) : undefined);
-            if (!piece && typeof parts[parts.length - 1] === "string") parts[parts.length - 1] += item;
+            const last = parts[parts.length - 1];
+            if (!piece && typeof last === "string") parts[parts.length - 1] = last + item;
             else parts.push(piece ?? item);
         });
         if (oldEnd < old.length) parts.push(old[oldEnd]);
@@ -219,7 +220,7 @@ function splice(characters, text) {
  * @param {string[]} two
  */
 function match(one, two) {
-    /** @type {number[][]} */
+    /** @type {[number[][], number[][]]} */
     const [pairs, tail] = [[], []];
     let [start, endOne, endTwo] = [0, one.length, two.length];
     for (; start < Math.min(endOne, endTwo) && one[start] === two[start]; start += 1) pairs.push([start, start]);

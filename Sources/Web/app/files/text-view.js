@@ -44,19 +44,23 @@ function invert(lists) {
 /**
  * Options: `isComplete` is false if `content` is only the start of the file. `signal` ends the colouring.
  * With `isProse`, lines have no numbers.
+ *
+ * @param content
+ * @param {import("./file-types.js").Named} file
+ * @param {{isComplete: boolean, signal?: AbortSignal, isProse?: boolean}} options
  */
-export async function createTextView(content, file, {isComplete, signal = undefined, isProse = false}) {
+export async function createTextView(content, file, {isComplete, signal, isProse = false}) {
     const view = (node, isTruncated) =>
         element("div", {class: "text-view", tabindex: 0, role: "group", "aria-label": file.name}, node,
             isTruncated && element("p", {class: "hint"}, "Preview truncated. Download the file to see all of it."));
-    const table = viewerOf(file) === "table" && await parseTable(content, file.name, isComplete).catch(() => null);
-    if (table?.rows?.length > 0) return view(createTable(table.rows), table.isTruncated);
+    const table = viewerOf(file) === "table" ? await parseTable(content, file.name, isComplete).catch(() => null) : null;
+    if (table && table.rows?.length > 0) return view(createTable(table.rows), table.isTruncated);
 
     const text = content.replace(/\r\n?/g, "\n");
     const lines = text.split(/(?<=\n)/, maxTextLines);
     const shown = lines.join("");
     const isTruncated = !isComplete || shown.length < text.length;
-    const extension = file.name.split(".").pop().toLowerCase();
+    const extension = file.name.replace(/^.*\./s, "").toLowerCase();
     if (isProse || extension === "txt") return view(verbatim("pre", shown), isTruncated);
 
     const nodes = lines.map(line => verbatim("span", line, {class: "line"}));
@@ -65,7 +69,7 @@ export async function createTextView(content, file, {isComplete, signal = undefi
     const blocks = Array.from({length: Math.ceil(nodes.length / linesPerBlock)}, (_, index) => {
         const start = index * linesPerBlock;
         const block = element("span", {}, nodes.slice(start, start + linesPerBlock));
-        block.firstChild.style.counterReset = `line ${start}`;
+        /** @type {HTMLElement} */ (block.firstChild).style.counterReset = `line ${start}`;
         block.style.containIntrinsicHeight = `auto ${block.childElementCount}lh`;
         return block;
     });
@@ -75,7 +79,7 @@ export async function createTextView(content, file, {isComplete, signal = undefi
 /**
  * Shows a saved mail as the server has rendered it. That is plain text, so nothing in it runs or loads.
  *
- * @param {{name: string, size: string | number}} file
+ * @param {import("./file-types.js").Named & {size: string | number}} file
  * @param {{blob: Blob}} page the file's page `text`
  * @returns {Promise<HTMLElement>}
  */

@@ -10,7 +10,8 @@ import {element, icon} from "../core/dom.js";
 import {hasThumbnail, iconOf, prefersIcon, thumbnailClass} from "./file-types.js";
 
 /** With HTTP/1.1, browsers open six connections per host, and other requests to an edge need some of them. */
-const maxLoadsFromEdge = performance.getEntriesByType("navigation")[0]?.nextHopProtocol === "h2" ? 32 : 4;
+const maxLoadsFromEdge =
+    /** @type {PerformanceResourceTiming[]} */ (performance.getEntriesByType("navigation"))[0]?.nextHopProtocol === "h2" ? 32 : 4;
 const maxLoadsFromCacheNode = 32;
 /** Skips rows that the user scrolls past. */
 const batchIntervalMilliseconds = 120;
@@ -27,14 +28,22 @@ const known = new Map();
 /** The entries of the placeholders whose thumbnails failed. */
 const failed = new WeakMap();
 
-/** Returns the path of a thumbnail at an edge. The size is "small", "medium" or "large". */
+/**
+ * Returns the path of a thumbnail at an edge. The size is "small", "medium" or "large".
+ *
+ * @param {Item} file
+ */
 export function thumbnailPath(file, size) {
     // Browsers keep a thumbnail for a year, so the URL must change when stored ones are replaced. Release 0.2.0 had
     // `size` first, and its edges would refuse a further parameter.
     return `/v1/files/${file.id}/thumbnail${queryString({version_id: file.version_id, size})}`;
 }
 
-/** Returns a file's icon, which its thumbnail replaces once loaded. */
+/**
+ * Returns a file's icon, which its thumbnail replaces once loaded.
+ *
+ * @param {Item} file
+ */
 export function thumbnailOf(file, size = "small") {
     if (!hasThumbnail(file) || prefersIcon(file, size)) return icon(iconOf(file));
     const url = edgeURL(thumbnailPath(file, size));
@@ -61,7 +70,11 @@ export function retryThumbnails() {
     }
 }
 
-/** The cache node gets no cookie, even if it has the edge's host name. */
+/**
+ * The cache node gets no cookie, even if it has the edge's host name.
+ *
+ * @param {Item} file
+ */
 function createImage(file, src, urlAtEdge) {
     const crossorigin = src === urlAtEdge ? null : "anonymous";
     return element("img", {crossorigin, src, alt: "", class: thumbnailClass(file), draggable: "false", decoding: "async"});
@@ -130,13 +143,18 @@ async function load(entry) {
 async function temporaryRefusal(url, retries) {
     // Only a temporary refusal leads to retries, and a busy server needs no second request for each.
     if (retries > 0) return {};
+    /** @type {RequestInit} */
     const options = {credentials: "include", signal: AbortSignal.timeout(statusTimeoutMilliseconds)};
     const response = await fetch(url, options).catch(() => null);
-    if (![200, 429, 503].includes(response?.status)) return null;
+    if (!response || ![200, 429, 503].includes(response.status)) return null;
     return problem(response.status, null, response.headers.get("Retry-After"));
 }
 
-/** Returns the image once it has loaded, or null if it fails or times out. */
+/**
+ * Returns the image once it has loaded, or null if it fails or times out.
+ *
+ * @param {number | null} timeoutMilliseconds
+ */
 async function decode(image, timeoutMilliseconds = null) {
     const timeout = timeoutMilliseconds && setTimeout(() => image.removeAttribute("src"), timeoutMilliseconds);
     return image.decode().then(() => image, () => null).finally(() => clearTimeout(timeout));

@@ -17,6 +17,7 @@ export class Toolbar {
     /** Belongs beside the folder's name. */
     sharing;
     #options;
+    /** @type {Item | null} */
     #folder = null;
     #faces = element("span", {class: "faces", role: "img", hidden: true});
     #editButtons;
@@ -43,7 +44,11 @@ export class Toolbar {
         this.show(null);
     }
 
-    /** Shows what the user may do with a folder, or nothing for null. */
+    /**
+     * Shows what the user may do with a folder, or nothing for null.
+     *
+     * @param {Item | null} folder
+     */
     show(folder) {
         const isOther = folder?.id !== this.#folder?.id;
         this.#folder = folder;
@@ -71,17 +76,18 @@ export class Toolbar {
         this.#faces.title = this.#faces.ariaLabel = names.map(name => displayName(name)).join(", ");
         this.#faces.replaceChildren(...names.slice(0, maxFaces).map(name => faceOf(name)),
             names.length > maxFaces ? element("span", {class: "avatar soft"}, `+${names.length - maxFaces}`) : "");
-        this.#options.list.isShared = names.length > 0 || !isOwn(this.#folder.path);
+        this.#options.list.isShared = names.length > 0 || this.#folder !== null && !isOwn(this.#folder.path);
     }
 
     /** One click must not expose all of the user's files. */
     get #isShareable() {
-        return canLink(this.#folder) && this.#folder.path !== ownDrivePath();
+        return this.#folder !== null && canLink(this.#folder) && this.#folder.path !== ownDrivePath();
     }
 
     #moreItems() {
         const {actions, details, createFolder} = this.#options;
         const folder = this.#folder;
+        if (!folder) return [];
         return [
             ...(canEdit(folder) ? [
                 {text: "New folder", icon: "folder-plus", run: createFolder},

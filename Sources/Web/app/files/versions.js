@@ -13,10 +13,13 @@ import {DriveViewer} from "./drive-viewer.js";
 import {viewerOf} from "./file-types.js";
 import {retentionNote} from "./retention.js";
 
+/** @param {Item} file */
 export async function showVersions(file, feed) {
+    /** @param {Version} version */
     const restore = async version => {
         if (await restoreVersion(file, version, feed)) opened.close(null);
     };
+    /** @param {Version | null} [version] */
     const remove = async version => {
         const what = version ? `the version from ${format.exactDate(version.uploaded_at)}` : "all previous versions";
         if (!await confirmAction(`Delete ${what}?`, "This can’t be undone.", "Delete permanently")) return;
@@ -30,6 +33,7 @@ export async function showVersions(file, feed) {
         await showVersions(file, feed);
     };
     const viewer = new DriveViewer({onShow: () => {}, onClose: () => viewer.hide()});
+    /** @param {Version} version */
     const rowOf = version => createRow(version,
         openButton(file, version, viewer),
         canEdit(file) && button("Restore", () => restore(version), {icon: "restore",
@@ -40,7 +44,7 @@ export async function showVersions(file, feed) {
     const pages = new PagedList({
         read: cursor => drive.versionsOf(file, {limit: pageSize, cursor}),
         show: older => list.replaceChildren(
-            createRow(file, element("span", {class: "tag"}, "Current")), ...older.map(rowOf)),
+            createRow(/** @type {FullItem} */ (file), element("span", {class: "tag"}, "Current")), ...older.map(rowOf)),
     });
     try {
         file = await drive.get(file.id);
@@ -63,7 +67,11 @@ export async function showVersions(file, feed) {
     });
 }
 
-/** @returns whether the version is now the current one */
+/**
+ * @param {Item} file
+ * @param {Version} version
+ * @returns whether the version is now the current one
+ */
 export async function restoreVersion(file, version, feed) {
     try {
         feed.publish({kind: "changed", file: await drive.restoreVersion(file, version)});
@@ -75,7 +83,12 @@ export async function restoreVersion(file, version, feed) {
     }
 }
 
-/** A button that previews a version, or downloads it if there is no preview. */
+/**
+ * A button that previews a version, or downloads it if there is no preview.
+ *
+ * @param {Item} file
+ * @param {Version} version
+ */
 function openButton(file, version, viewer) {
     const older = {...file, size: version.size, version_id: version.version_id, isOlder: true};
     const label = `the version from ${format.exactDate(version.uploaded_at)}`;
@@ -86,6 +99,7 @@ function openButton(file, version, viewer) {
     return button("Open", () => viewer.show(older, [older]), {"aria-label": `Open ${label}`});
 }
 
+/** @param {FullItem | Version} version */
 function createRow(version, ...actions) {
     const [face, name] = authorOf(version);
     return element("li", {}, face,

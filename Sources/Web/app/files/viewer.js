@@ -44,6 +44,7 @@ export class Viewer {
     #zoom = new Zoom(this.#stage);
     #previous = iconButton("chevron-left", "Previous", () => this.#step(-1), {class: "icon-button previous"});
     #next = iconButton("chevron-right", "Next", () => this.#step(1), {class: "icon-button next"});
+    /** @type {Item | null} */
     #file = null;
     #files = [];
     /** Aborted when the current file is no longer shown. */
@@ -69,9 +70,12 @@ export class Viewer {
         return this.#dialog.open;
     }
 
-    /** @param files the files that arrow keys and swipes step through */
+    /**
+     * @param {Item} file
+     * @param {Item[]} files the files that arrow keys and swipes step through
+     */
     show(file, files = this.#files, {reloads = false} = {}) {
-        const isShown = !reloads && this.isOpen && file.id === this.#file.id && file.version_id === this.#file.version_id;
+        const isShown = !reloads && this.isOpen && file.id === this.#file?.id && file.version_id === this.#file.version_id;
         this.#file = file;
         this.#files = files;
         this.#title.textContent = visible(file.name);
@@ -87,7 +91,9 @@ export class Viewer {
         if (!isShown) this.#load(file);
         // The control that had the focus may be gone, and keys must still reach the dialog.
         if ([document.body, this.#previous.hidden && this.#previous, this.#next.hidden && this.#next,
-            ...isShown ? [] : this.#zoom.controls.children].includes(document.activeElement)) this.#dialog.querySelector("button").focus();
+            ...isShown ? [] : this.#zoom.controls.children].some(node => node === document.activeElement)) {
+            this.#dialog.querySelector("button")?.focus();
+        }
     }
 
     hide() {
@@ -97,16 +103,20 @@ export class Viewer {
         this.#dialog.remove();
     }
 
-    /** Moves on from a file that was deleted. */
+    /**
+     * Moves on from a file that was deleted.
+     *
+     * @param {Item} file
+     */
     leave(file) {
-        if (!this.isOpen || file.id !== this.#file.id) return;
+        if (!this.isOpen || file.id !== this.#file?.id) return;
         const other = this.#neighbor(1) ?? this.#neighbor(-1);
         if (other) this.#options.onShow(other);
         else this.#options.onClose();
     }
 
     #neighbor(step) {
-        const index = this.#files.findIndex(({id}) => id === this.#file.id);
+        const index = this.#files.findIndex(({id}) => id === this.#file?.id);
         return index < 0 ? undefined : this.#files[index + step];
     }
 
@@ -124,16 +134,18 @@ export class Viewer {
         this.#step(step);
     }
 
+    /** @param {Item} file */
     #showActions(file, {isEditable}) {
-        const focused = this.#actions.contains(document.activeElement) && document.activeElement.title;
+        const focused = this.#actions.contains(document.activeElement) && document.activeElement?.getAttribute("title");
         const download = element("a", {
             class: "icon-button", "aria-label": "Download", title: "Download", ...this.#source.downloadAttributes(file),
         }, icon("download"));
         const others = this.#options.actions?.(file, {isEditable}) ?? [];
         this.#actions.replaceChildren(...others, download);
-        if (focused) ([...this.#actions.children].find(({title}) => title === focused) ?? download).focus();
+        if (focused) ([...this.#actions.querySelectorAll(":scope > *")].find(({title}) => title === focused) ?? download).focus();
     }
 
+    /** @param {Item} file */
     async #load(file) {
         this.#loading.abort();
         const {signal} = this.#loading = new AbortController();
@@ -144,7 +156,7 @@ export class Viewer {
         put(element("div", {class: "message waiting", role: "status"}, kind === "office" ? "Preparing preview…" : "Loading…"));
         this.#zoom.reset();
         this.#footer.replaceChildren();
-        this.#dialog.dataset.kind = kind === "mail" ? "text" : kind;
+        this.#dialog.dataset.kind = kind === "mail" ? "text" : kind ?? "none";
         try {
             if (kind === "pdf" || kind === "office") return put(await createDocument(file, this.#source, signal));
             // An edge of release 0.2.0 can't render a mail, so its source is shown.
@@ -162,7 +174,10 @@ export class Viewer {
         }
     }
 
-    /** @returns whether an image is shown */
+    /**
+     * @param {Item} file
+     * @returns whether an image is shown
+     */
     async #showImage(file, put, signal) {
         const thumbnail = suitsThumbnail(file) && await this.#decode(file, () => this.#source.thumbnailURL(file), signal);
         if (signal.aborted) return true;
@@ -177,7 +192,7 @@ export class Viewer {
             if (signal.aborted || !browserShowsImage(file)) return true;
         }
         // Browsers recognize all other image formats without a media type.
-        const cached = !file.mime_type.startsWith("image/svg") && await this.#source.readCached?.(file, {signal});
+        const cached = !file.mime_type?.startsWith("image/svg") && await this.#source.readCached?.(file, {signal});
         if (signal.aborted) return true;
         const original = await this.#decode(file,
             () => cached ? objectURL(cached, signal) : this.#source.contentURL(file), signal);
@@ -185,7 +200,11 @@ export class Viewer {
         return Boolean(original || thumbnail);
     }
 
-    /** Returns the loaded image, or null. */
+    /**
+     * Returns the loaded image, or null.
+     *
+     * @param {Item} file
+     */
     async #decode(file, url, signal) {
         const image = element("img", {alt: file.name, draggable: "false"});
         signal.addEventListener("abort", () => image.removeAttribute("src"));
@@ -198,7 +217,11 @@ export class Viewer {
         return null;
     }
 
-    /** Plays video or audio, and returns the reason if that fails. After a failover it resumes at the same position. */
+    /**
+     * Plays video or audio, and returns the reason if that fails. After a failover it resumes at the same position.
+     *
+     * @param {Item} file
+     */
     async #play(tag, file, put, signal) {
         const player = element(tag, {controls: true, autoplay: true, playsinline: true});
         // Otherwise the download would continue.
@@ -216,7 +239,11 @@ export class Viewer {
         return tag === "video" ? unplayableVideo : "This browser can’t play this audio format";
     }
 
-    /** Returns null for a binary file. */
+    /**
+     * Returns null for a binary file.
+     *
+     * @param {Item} file
+     */
     async #createText(file, signal) {
         const isComplete = Number(file.size) <= maxTextBytes;
         const content = this.#source.read(file, {signal, headers: isComplete ? {} : {Range: `bytes=0-${maxTextBytes - 1}`}})
@@ -230,6 +257,7 @@ export class Viewer {
     }
 
     /**
+     * @param {Item} file
      * @param {Uint8Array} bytes
      * @param {import("./text-encoding.js").Encoding} encoding
      * @param {AbortSignal} signal
@@ -240,7 +268,7 @@ export class Viewer {
             if (chosen === null) throw Object.assign(new Error("The file isn’t text in that encoding"), {status: 422});
             await this.#source.chooseEncoding?.(file, name);
             const view = !signal.aborted && await this.#renderText(file, bytes, chosen, signal);
-            if (!signal.aborted) this.#stage.replaceChildren(view);
+            if (view && !signal.aborted) this.#stage.replaceChildren(view);
         };
         showEncodingBar(this.#footer, createEncodingBar(encoding, name => choose(name).catch(error => {
             if (!signal.aborted) this.#stage.replaceChildren(noPreview(reasonOf(error)));
@@ -254,6 +282,7 @@ export class Viewer {
     }
 }
 
+/** @param {Item} file */
 function suitsThumbnail(file) {
     return viewerOf(file) === "image" && hasThumbnail(file)
         && (Number(file.size) >= minBytesForThumbnail || !browserShowsImage(file));

@@ -12,7 +12,10 @@ import {iconOf} from "./file-types.js";
 
 const maxShares = 6;
 
-/** @param options `upload()`, the view's `signal`, and `createFolder()`, which resolves to the folder or null */
+/**
+ * @param {Context} context
+ * @param {{upload(): void, createFolder(): Promise<Item | null>, signal: AbortSignal}} options
+ */
 export function welcomePage(context, {upload, createFolder, signal}) {
     const {user, received} = context;
     const withNewFolder = run => () => createFolder().then(folder => folder && run(folder));

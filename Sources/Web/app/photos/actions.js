@@ -31,6 +31,7 @@ export class PhotoActions extends FileActions {
     #deleted = new DeletedPhotos();
     #closeOffers = [];
 
+    /** @param {Photo[]} photos */
     async remove(photos) {
         const files = filesOf(photos);
         if (photos.some(({companions}) => companions) && !await confirmPairs(photos, files)) return false;
@@ -41,13 +42,18 @@ export class PhotoActions extends FileActions {
         return isRemoved;
     }
 
+    /** @param {Item[]} files */
     restore(files) {
         this.#deleted.forget(files);
         this.#closeOffers.splice(0).forEach(close => close());
         return super.restore(files);
     }
 
-    /** Says which of these files are copies of deleted photos, and offers to delete those that the user may. */
+    /**
+     * Says which of these files are copies of deleted photos, and offers to delete those that the user may.
+     *
+     * @param {Photo[]} files
+     */
     reportCopies(files) {
         const copies = this.#deleted.takeCopies(files);
         if (copies.length === 0) return;
@@ -60,11 +66,16 @@ export class PhotoActions extends FileActions {
     }
 }
 
-/** Adds the raw files, and the videos of Live Photos. One may have been selected before it was paired. */
+/**
+ * Adds the raw files, and the videos of Live Photos. One may have been selected before it was paired.
+ *
+ * @param {Photo[]} photos
+ */
 function filesOf(photos) {
     return [...new Map(photos.flatMap(photo => [photo, ...photo.companions ?? []]).map(file => [file.id, file])).values()];
 }
 
+/** @param {Photo[]} photos @param {Item[]} files */
 function confirmPairs(photos, files) {
     const pairs = photos.filter(({companions}) => companions);
     const rows = pairs.slice(0, maxListedPairs).map(photo =>
@@ -81,6 +92,7 @@ export async function loadFolders(options) {
     return (await send("GET", "me/photo-folders", options)).folders;
 }
 
+/** @param {{id: string, included?: boolean}[]} folders */
 function saveFolders(folders) {
     const ids = isIncluded => folders.filter(({included}) => included === isIncluded).map(({id}) => id);
     return send("PUT", "me/photo-folders", {body: {included: ids(true), excluded: ids(false)}});
@@ -90,6 +102,7 @@ function saveFolders(folders) {
 export async function chooseFolders() {
     const folders = new Map();
     const list = element("ul", {class: "plain-list"});
+    /** @param {Item & {included?: boolean}} folder */
     const addRow = folder => {
         const name = folderName(folder);
         const row = element("li", {}, icon(iconOf(folder)),
@@ -152,13 +165,18 @@ export function downloadPhotos(photos, actions) {
     }
 }
 
+/** @param {Item[]} files */
 function archiveURL(files) {
     const folder = files[0].path.split("/");
     while (!files.every(({path}) => path.startsWith(`${folder.join("/")}/`))) folder.pop();
-    return `/v1/archive/${folder.map(encodeURIComponent).join("/")}?only=${files.map(({id}) => id.split(":")[1])}`;
+    return `/v1/archive/${folder.map(encodeURIComponent).join("/")}?only=${files.map(({id}) => id.split(":")[1]).join()}`;
 }
 
-/** Copies photos into a new folder with a link. Returns the folder, or null if cancelled. */
+/**
+ * Copies photos into a new folder with a link. Returns the folder, or null if cancelled.
+ *
+ * @param {Photo[]} files
+ */
 export async function copyForSharing(files, actions) {
     const rules = await readRules();
     if (!rules.allow_links) throw new Error(describeRules(rules));

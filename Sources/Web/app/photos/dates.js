@@ -8,6 +8,7 @@ export const shortDayTitle = formatter({day: "numeric", month: "short", year: "n
 export const dayTitle = formatter({weekday: "short", day: "numeric", month: "short", year: "numeric"});
 export const timeTitle = formatter({dateStyle: "medium", timeStyle: "short"});
 
+/** @param {Pick<Photo, "taken_at">} file */
 export function dayOf(file) {
     return file.taken_at.slice(0, "2026-12-31".length);
 }

@@ -10,12 +10,20 @@ const maxStretch = {onlyRow: 1.3, other: 2.5};
 /** The last rows of a day share its remaining photos evenly, so that it ends with a full row. */
 const balancedRows = 4;
 
-/** More extreme shapes are cropped, so that they can be tapped. */
+/**
+ * More extreme shapes are cropped, so that they can be tapped.
+ *
+ * @param {Photo} photo
+ */
 function ratioOf({width, height}) {
     return width && height ? Math.min(Math.max(width / height, 0.4), 5) : defaultRatio;
 }
 
-/** Splits files into rows `{files, height, width}`. */
+/**
+ * Splits files into rows `{files, height, width}`.
+ *
+ * @param {Photo[]} files
+ */
 function justify(files, {width, rowHeight, gap}) {
     const rows = [];
     const usual = width / rowHeight;
@@ -35,6 +43,7 @@ function justify(files, {width, rowHeight, gap}) {
 }
 
 /**
+ * @param {Photo[]} files
  * @param missing how many photos follow `files` but aren't loaded
  * @returns `{height, boxes}`. A box is `{top, left, width, height}` with a `file`, or with a `day` and its `files`, or
  * with `isMissing`.
@@ -43,8 +52,9 @@ export function layOut(files, missing, metrics) {
     const {width, rowHeight, gap} = metrics;
     const days = [];
     for (const file of files) {
-        if (days.at(-1)?.day !== dayOf(file)) days.push({day: dayOf(file), files: []});
-        days.at(-1).files.push(file);
+        const last = days.at(-1);
+        if (last?.day === dayOf(file)) last.files.push(file);
+        else days.push({day: dayOf(file), files: [file]});
     }
     const boxes = [];
     let [top, left, bottom] = [0, 0, 0];

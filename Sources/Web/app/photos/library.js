@@ -8,12 +8,17 @@ const pageSize = {first: 300, later: 1_000};
 class Section {
     /** Whether `files` predate the last refresh. They stay visible until their replacement has loaded. */
     isStale = true;
+    /** @type {string | null} */
     #cursor = null;
+    /** @type {Promise<void> | null} */
     #loading = null;
     #read;
 
+    /** @param {Photo[]} files */
     constructor(key, count, files, read) {
-        Object.assign(this, {key, count, files});
+        this.key = key;
+        this.count = count;
+        this.files = files;
         this.#read = read;
     }
 
@@ -52,15 +57,21 @@ export class DeletedPhotos {
     /** The ID of the deleted file, by its content. */
     #ids = new Map();
 
+    /** @param {Item[]} files */
     add(files) {
         for (const {id, content_hash: hash} of files) if (hash) this.#ids.set(hash, id);
     }
 
+    /** @param {Item[]} files */
     forget(files) {
         for (const {content_hash: hash} of files) this.#ids.delete(hash);
     }
 
-    /** Returns each copy only once. */
+    /**
+     * Returns each copy only once.
+     *
+     * @param {Photo[]} files
+     */
     takeCopies(files) {
         const copies = files.filter(({id, content_hash: hash}) => (this.#ids.get(hash) ?? id) !== id);
         this.forget(copies);

@@ -4,7 +4,11 @@ import {dayOf} from "./dates.js";
 
 export class PhotoSelection {
     #files = new Map();
-    /** Where a range begins: `{file, added}`, the latter being the photos that the last range has added. */
+    /**
+     * Where a range begins: `{file, added}`, the latter being the photos that the last range has added.
+     *
+     * @type {{file: Photo, added: Photo[]} | null}
+     */
     #anchor = null;
     /** Counts the user's actions, so that a slow range doesn't overrule a later one. */
     #turn = 0;
@@ -25,10 +29,12 @@ export class PhotoSelection {
         return this.#files.size === 0;
     }
 
+    /** @param {Photo} photo */
     has({id}) {
         return this.#files.has(id);
     }
 
+    /** @param {Photo[]} files */
     toggle(files) {
         this.#turn += 1;
         this.#anchor = files.length > 0 ? {file: files[0], added: []} : null;
@@ -40,10 +46,15 @@ export class PhotoSelection {
         this.toggle(await this.#loadDays(day));
     }
 
-    /** Selects the range from the last toggled photo, or else from `start`. */
+    /**
+     * Selects the range from the last toggled photo, or else from `start`.
+     *
+     * @param {Photo} file
+     */
     async extendTo(file, start = file) {
         if (this.isEmpty || !this.#anchor) this.toggle([start]);
         const [turn, anchor] = [this.#turn += 1, this.#anchor];
+        if (!anchor) return;
         const files = await this.#loadDays(dayOf(anchor.file), dayOf(file));
         if (turn !== this.#turn) return;
         const ends = [anchor.file, file].map(end => files.findIndex(({id}) => id === end.id));
@@ -53,12 +64,17 @@ export class PhotoSelection {
         this.#add(range);
     }
 
-    /** Follows renames and new dates. */
+    /**
+     * Follows renames and new dates.
+     *
+     * @param {Photo[]} files
+     */
     update(files) {
         const selected = files.filter(file => this.has(file));
         for (const file of selected) this.#files.set(file.id, file);
     }
 
+    /** @param {Photo[]} files */
     remove(files) {
         if (files.filter(({id}) => this.#files.delete(id)).length > 0) this.#onChange();
     }
@@ -67,6 +83,7 @@ export class PhotoSelection {
         this.toggle(this.files);
     }
 
+    /** @param {Photo[]} files */
     #add(files) {
         for (const file of files) this.#files.set(file.id, file);
         this.#onChange();

@@ -25,7 +25,7 @@ export class Timeline {
     /** For each section: `{section, key, top, height, boxes}`, and the `files` and `width` that they result from. */
     #layouts = [];
     #nodes = new Map();
-    /** The photo at which Tab stops. */
+    /** @type {string | null} The photo at which Tab stops. */
     #activeID = null;
 
     constructor(selection, onScroll) {
@@ -83,6 +83,7 @@ export class Timeline {
         return layout.top - old.top + fraction * (layout.height - old.height);
     }
 
+    /** @param {Photo} photo */
     #boxOf({id, taken_at: time}) {
         const layout = this.#layouts.find(({key}) => time.startsWith(key));
         const box = layout?.boxes.find(({file}) => file?.id === id);
@@ -97,7 +98,11 @@ export class Timeline {
             boxes.filter(box => isNear(top + box.top, box.height)).map(box => ({...box, section, top: top + box.top})));
     }
 
-    /** Scrolls to a photo, and gives it the focus unless a dialog is open. */
+    /**
+     * Scrolls to a photo, and gives it the focus unless a dialog is open.
+     *
+     * @param {Photo} file
+     */
     reveal(file) {
         const box = this.#boxOf(file);
         if (!box) return;
@@ -133,7 +138,7 @@ export class Timeline {
         // Screen readers follow the order in the DOM, and moving a node would take its focus.
         let next = this.#body.firstElementChild;
         for (const node of this.#nodes.values()) {
-            if (node === next) next = next.nextElementSibling;
+            if (node === next) next = node.nextElementSibling;
             else this.#body.insertBefore(node, next);
         }
         if (hadFocus && !this.#body.contains(document.activeElement)) this.#scroller.focus();
@@ -155,12 +160,13 @@ export class Timeline {
             element("h2", {}, width < minWeekdayPixels ? shortDayTitle(day) : dayTitle(day)), circle(dayTitle(day)));
     }
 
+    /** @param {Photo} file */
     #createTile(file) {
         const badge = [...new Set(file.companions?.map(other => viewerOf(other) === "video" ? "Live" : "RAW"))].join(" · ");
         const label = [file.name, timeTitle(file.taken_at), badge].filter(Boolean).join(", ");
         const link = element("a", {href: linkTo("photos", file.id), "aria-label": label, draggable: "false"},
             thumbnailOf(file, "medium"), favoriteMark(file), viewerOf(file) === "video"
-                && element("span", {class: "length"}, icon("play"), file.duration_ms > 0 && videoLength(file.duration_ms)),
+                && element("span", {class: "length"}, icon("play"), file.duration_ms ? videoLength(file.duration_ms) : null),
             badge !== "" && element("span", {class: "length"}, badge));
         link.style.backgroundColor = file.color ?? "";
         // iOS has no event for a long press.
@@ -187,6 +193,7 @@ export class Timeline {
         }, link, circle(file.name));
     }
 
+    /** @param {Photo} file */
     #handleKey(event, file) {
         if (event.altKey || event.metaKey || !(event.key === " " || event.key.startsWith("Arrow"))) return;
         event.preventDefault();

@@ -9,12 +9,21 @@ import {canEdit} from "../core/roles.js";
 import {copy, describeRules, isActive, passwordField, summaryOf, titleOfLink} from "./links.js";
 import {locationNotice, locationsIn} from "./photo-locations.js";
 
-/** Whether `offerLink` made this link for one address. */
+/**
+ * Whether `offerLink` made this link for one address.
+ *
+ * @param {Link} link
+ */
 export function isGuestLink({label}) {
     return /^For \S+@\S+$/.test(label);
 }
 
-/** Offers to send or copy a link with at most the role `wanted`. Returns a status text, or null if cancelled. */
+/**
+ * Offers to send or copy a link with at most the role `wanted`. Returns a status text, or null if cancelled.
+ *
+ * @param {Item} file
+ * @param {Me} user
+ */
 export async function offerLink(file, user, address, wanted) {
     const [rules, links, {available: canMail}] = await Promise.all(
         [readRules(), linksTo(file), mailPreferences().catch(() => ({available: false}))]);
@@ -23,6 +32,7 @@ export async function offerLink(file, user, address, wanted) {
     const role = !canEdit({role: wanted}) ? wanted : file.kind === "folder" ? "editor" : "viewer";
     // Senders see a file request's label as its heading.
     const label = `${role === "uploader" ? "Files from" : "For"} ${address.toLowerCase()}`;
+    /** @type {Link | API.LinkURL | undefined} */
     let link = links.filter(isActive)
         .find(known => known.label === label && known.role === role && known.created_by === user.username);
     let isBusy = false;
@@ -31,7 +41,7 @@ export async function offerLink(file, user, address, wanted) {
     /** Creates the link only once, so that it can still be copied if the email is refused. */
     async function ensureLink(password) {
         link ??= await createLink(file, {label, role, password: password || undefined});
-        form.elements.password?.setAttribute("readonly", "");
+        form.querySelector("[name=password]")?.setAttribute("readonly", "");
         return link;
     }
 
@@ -41,7 +51,8 @@ export async function offerLink(file, user, address, wanted) {
             return "Email is on its way";
         }
         let status = "";
-        await copy(ensureLink(password).then(async () => ({...link.path ? link : await revealLink(file, link), note: label})),
+        await copy(ensureLink(password)
+            .then(async link => ({..."path" in link ? link : await revealLink(file, link), note: label})),
             () => { status = "Link copied"; });
         return status;
     }
@@ -71,6 +82,6 @@ export async function offerLink(file, user, address, wanted) {
         },
     });
     const {close, finished} = openDialog({title: "Share by link", content: form});
-    (form.elements.password ?? form.querySelector(".primary")).focus();
+    (form.querySelector("[name=password]") ?? form.querySelector(".primary"))?.focus();
     return finished;
 }

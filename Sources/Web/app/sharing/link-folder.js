@@ -68,7 +68,7 @@ export class LinkFolder {
         this.#url = listing.dataset.url;
         this.#hasPreviews = "previews" in listing.dataset;
         this.#files = filesIn(listing);
-        const photos = this.#files.filter(file => file.thumbnail && ["image", "video"].includes(viewerOf(file)));
+        const photos = this.#files.filter(file => file.thumbnail && ["image", "video"].includes(viewerOf(file) ?? ""));
         this.#grid = new Grid({
             label: "Files", scrollsWithPage: true, areTiles: photos.length > this.#files.length / 2, preview,
             columns: [
@@ -100,7 +100,7 @@ export class LinkFolder {
                 const response = await fetch(url, {headers: {Accept: "text/html"}});
                 const page = new DOMParser().parseFromString(await response.text(), "text/html");
                 if (load !== this.#loads) return;
-                if (files.length === 0) document.querySelector(".title").replaceWith(page.querySelector(".title") ?? fail());
+                if (files.length === 0) document.querySelector(".title")?.replaceWith(page.querySelector(".title") ?? fail());
                 const listing = page.querySelector(".listing") ?? fail();
                 files = files.concat(filesIn(listing));
                 url = nextPage(listing);
@@ -161,6 +161,7 @@ export class LinkFolder {
     }
 }
 
+/** @returns {never} */
 function fail() {
     throw new Error("the link no longer opens this folder");
 }

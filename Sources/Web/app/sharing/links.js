@@ -22,17 +22,20 @@ const marginSeconds = 300;
 const maxDownloads = 1_000;
 const cacheTimes = new Map([[0, "Off"], [300, "5 minutes"], [3_600, "1 hour"], [86_400, "1 day"]]);
 
+/** @param {Pick<Link, "role"> & Partial<Link>} link */
 export function titleOfLink({role, detail}) {
     if (detail) return "Inactive link";
     return `Anyone with the link can ${{viewer: "view", uploader: "upload", editor: "view and upload"}[role]}`;
 }
 
+/** @param {Link} link */
 export function isActive({status}) {
     return status === "active";
 }
 
+/** @param {Link} link */
 export function summaryOf(link) {
-    const isExpired = new Date(link.expires_at) < Date.now();
+    const isExpired = link.expires_at !== null && Date.parse(link.expires_at) < Date.now();
     return [
         link.detail && `Inactive: ${whyInactive(link)}`,
         link.password && "Password required",
@@ -42,7 +45,11 @@ export function summaryOf(link) {
     ].filter(Boolean).join(" · ") || "No password · Never expires";
 }
 
-/** Explains the administrators' rules, or returns "" if there are none. */
+/**
+ * Explains the administrators' rules, or returns "" if there are none.
+ *
+ * @param {Rules} rules
+ */
 export function describeRules({allow_links: isAllowed, require_password: needsPassword, max_lifetime_days: days}) {
     if (!isAllowed) return "An administrator has turned off public links";
     const parts = [needsPassword && "need a password", days && `expire at most ${format.count(days, "day")} after they are created`]
@@ -50,6 +57,7 @@ export function describeRules({allow_links: isAllowed, require_password: needsPa
     return parts.length > 0 ? `Your administrator’s rules: links ${parts.join(" and ")}` : "";
 }
 
+/** @param {Rules} rules */
 export function passwordField(rules) {
     return inputField("Password", "password",
         {required: true, maxlength: 200, autocapitalize: "none", spellcheck: "false", hint: describeRules(rules)});
@@ -58,12 +66,14 @@ export function passwordField(rules) {
 export class LinkCard {
     element;
     #file;
+    /** @type {Link} */
     #link;
     #dialog;
     #settings;
     #title = element("strong");
     #summary = element("small");
 
+    /** @param {Item} file @param {Link} link @param {Rules} rules */
     constructor(file, link, rules, dialog, onRemove) {
         this.#file = file;
         this.#dialog = dialog;
@@ -98,6 +108,7 @@ export class LinkCard {
         return !this.isChanged;
     }
 
+    /** @param {Link} link */
     #show(link) {
         this.#link = link;
         this.#title.textContent = titleOfLink(link);
@@ -108,7 +119,7 @@ export class LinkCard {
     /** Sends only what has changed, which keeps the password and the exact time of expiry. */
     #save() {
         return this.#dialog.save(async () => {
-            const changes = this.#settings.map(setting => [setting, setting.read()])
+            const changes = this.#settings.map(setting => /** @type {const} */ ([setting, setting.read()]))
                 .filter(([{saved, input}, value]) => value !== saved && (value === null || input.validity.valid));
             if (changes.length === 0) return;
             const options = changes.map(([{key, parse}, value]) => [key, value && parse(value)]);
@@ -116,7 +127,7 @@ export class LinkCard {
             for (const [setting, value] of changes) {
                 setting.saved = value;
                 setting.input.placeholder = "";
-                if (setting.isEnforced) setting.row.querySelector(".switch").disabled = true;
+                if (setting.isEnforced) setting.row.querySelector(".switch")?.setAttribute("disabled", "");
             }
         });
     }
@@ -169,7 +180,12 @@ export class LinkCard {
     }
 }
 
-/** `saved` is the text of a setting's field, or null if it is off. The server never reveals a password. */
+/**
+ * `saved` is the text of a setting's field, or null if it is off. The server never reveals a password.
+ *
+ * @param {Link} link
+ * @param {Rules} rules
+ */
 function settingsOf({role, label, password, created_at: created, expires_at: expires, max_downloads: limit}, rules) {
     const lastDay = rules.max_lifetime_days
         && format.inputDay(new Date(Date.parse(created) + rules.max_lifetime_days * millisecondsPerDay));
@@ -189,6 +205,10 @@ function settingsOf({role, label, password, created_at: created, expires_at: exp
     ].filter(Boolean);
 }
 
+/**
+ * @param {{key: string, title: string, symbol: string, toggle?: string, saved: string | null, field: Attributes,
+ * isEnforced?: boolean, parse?(text: string): unknown}} options
+ */
 function createSetting({key, title, symbol, toggle, saved, field, isEnforced = false, parse = String}) {
     const input = element("input", {type: "text", autocomplete: "off", required: true, "aria-label": title,
         hidden: saved === null, ...field, value: saved ?? field.value});
@@ -208,11 +228,14 @@ function cacheTimeTitle(seconds) {
 
 /** Subtracts a margin, so that the link never expires on the following day. */
 function secondsUntilEndOf(day) {
-    const left = (new Date(`${day}T23:59:59`) - Date.now()) / 1000;
+    const left = (Date.parse(`${day}T23:59:59`) - Date.now()) / 1000;
     return Math.max(1, Math.floor(Math.max(left - marginSeconds, left / 2)));
 }
 
-/** @param pending a promise of `{path, note}` or null; Safari allows writing to the clipboard only during the click */
+/**
+ * @param pending a promise of `{path, note}` or null; Safari allows writing to the clipboard only during the click
+ * @param {(text: string) => unknown} onCopy
+ */
 export async function copy(pending, onCopy = note => toast(`Link copied. ${note}`)) {
     const text = pending.then(link => link ? new Blob([edgeURL(link.path)], {type: "text/plain"}) : Promise.reject());
     // `pending` reports its error below.
@@ -228,5 +251,5 @@ export async function copy(pending, onCopy = note => toast(`Link copied. ${note}
     if (isCopied) return onCopy(note);
     const shown = copyField("Link URL", edgeURL(path));
     openDialog({title: "Copy link", content: [shown, element("p", {class: "hint"}, `${note}.`)]});
-    shown.querySelector("input").focus();
+    shown.querySelector("input")?.focus();
 }

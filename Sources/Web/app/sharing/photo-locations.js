@@ -9,16 +9,25 @@ const unknown = {with_location: 0, complete: false};
 /** Each takes a request. Further photos count as unknown. */
 const maxCheckedPhotos = 20;
 
+/** @param {Item} file */
 const countLocations = file => send("GET", `files/${file.id}/locations`).catch(() => unknown);
 
-/** Returns "" if there is nothing to say. */
+/**
+ * Returns "" if there is nothing to say.
+ *
+ * @param {typeof unknown} typeof
+ */
 function describeLocations({with_location: count, complete}) {
     if (count === 0) return complete ? "" : "Photos may contain the location where they were taken";
     return `${complete ? "" : "At least "}${format.count(count, "photo contains", "photos contain")} `
         + `the location where ${count === 1 ? "it was" : "they were"} taken`;
 }
 
-/** Like `describeLocations`, for a file or folder. It never fails. */
+/**
+ * Like `describeLocations`, for a file or folder. It never fails.
+ *
+ * @param {Item} file
+ */
 export async function locationsIn(file) {
     if (file.kind !== "folder" && !isPhoto(file)) return "";
     const found = await countLocations(file);
@@ -26,7 +35,11 @@ export async function locationsIn(file) {
         ? "This file contains the location where it was taken" : describeLocations(found);
 }
 
-/** Like `locationsIn`, for photos of the timeline. One without `has_location` may not have been examined yet. */
+/**
+ * Like `locationsIn`, for photos of the timeline. One without `has_location` may not have been examined yet.
+ *
+ * @param {Photo[]} photos
+ */
 export async function locationsOfPhotos(photos) {
     const others = photos.filter(photo => !photo.has_location);
     const answers = await Promise.all(others.map((photo, index) =>

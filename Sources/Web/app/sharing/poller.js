@@ -9,7 +9,9 @@ export class Poller {
     #notifications;
     #read;
     #onRead;
+    /** @type {string | null} */
     #shown = null;
+    /** @type {number | null} */
     #timer = null;
     #lifetime = new AbortController();
 

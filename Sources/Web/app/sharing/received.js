@@ -15,8 +15,9 @@ const debounceMilliseconds = 200;
 
 /** Dispatches `change`. Both lists are empty until `start`. */
 export class Received extends EventTarget {
-    /** The shared items and team drives: files, merged with the properties of their shares. */
+    /** @type {Share[]} The shared items and team drives: files, merged with the properties of their shares. */
     shares = [];
+    /** @type {InboxEntry[]} */
     notifications = [];
     isLoaded = false;
     #socket;
@@ -24,6 +25,7 @@ export class Received extends EventTarget {
     /** The socket's count when the lists were requested. */
     #count = null;
     #loads = 0;
+    /** @type {number | null} */
     #timer = null;
 
     constructor(socket, signal) {
@@ -59,7 +61,10 @@ export class Received extends EventTarget {
         this.dispatchEvent(new Event("change"));
     }
 
-    /** @param state "accepted" or "declined" */
+    /**
+     * @param {Pick<Item, "id" | "name">[]} files
+     * @param state "accepted" or "declined"
+     */
     async answer(files, state) {
         const isAccepted = state === "accepted";
         try {
@@ -75,18 +80,18 @@ export class Received extends EventTarget {
 /** Returns the user's shares and team drives, each item once. */
 export async function readShares(options, includesOlder = false) {
     const [shares, known] = await Promise.all([sharedWithMe({...options, includesOlder}), drives(options)]);
-    const items = new Map(shares.map(({file, ...share}) => [file.id, {...file, ...share}]));
+    const items = new Map(shares.map(({file, ...share}) => [file.id, /** @type {Share} */ ({...file, ...share})]));
     const others = known.filter(({name}) => !isOwn(name));
     const linkable = others.filter(({role, member_links: isAllowed}) => isAllowed && role === "editor");
     const [mine] = await Promise.all(
-        [linkable.length > 0 && ownTeams(), loadNames(others.map(({owner}) => owner))]);
+        [linkable.length > 0 ? ownTeams() : [], loadNames(others.map(({owner}) => owner))]);
     setLinkableDrives(linkable.filter(({owner}) => mine.some(({name}) => name === owner)).map(({name}) => name));
     for (const {id, name: path, owner, role, file_bytes: size} of others) {
         const item = items.get(id) ?? {id, role, size, kind: "folder", path, parent_id: null,
             isDrive: true, state: "accepted", shared_by: owner, shared_at: null};
         // A stranger's drive must not pass for that of one of the user's teams.
         const name = path !== owner ? path : item.isDrive ? displayName(owner) : fullName(owner);
-        items.set(id, {...item, name, owner, isTeam: item.isDrive ?? isTeam(owner)});
+        items.set(id, /** @type {Share} */ ({...item, name, owner, isTeam: item.isDrive ?? isTeam(owner)}));
     }
     items.forEach(cacheSharedName);
     return [...items.values()];

@@ -10,7 +10,8 @@ const timeoutMilliseconds = 5_000;
 let lastNumber = 0;
 
 /**
- * @param options `teams`: whether to offer teams; `exclude(entry)`: whether to leave an entry out of the suggestions
+ * @param {{label: string, name?: string, teams?: boolean, exclude?(entry: {name: string}): boolean}} options
+ * `teams`: whether to offer teams; `exclude(entry)`: whether to leave an entry out of the suggestions
  * @returns `{element, input, resolve}`. `resolve()` returns the directory entry for the field's text, or throws.
  * If that is an email address, the error has it as `address`
  */
@@ -29,6 +30,7 @@ export function recipientPicker({label, name = "recipient", teams = true, exclud
         oninput: suggest, onkeydown: onKey, onblur: close,
     });
     const note = element("small", {class: "hint", "aria-live": "polite"});
+    /** @param {DirectoryEntry} entry */
     const isOffered = entry => teams || entry.kind === "user";
 
     /** Never fails, since the field works without suggestions. */
@@ -55,6 +57,7 @@ export function recipientPicker({label, name = "recipient", teams = true, exclud
         }, typingPauseMilliseconds);
     }
 
+    /** @param {DirectoryEntry[]} found */
     function show(found) {
         entries = found;
         remember(found);
@@ -77,6 +80,7 @@ export function recipientPicker({label, name = "recipient", teams = true, exclud
         list.children[index]?.scrollIntoView({block: "nearest"});
     }
 
+    /** @param {DirectoryEntry} entry */
     function choose(entry) {
         input.value = entry.name;
         close();
@@ -122,7 +126,11 @@ export function recipientPicker({label, name = "recipient", teams = true, exclud
     };
 }
 
-/** Always shows the unique name, because users choose their own display names. */
+/**
+ * Always shows the unique name, because users choose their own display names.
+ *
+ * @param {DirectoryEntry} entry
+ */
 function describe({name}) {
     return [faceOf(name), element("div", {class: "names"},
         element("span", {}, displayName(name)), element("small", {}, identityOf(name)))];

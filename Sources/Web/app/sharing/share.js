@@ -18,6 +18,7 @@ import {LinkCard, copy, describeRules, isActive, passwordField, summaryOf, title
 import {locationNotice, locationsIn} from "./photo-locations.js";
 import {usersSection} from "./users.js";
 
+/** @param {Item} file @param {Me} user */
 export async function showShareDialog(file, user) {
     const dialog = new SavingDialog();
     const [access, rules] = await Promise.all([accessTo(file), readRules()]);
@@ -34,11 +35,16 @@ export async function showShareDialog(file, user) {
     await dialog.show(`Share “${titleOf(file)}”`, icon(iconOf(file)), [users, links.section]);
 }
 
+/** @param {Item} file */
 function titleOf(file) {
     return /[/:]/.test(file.path) ? file.name : folderName(file);
 }
 
-/** The icon and title for an item to which the user has no link. A padlock means that no link opens it. */
+/**
+ * The icon and title for an item to which the user has no link. A padlock means that no link opens it.
+ *
+ * @param {Access} access
+ */
 function exposureOf({links, inherited, complete}) {
     const above = inherited.find(isActive);
     if (above) return ["link", `Shared by a link to “${titleOf(above.through)}”`];
@@ -48,6 +54,13 @@ function exposureOf({links, inherited, complete}) {
     return ["lock", links.length + inherited.length > 0 ? "No active link" : "No link"];
 }
 
+/**
+ * @param {Item} file
+ * @param {Me} user
+ * @param {SavingDialog} dialog
+ * @param {Access} initialAccess
+ * @param {Rules} initialRules
+ */
 async function linksSection(file, user, dialog, initialAccess, initialRules) {
     const section = element("section");
     const locations = locationNotice(initialRules.allow_links && locationsIn(file));
@@ -62,16 +75,19 @@ async function linksSection(file, user, dialog, initialAccess, initialRules) {
         // The link may exist even if the response is lost.
         dialog.save(() => createLink(file, {}).finally(load)).then(() => { control.disabled = false; });
     };
+    /** @param {Link} link */
     const edit = async link => {
         if (await dialog.editor?.flush() ?? true) await showLink(link.through ?? file, link).then(load).catch(showError);
     };
+    /** @param {string} symbol @param {string} title @param {Children} details @param {Child} control */
     const row = (symbol, title, details, control) => [element("span", {class: "avatar large"}, icon(symbol)),
         element("p", {}, element("b", {}, title), element("small", {}, details)), control];
+    /** @param {Link} link */
     const listed = link => {
         const isRequest = link.role === "uploader";
         const title = link.label || titleOfLink(link);
         return element("li", {class: "entry"}, row(isRequest ? "request" : "link", title,
-            [isRequest && "File request · ", link.through && `From “${titleOf(link.through)}” · `,
+            [isRequest && "File request · ", link.through ? `From “${titleOf(link.through)}” · ` : null,
                 nameOf(link.created_by), ` · ${summaryOf(link)}`],
             button("Edit", () => edit(link), {kind: "quiet", "aria-label": `Edit “${title}”`})));
     };
@@ -82,6 +98,7 @@ async function linksSection(file, user, dialog, initialAccess, initialRules) {
         await show(access);
     }
 
+    /** @param {Access} access */
     async function show(access) {
         const {links, inherited, complete} = access;
         links.sort((one, two) => one.created_at.localeCompare(two.created_at));
@@ -102,13 +119,14 @@ async function linksSection(file, user, dialog, initialAccess, initialRules) {
             section.append(element("p", {class: "hint incomplete"},
                 "Others may have access through shares or links that you can’t see."));
         }
-        section.querySelector(".button").focus();
+        section.querySelector(".button")?.focus();
     }
 
     await show(initialAccess);
     return {section, load};
 }
 
+/** @param {Item} file @param {Link} link */
 async function showLink(file, link) {
     const rules = await readRules();
     const dialog = new SavingDialog();
@@ -117,7 +135,10 @@ async function showLink(file, link) {
         icon(iconOf(file)), [card.element, locationNotice(canRead(link) && locationsIn(file))]);
 }
 
-/** @param link null to create a request */
+/**
+ * @param {Item} folder
+ * @param {Link | null} link null to create a request
+ */
 export async function showFileRequest(folder, link) {
     const rules = await readRules();
     if (!link && !rules.allow_links) throw new Error(`${describeRules(rules)}, which includes file requests`);
@@ -141,6 +162,7 @@ const lookups = new Map();
 /**
  * Copies a link with which anyone can view the file, and creates it if the file has no links.
  *
+ * @param {Item} file
  * @param share opens the share dialog, if the user has to choose the link
  */
 export async function copyLink(file, share) {
@@ -156,6 +178,7 @@ export async function copyLink(file, share) {
     sharingEvents.dispatchEvent(new Event("change"));
 }
 
+/** @param {Item} file */
 export function copyInternalLink(file) {
     return copy(Promise.resolve({path: `/ui/${linkToFile(file)}`, note: "It works only for users with access"}));
 }
@@ -163,10 +186,13 @@ export function copyInternalLink(file) {
 /**
  * Returns null if the file has a restricted link or a file request, which an open link would bypass, or if the rules
  * allow no open link.
+ *
+ * @param {Item} file
  */
 async function viewLink(file) {
     const [links, rules] = await Promise.all([linksTo(file), readRules()]);
     if (!rules.allow_links || rules.require_password) return null;
+    /** @param {Link} link */
     const isOpen = link => link.role === "viewer"
         && !(link.detail || link.label || link.max_downloads || link.password || link.expires_at);
     if (!links.every(isOpen)) return null;

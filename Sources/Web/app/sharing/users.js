@@ -13,7 +13,12 @@ import {folderName} from "../core/locations.js";
 import {displayName, remember} from "../core/display-names.js";
 import {canRead, canShare, rolesFor, titleOfRole} from "../core/roles.js";
 
-/** @param invite see `RoleList` */
+/**
+ * @param {Item} file
+ * @param {Me} user
+ * @param {Access} access
+ * @param invite see `RoleList`
+ */
 export async function usersSection(file, {username: self}, dialog, access, invite) {
     let grants = [];
     const listed = name => grants.find(({username, through}) => username === name && through.id === file.id);
@@ -38,21 +43,30 @@ export async function usersSection(file, {username: self}, dialog, access, invit
         const managesTeam = team?.members.some(({username, role}) => username === self && role === "manager");
         const entries = [{
             name: file.owner, details: [team && format.count(team.members.length, "member")],
-            fixed: !managesTeam ? "Owner" : choice("Owner", () => [{text: "Members and links", icon: "users",
+            fixed: !team || !managesTeam ? "Owner" : choice("Owner", () => [{text: "Members and links", icon: "users",
                 run: () => changeMembers(team).then(load).catch(showError)}]),
         }, ...grants.map(describe)];
-        if (!entries.some(({name}) => name === self)) entries.unshift({name: self, fixed: titleOfRole(file.role)});
+        if (!entries.some(({name}) => name === self)) entries.unshift({name: self, fixed: titleOfRole(file.role ?? "viewer")});
         list.show(entries.map(entry => ({...entry, isSelf: entry.name === self, members: membersOf(entry, mine)})));
     }
 
-    /** Only a team's members may know who else is in it. A share gives all of them its role, whatever theirs is. */
+    /**
+     * Only a team's members may know who else is in it. A share gives all of them its role, whatever theirs is.
+     *
+     * @param {{name: string, role?: API.Role}} options
+     * @param {API.Team[]} mine
+     */
     function membersOf({name, role: shared}, mine) {
         const members = canShare(file) && mine.find(team => team.name === name)?.members || [];
         return members.map(({username, role}) => ({name: username, role: shared ?? role}))
             .filter(member => canRead(member) || file.kind === "folder");
     }
 
-    /** Inherited roles are changed on the ancestor, and users can't change their own role. */
+    /**
+     * Inherited roles are changed on the ancestor, and users can't change their own role.
+     *
+     * @param {API.Grant} grant
+     */
     function describe({username: name, role, through, expires_at: expires}) {
         const isInherited = through.id !== file.id;
         return {

@@ -26,16 +26,27 @@ export function openUpload(file, path, isNew) {
 }
 
 /**
+ * The server lists the chunks of every upload that isn't complete.
+ *
+ * @param {Reply<"uploads/ID">} upload
+ */
+export function chunksOf({chunks}) {
+    if (!chunks) throw new Error("The server didn’t list the upload’s chunks");
+    return chunks;
+}
+
+/**
  * Sends the chunks that the server is missing.
  *
- * @param id the upload's ID
+ * @param {File} file
+ * @param {string} id the upload's ID
  * @param options `path`, the destination if the folder was deleted; `semaphore`; `signal`; `onStart(bytes)` with the
  * bytes already on the server; `onProgress(bytes)` with the total so far
  */
 export async function sendChunks(file, id, {path, semaphore, signal, onStart, onProgress}) {
     const upload = await send("GET", `uploads/${id}`, {signal});
     if (upload.status === "uploaded") return;
-    const missing = upload.chunks.filter(({url}) => url !== null);
+    const missing = chunksOf(upload).filter(({url}) => url !== null);
     const sender = new ChunkSender(file, upload, {semaphore, signal, onProgress});
     onStart(sender.sentBytes);
     try {
@@ -63,14 +74,18 @@ class ChunkSender {
     /** Aborts the other chunks when the server rejects one. */
     #lifetime = new AbortController();
 
+    /** @param {Reply<"uploads/ID">} upload */
     constructor(file, upload, options) {
         this.#file = file;
         this.#chunkBytes = Number(upload.chunk_size);
         this.#options = options;
-        for (const {size, url} of upload.chunks) if (url === null) this.sentBytes += Number(size);
+        for (const {size, url} of chunksOf(upload)) if (url === null) this.sentBytes += Number(size);
     }
 
-    /** @returns whether the server has completed the file */
+    /**
+     * @param {ReturnType<typeof chunksOf>} chunks
+     * @returns whether the server has completed the file
+     */
     async run(chunks) {
         const waiting = [...chunks];
         const signal = AbortSignal.any([this.#options.signal, this.#lifetime.signal]);
@@ -86,10 +101,11 @@ class ChunkSender {
         return isFinished;
     }
 
+    /** @param {ReturnType<typeof chunksOf>[number]} chunk */
     async #send(chunk, signal) {
         const start = (chunk.number - 1) * this.#chunkBytes;
         const bytes = this.#file.slice(start, start + Number(chunk.size));
-        const {pathname, search} = new URL(chunk.url);
+        const {pathname, search} = new URL(/** @type {string} */ (chunk.url));
         const onProgress = sent => this.#progressed(chunk, Math.min(sent, bytes.size));
         for (let attempts = 1; ; attempts += 1) {
             const edge = edgeForChunks();
@@ -113,6 +129,7 @@ class ChunkSender {
         }
     }
 
+    /** @param {{number: number}} options */
     #progressed({number}, bytes) {
         this.sentBytes += bytes - (this.#sent.get(number) ?? 0);
         this.#sent.set(number, bytes);

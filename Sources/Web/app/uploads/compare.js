@@ -2,6 +2,9 @@
 
 import {send} from "../api/client.js";
 import {blockBytes, contentHash, hexadecimal, sha256} from "../core/content-hash.js";
+import {chunksOf} from "./chunks.js";
+
+/** @typedef {{signal?: AbortSignal, onProgress?(fraction: number): void}} Progress */
 import {modifiedAt} from "./transfer.js";
 
 const readAheadBlocks = 4;
@@ -9,14 +12,16 @@ const readAheadBlocks = 4;
 /**
  * Whether a stored file has the same name and content as a local one.
  *
- * @param options the local `name`; `signal`; `onProgress(fraction)`
+ * @param {File} file
+ * @param {Item} stored
+ * @param {Progress & {name?: string}} options `name` is the local one
  */
 export async function isSame(file, stored, {name = file.name, ...options} = {}) {
     if (stored.kind !== "file" || stored.name.normalize("NFC") !== name.normalize("NFC")) return false;
     if (stored.damaged || Number(stored.size) !== file.size) return false;
     if (file.size === 0) return true;
     // Files that were uploaded in parts of other sizes have no hash.
-    if (!stored.content_hash) return Date.parse(stored.modified_at) === Date.parse(modifiedAt(file));
+    if (!stored.content_hash) return Date.parse(stored.modified_at ?? "") === Date.parse(modifiedAt(file));
     const length = Math.ceil(file.size / blockBytes);
     const blocks = Array.from({length}, (_, index) => pieceOf(file, index, blockBytes));
     const hashes = [];
@@ -37,7 +42,7 @@ export async function hasChunksOf(file, uploadID, options) {
         const stored = await send("GET", `files/${upload.file_id}`, {signal});
         return isSame(file, stored, {name: stored.name, ...options});
     }
-    const received = upload.chunks.filter(({url}) => url === null);
+    const received = chunksOf(upload).filter(({url}) => url === null);
     const pieces = received.map(({number}) => pieceOf(file, number - 1, Number(upload.chunk_size)));
     for await (const [index, hash] of hashesOf(pieces, options)) {
         if (hexadecimal(hash) !== received[index].sha256) return false;
@@ -49,7 +54,12 @@ function pieceOf(file, index, pieceBytes) {
     return file.slice(index * pieceBytes, (index + 1) * pieceBytes);
 }
 
-/** Yields `[index, hash]` for each piece in order, reading ahead while hashing. */
+/**
+ * Yields `[index, hash]` for each piece in order, reading ahead while hashing.
+ *
+ * @param pieces
+ * @param {Progress} progress
+ */
 async function* hashesOf(pieces, {signal, onProgress}) {
     const pending = [];
     for (const index of pieces.keys()) {

@@ -8,13 +8,14 @@ import {uploadsKey} from "../core/storage.js";
 
 /** Returns the uploads that no tab of this browser is sending, each with its `destination` if that is readable. */
 export async function interruptedUploads() {
-    const [{uploads}, {held}] = await Promise.all([wholeList("uploads", ["uploads"]), navigator.locks.query()]);
+    const [{uploads}, {held = []}] = await Promise.all([wholeList("uploads", ["uploads"]), navigator.locks.query()]);
     const busy = new Set(held.map(({name}) => name));
     const files = readFiles();
     writeFiles(Object.fromEntries(uploads.filter(({id}) => id in files).map(({id}) => [id, files[id]])));
     const idle = uploads.filter(({id}) => !busy.has(lockName(id)));
     const folderIDs = [...new Set(idle.map(upload => upload.parent_id))];
-    const destinations = new Map(await Promise.all(folderIDs.map(async id => [id, await describeFolder(id)])));
+    const destinations = new Map(await Promise.all(folderIDs.map(async id =>
+        /** @type {const} */ ([id, await describeFolder(id)]))));
     return idle.map(upload => ({...upload, destination: destinations.get(upload.parent_id)}));
 }
 

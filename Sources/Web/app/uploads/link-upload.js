@@ -61,7 +61,8 @@ async function sendChunks(url, file, sender, onProgress) {
             });
         }
     }));
-    if (!isComplete) throw outcomes.find(({reason}) => reason)?.reason ?? {status: 0, message: "Part of it is missing."};
+    const [reason] = outcomes.flatMap(outcome => outcome.status === "rejected" ? [outcome.reason] : []);
+    if (!isComplete) throw reason ?? {status: 0, message: "Part of it is missing."};
 }
 
 let key = null;
@@ -82,19 +83,24 @@ async function retrying(attempt, statuses = [0, 408, 429, 500, 502, 503, 504]) {
             return await attempt();
         } catch (error) {
             if (!statuses.includes(error.status)) throw error;
-            const wait = Math.max(seconds, Math.min(error.retryAfterSeconds, retrySeconds.at(-1)));
+            const wait = Math.max(seconds, Math.min(error.retryAfterSeconds, Math.max(...retrySeconds)));
             await new Promise(resolve => setTimeout(resolve, wait * (1_000 + 500 * Math.random())));
         }
     }
     return attempt();
 }
 
-/** Returns the response's text. `onSent` gets the bytes since its last call. */
+/**
+ * Returns the response's text. `onSent` gets the bytes since its last call.
+ *
+ * @param {(bytes: number) => void} onSent
+ */
 function request(method, url, headers, body, onSent = () => {}) {
     const request = new XMLHttpRequest();
     request.open(method, url);
     for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value);
-    let [sentBytes, timer] = [0, null];
+    let sentBytes = 0;
+    let timer;
     const watch = () => {
         clearTimeout(timer);
         timer = setTimeout(() => request.abort(), stallMilliseconds);

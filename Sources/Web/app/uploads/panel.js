@@ -28,7 +28,9 @@ export class UploadPanel {
     /** Whether the panel was closed since the last upload. */
     #isClosed = false;
     #list;
+    /** @type {number | null} */
     #timer = null;
+    /** @type {number | null} */
     #closeTimer = null;
 
     /** @param signal disposes of the panel; the queue may outlive it */

@@ -25,6 +25,7 @@ export class UploadPlan {
     /** Keyed by the name of the dropped folder, or null for loose files. */
     #origins = new Map();
 
+    /** @param {Item} target */
     constructor(target) {
         this.#target = target;
     }
@@ -49,7 +50,7 @@ export class UploadPlan {
             if (item.file !== null) destinations.set(item, await this.#destinationAt(item.folders));
         }
         const areSame = new Map(await Promise.all([...destinations].map(async ([item, {files}]) =>
-            [item, await this.#isUploaded(item.file, files.get(foldName(item.file.name)))])));
+            /** @type {const} */ ([item, await this.#isUploaded(item.file, files.get(foldName(item.file.name)))]))));
         const uploads = [];
         for (const item of batch) {
             const {file, folders} = item;
@@ -77,7 +78,7 @@ export class UploadPlan {
     /** @param choice "replace" or "keep" (both), for all conflicts */
     resolve(choice) {
         const isExact = ({file, other}) => file.name === other.name;
-        const exactFirst = [...this.conflicts].sort((a, b) => isExact(b) - isExact(a));
+        const exactFirst = [...this.conflicts].sort((a, b) => Number(isExact(b)) - Number(isExact(a)));
         return exactFirst.map(({file, destination, other, origin}) => {
             const upload = {file, folderID: destination.id, origin, isResolved: true};
             if (choice === "replace" && other.kind !== "folder" && !this.#claimed.has(other)) {

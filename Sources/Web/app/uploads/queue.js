@@ -41,12 +41,16 @@ export class UploadQueue extends EventTarget {
     counts = {interrupted: 0, waiting: 0, sending: 0, retrying: 0, done: 0, failed: 0, cancelled: 0};
     speed = new SpeedMeter();
     isPaused = false;
-    /** Why some chosen files never reached the queue, or null. */
+    /** @type {string | null} Why some chosen files never reached the queue, or null. */
     scanProblem = null;
     username;
     /** Resolves while this user is signed in. */
     isOpen = Promise.resolve();
-    /** Settles `isOpen` while the queue is suspended, and is null otherwise. */
+    /**
+     * Settles `isOpen` while the queue is suspended, and is null otherwise.
+     *
+     * @type {{resolve(): void, reject(error: Error): void} | null}
+     */
     #opening = null;
     #record;
     #semaphore = new Semaphore(maxConnections);
@@ -176,7 +180,7 @@ export class UploadQueue extends EventTarget {
     }
 
     reopen() {
-        this.#opening.resolve();
+        this.#opening?.resolve();
         this.#opening = null;
         this.#start();
     }
@@ -184,7 +188,7 @@ export class UploadQueue extends EventTarget {
     /** Abandons a suspended queue. The server keeps the chunks of large files, and the browser a record of the rest. */
     stop() {
         this.#record.close();
-        this.#opening.reject(new DOMException("", "AbortError"));
+        this.#opening?.reject(new DOMException("", "AbortError"));
         for (const upload of this.uploads) upload.serverID = null;
         this.cancelAll();
     }

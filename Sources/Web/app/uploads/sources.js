@@ -55,6 +55,7 @@ async function* walk(entries, folders) {
     for (const folder of inner) yield* walkFolder(folder, [...folders, folder.name]);
 }
 
+/** @param {FileSystemDirectoryEntry} folder */
 async function* walkFolder(folder, path) {
     let isEmpty = true;
     for await (const batch of walk(entriesIn(folder), path)) {
@@ -68,7 +69,11 @@ function readFile(entry) {
     return new Promise((resolve, reject) => entry.file(resolve, reject));
 }
 
-/** `readEntries` returns about 100 entries at a time, and none at the end. */
+/**
+ * `readEntries` returns about 100 entries at a time, and none at the end.
+ *
+ * @param {FileSystemDirectoryEntry} folder
+ */
 async function* entriesIn(folder) {
     const reader = folder.createReader();
     for (;;) {

@@ -21,7 +21,8 @@ let requestsInFlight = 0;
 /**
  * Uploads a file in one request.
  *
- * @param path the destination's API path
+ * @param {File} file
+ * @param {string} path the destination's API path
  * @param options `isNew`: fail if the file exists; `attempts`: the number of this attempt; `signal`;
  * `onProgress(bytes)`
  * @returns the stored file

@@ -12,7 +12,9 @@ export class UnsentRecord {
     #id = crypto.randomUUID();
     #username;
     #readGroups;
+    /** @type {number | null} */
     #timer = null;
+    /** @type {((value?: unknown) => void) | null} */
     #release = null;
     #lifetime = new AbortController();
 
@@ -59,7 +61,7 @@ export class UnsentRecord {
 
 /** Returns the groups of files that closed tabs left for a user. */
 export async function unsentGroups(username) {
-    const {held} = await navigator.locks.query();
+    const {held = []} = await navigator.locks.query();
     const busy = new Set(held.map(({name}) => name));
     return readRecords().filter(record => record.username === username && !busy.has(lockName(record.id)))
         .flatMap(({id, groups}) => groups.map(group => ({...group, recordID: id})));

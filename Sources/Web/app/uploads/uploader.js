@@ -18,7 +18,10 @@ export class Uploader extends EventTarget {
         this.#queue = queue;
     }
 
-    /** @param batches an iterator from sources.js */
+    /**
+     * @param batches an iterator from sources.js
+     * @param {Item} folder
+     */
     async upload(batches, folder) {
         if (!this.#queue.isBusy) this.#queue.clear();
         const plan = new UploadPlan(folder);
@@ -70,13 +73,17 @@ export class Uploader extends EventTarget {
     chooseAgain() {
         const input = element("input", {type: "file", multiple: true});
         input.addEventListener("change", () => {
-            const others = this.#queue.resumeWith([...input.files]);
+            const others = this.#queue.resumeWith([...input.files ?? []]);
             if (others.length > 0) toast(`No interrupted upload matches ${format.items(others)}`);
         });
         input.click();
     }
 
-    /** Opens the browser's file picker. */
+    /**
+     * Opens the browser's file picker.
+     *
+     * @param {Item} folder
+     */
     choose(folder, {isFolder = false} = {}) {
         this.#openFilePicker(isFolder, files => this.upload(files, folder));
     }

@@ -39,6 +39,7 @@ export class AccountView {
     #refresh;
     #onLoad;
 
+    /** @param {Context} context */
     constructor({user, refresh, showUser}) {
         this.#onLoad = showUser;
         this.#user = user;
@@ -73,7 +74,7 @@ export class AccountView {
 
     #revealWebhooks() {
         const advanced = this.#webhooks.element.closest("details");
-        if (advanced.open) return;
+        if (!advanced || advanced.open) return;
         advanced.open = true;
         this.#webhooks.element.scrollIntoView();
     }
@@ -114,6 +115,7 @@ export class AccountView {
         if (await showPasswordDialog(this.#user, {needsCode: this.#twoFactor.isOn})) await this.#refresh();
     }
 
+    /** @param {API.Drive} drive */
     showUsage(drive) {
         const parts = [
             {key: "files", title: "Files", bytes: drive.file_bytes},
@@ -157,6 +159,7 @@ export class AccountView {
         ]);
     }
 
+    /** @param {API.Upload} upload */
     async #cancel(upload) {
         try {
             await send("DELETE", `uploads/${upload.id}`);
@@ -169,7 +172,7 @@ export class AccountView {
     async #loadSessions() {
         const {sessions} = await send("GET", "sessions");
         const rows = sessions
-            .toSorted((one, two) => two.current - one.current || (one.last_used_at < two.last_used_at ? 1 : -1))
+            .toSorted((one, two) => Number(two.current) - Number(one.current) || (one.last_used_at < two.last_used_at ? 1 : -1))
             .map(session => this.#createSession(session));
         this.#sessions.replaceChildren(
             element("div", {class: "card-head"}, element("h2", {}, "Devices and apps"), element("span", {class: "spacer"}),
@@ -182,6 +185,7 @@ export class AccountView {
         if (await createAppPassword(this.#user, {needsCode: this.#twoFactor.isOn})) await this.#loadSessions();
     }
 
+    /** @param {Reply<"sessions">["sessions"][number]} session */
     #createSession(session) {
         const details = [
             !session.current && `Last used ${format.fullDate(session.last_used_at)}`,
@@ -196,6 +200,7 @@ export class AccountView {
                     {"aria-label": `Sign out ${session.label}`}));
     }
 
+    /** @param {Reply<"sessions">["sessions"][number]} session */
     async #revoke(session) {
         try {
             await send("DELETE", `sessions/${session.id}`);

@@ -33,12 +33,17 @@ const allAccounts = {key: "accounts:", title: "All accounts"};
 const maxAccounts = 500;
 const maxConcurrentRequests = 4;
 
-/** Visitors of links have no account. */
+/**
+ * Visitors of links have no account.
+ *
+ * @param {AuditEntry} entry
+ */
 const actorOf = ({username}, describe) => username ? describe(username) : "";
 
 export class ActivityView {
     element;
     #choice = element("span");
+    /** @type {string | null} */
     #drive = null;
     #isAdministrator;
     #entries = [];
@@ -46,10 +51,12 @@ export class ActivityView {
     #cursors = new Map();
     /** The cursors whose next pages are being read. */
     #loading = new Set();
+    /** @type {Grid<AuditEntry & {id: string}>} */
     #grid;
     #more = button("Show more", () => this.#load().catch(error => showError(error)), {hidden: true});
     #message = element("div", {class: "message"});
 
+    /** @param {Context} context */
     constructor({user}) {
         this.#isAdministrator = user.administrator;
         this.#grid = new Grid({
@@ -113,7 +120,7 @@ export class ActivityView {
         const pending = [...cursors];
         const readNext = async () => {
             while (pending.length > 0 && this.#cursors === cursors) {
-                const [name, cursor] = pending.shift();
+                const [[name, cursor]] = pending.splice(0, 1);
                 const page = await read(name, cursor);
                 await loadNames(page.entries.map(mentionedIn));
                 if (this.#cursors !== cursors) return;

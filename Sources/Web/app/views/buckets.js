@@ -20,6 +20,7 @@ export class BucketsView {
     #cards = element("div", {class: "cards"});
     #mayCreate;
 
+    /** @param {Context} context */
     constructor({user}) {
         this.#mayCreate = user.administrator || user.may_create_buckets;
         this.element = element("div", {class: "view"},
@@ -30,16 +31,20 @@ export class BucketsView {
 
     async open() {
         const [buckets, keys] = await Promise.all([allBuckets(), accessKeys()]);
-        const focused = document.activeElement.closest(".bucket")?.id;
+        const focused = document.activeElement?.closest(".bucket")?.id;
         this.#cards.replaceChildren(
             element("p", {class: "hint"}, buckets.length === 0 && "You have no buckets yet. ",
                 `Apps and backup tools reach buckets at the S3 endpoint ${currentEdge().origin}.`,
                 !this.#mayCreate && " An administrator can allow you to create them."),
             ...buckets.map(bucket => this.#createCard(bucket, keys.filter(key => key.bucket === bucket.name))));
-        document.getElementById(focused)?.querySelector("footer button").focus();
+        if (focused) document.getElementById(focused)?.querySelector("footer button")?.focus();
     }
 
-    /** A button that reloads the view after `run()`, even if that has failed halfway. */
+    /**
+     * A button that reloads the view after `run()`, even if that has failed halfway.
+     *
+     * @param {Attributes} attributes
+     */
     #action(text, run, attributes = {}) {
         return button(text, async () => {
             await run().catch(error => showError(error, "Couldn’t change the bucket"));
@@ -47,6 +52,7 @@ export class BucketsView {
         }, attributes);
     }
 
+    /** @param {Reply<"buckets">["buckets"][number]} bucket @param {AccessKey[]} keys */
     #createCard(bucket, keys) {
         const {name, access, other_rules: rules, last_expired_at: expired} = bucket;
         const details = [

@@ -8,6 +8,13 @@ import * as format from "../core/format.js";
 
 const packagesIntervalMilliseconds = 60_000;
 
+/**
+ * A row of the table: a node of the cluster, or a cache node, which has only some of the fields.
+ *
+ * @typedef {Partial<Omit<API.Node, "id" | "roles">> & {id: string, name: string, zone: string, roles: string[],
+ *     site?: API.Cache["site"], cache?: API.Cache, isStale: boolean}} NodeRow
+ */
+
 export class ClusterView {
     element;
     /** The view is needed most when the change feed can't connect. */
@@ -23,11 +30,13 @@ export class ClusterView {
     #operationTable = element("table");
     #operations = element("details", {class: "card figures operations", open: true},
         element("summary", {}, "Operations"), this.#operationTable);
+    /** @type {Grid<NodeRow>} */
     #grid;
     #watch;
     #lifetime = new AbortController();
     #unlock = button("Show details", () => this.#watch.unlock(), {kind: "primary"});
 
+    /** @param {Context} context */
     constructor({cluster}) {
         this.#watch = cluster;
         cluster.addEventListener("change", () => this.#show(), {signal: this.#lifetime.signal});
@@ -42,7 +51,7 @@ export class ClusterView {
                 {key: "role", title: "Roles", cell: node => element("span", {}, node.roles.join(", "))},
                 {key: "disk", title: "Disk", cell: diskCell},
                 {key: "cache", title: "Cache", cell: cacheCell},
-                {key: "place", title: "Address", cell: ({address}) => element("span", {title: address}, address)},
+                {key: "place", title: "Address", cell: ({address}) => element("span", {title: address}, address ?? "")},
             ],
             preview: () => icon("node"),
         });
@@ -78,7 +87,7 @@ export class ClusterView {
         this.#diskTable.replaceChildren(...diskRows(state.nodes));
         this.#usage.replaceChildren(...usageRows(state.tenants));
         const cacheNodes = state.caches.filter(({site}) => site)
-            .map(({id, zone, up, site}) => ({id, zone, roles: ["cache"], reachable: up, address: site.url, site}));
+            .map(({id, zone, up, site}) => ({id, zone, roles: ["cache"], reachable: up, address: site?.url, site}));
         this.#grid.show([...state.nodes, ...cacheNodes].map(node => ({
             ...node, id: `${node.id}`, name: `Node ${node.id}`, cache: state.caches.find(({id}) => id === node.id),
             isStale,
@@ -98,6 +107,7 @@ export class ClusterView {
             element("p", {class: "hint"}, "Add what is missing on every edge. The files are then processed automatically."));
     }
 
+    /** @param {Cluster} cluster */
     #describe({nodes, copies, tolerated_losses: losses, repairs, problems}) {
         const missing = Number(repairs.missing_copies);
         const isKnown = repairs.uncounted_groups === 0 && losses !== null;
@@ -120,21 +130,25 @@ export class ClusterView {
     }
 }
 
+/** @param {Cluster} cluster */
 function isSingleNode({nodes, caches}) {
     return nodes.length === 1 && !caches.some(({site}) => site);
 }
 
+/** @param {Cluster} cluster */
 function describeServer({nodes: [node], problems}) {
     return [problems.length > 0 ? element("h2", {}, "The server needs attention")
         : element("h2", {class: "healthy"}, icon("check"), "The server is healthy"),
     diskCell({...node, name: "the server"})];
 }
 
+/** @param {Cluster} cluster */
 function describeBackup({backup_age_seconds: age}) {
     return element("p", {class: "hint"},
         age === null ? "No backup has been made yet." : `Last backup: ${format.fullDate(Date.now() - age * 1000)}`);
 }
 
+/** @param {Cluster} cluster */
 function describeCapacity({capacity}) {
     if (!capacity) return [];
     const {used, free, growth_per_day: growth, days_left: days} = capacity;
@@ -147,24 +161,28 @@ function row(tag, cells) {
     return element("tr", {}, ...cells.map(cell => element(tag, {}, `${cell}`)));
 }
 
+/** @param {NonNullable<Cluster["operations"]>} operations */
 function operationRows(operations) {
+    /** @param {typeof operations[0]} typeof */
     const state = ({reason, stalled, seconds_left: left}) => reason ? `${stalled ? "Stalled" : "Waiting"}: ${reason}`
         : left === null ? "Running" : `Running, ${format.duration(left)} left`;
     return [row("th", ["Operation", "Progress", "Status"]),
         ...operations.map(operation => row("td", [operation.name, operation.progress, state(operation)]))];
 }
 
+/** @param {API.Node[]} nodes */
 function diskRows(nodes) {
     return [row("th", ["Disk", "Node", "Status", "Size", "Free", "Used"]),
         ...nodes.flatMap(({id, reachable, disks}) => disks.map(({path, state, size, free}) =>
             row("td", [path, id, reachable ? state : "unknown", ...["offline", "opening"].includes(state) ? ["", "", ""]
-                : [format.size(size), format.size(free), `${Math.floor(100 - 100 * free / size) || 0}%`]])))];
+                : [format.size(size), format.size(free), `${Math.floor(100 - 100 * Number(free) / Number(size)) || 0}%`]])))];
 }
 
+/** @param {Cluster["tenants"]} tenants */
 function usageRows(tenants) {
     return [row("th", ["User", "Requests", "Traffic", "Metadata rows", "Longest wait", "Refused"]),
         ...tenants.map(({name, requests, bytes, rows, wait_milliseconds: wait, refusals}) =>
-            row("td", [name, requests, format.size(bytes), rows, `${(wait / 1000).toFixed(1)} s`, refusals]))];
+            row("td", [name, requests, format.size(bytes), rows, `${(Number(wait) / 1000).toFixed(1)} s`, refusals]))];
 }
 
 function describeStaleness(updated) {
@@ -173,6 +191,7 @@ function describeStaleness(updated) {
         element("p", {class: "hint"}, updated ? `The figures below are out of date. Last update: ${age} ago.` : "")];
 }
 
+/** @param {Context["cluster"]["problems"][number]} problem */
 function describeProblem({summary, details, advice}) {
     const text = details.length > 0 ? `: ${details.join("; ")}` : "";
     return element("p", {}, element("strong", {class: "problem"}, summary), `${text}. ${advice}`);
@@ -184,7 +203,10 @@ function describeCopies(copies, down) {
     return down === 0 ? text : `${text} Replicas on nodes that are down are unavailable.`;
 }
 
-/** @param left how many more nodes can fail, or null if that is unknown */
+/**
+ * @param {API.Node[]} nodes
+ * @param left how many more nodes can fail, or null if that is unknown
+ */
 function describeTolerance(nodes, left) {
     const down = nodes.filter(({reachable}) => !reachable).length;
     const state = `${down} of ${nodes.length} nodes ${down === 1 ? "is" : "are"} down`;
@@ -197,10 +219,12 @@ function describeTolerance(nodes, left) {
     return `Any ${left === 1 ? "node" : `${left} nodes`} of ${nodes.length} can fail without data loss`;
 }
 
+/** @param {Partial<Pick<API.Node, "disk_trouble" | "disks">>} node */
 function hasDiskProblem(node) {
     return node.disk_trouble || node.disks?.some(({state}) => state === "offline");
 }
 
+/** @param {NodeRow} node */
 function stateOf(node) {
     const {reachable, draining, isStale, stale_seconds: age} = node;
     if (isStale) return "Unknown";
@@ -210,18 +234,27 @@ function stateOf(node) {
     return draining ? "Draining" : "Healthy";
 }
 
-/** Empty for an unreachable node. */
+/**
+ * Empty for an unreachable node.
+ *
+ * @param {NodeRow} row
+ */
 function describeDisk({disk, reachable, site, cache}) {
     if (!reachable) return "";
-    if (site) return describeHits(cache);
+    if (site && cache) return describeHits(cache);
     return disk ? `${format.size(disk.free)} free` : "no storage";
 }
 
+/** @param {API.Cache} cache */
 function describeHits({hit_ratio: ratio}) {
     return ratio === null ? "no reads yet" : `${Math.round(ratio * 100)}% hits`;
 }
 
-/** The hit ratio and the bytes saved by each tier, since the node started. */
+/**
+ * The hit ratio and the bytes saved by each tier, since the node started.
+ *
+ * @param {{cache?: API.Cache}} options
+ */
 function cacheCell({cache}) {
     if (!cache?.up) return "";
     const saved = [`${format.size(cache.memory_bytes)} RAM`, `${format.size(cache.disk_bytes)} disk`];

@@ -11,11 +11,11 @@ import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {isOwn, rootOf} from "../core/locations.js";
 import {canEdit} from "../core/roles.js";
-import {navigate, linkTo, linkToFile, linkToPath} from "../core/route.js";
+import {navigate, linkTo, linkToFile, linkToPath, showAddress} from "../core/route.js";
 import {FileActions} from "../files/actions.js";
 import {backlogNotice} from "../files/backlog.js";
 import {Breadcrumbs} from "../files/breadcrumbs.js";
-import {readFiles, writeFiles} from "../files/clipboard.js";
+import {handleClipboard} from "../files/clipboard.js";
 import {DetailsPanel} from "../files/details-panel.js";
 import {DragAndDrop} from "../files/drag-and-drop.js";
 import {FileList} from "../files/file-list.js";
@@ -47,23 +47,28 @@ export class FilesView {
     #details;
     #bar = element("div", {class: "bar"});
     #backlog = backlogNotice(() => this.#drivesWithPreviews);
+    /** @type {HTMLElement | null} */
     #welcome = null;
     #searchText = "";
     #message = element("div", {class: "message"});
     /** The number of matches, and a link to search all folders. */
     #searchStatus = element("p", {class: "search-status", role: "status", hidden: true});
+    /** @type {Folder | null} */
     #folder = null;
     #isViewerAfterList = false;
     #loading = new AbortController();
+    /** @type {number | null} */
     #showTimer = null;
     #isOutdated = false;
     /** Whether changes arrived while a folder was first loading. */
     #hasMissedChanges = false;
     /** Whether an error is shown instead of a folder. */
     #hasFailed = false;
+    /** @type {number | null} */
     #reloadTimer = null;
     #lifetime = new AbortController();
 
+    /** @param {Context} context */
     constructor(context) {
         this.#context = context;
         this.#feed = new FolderFeed(context, this.#lifetime.signal);
@@ -72,7 +77,7 @@ export class FilesView {
             move: (files, folder) => this.#actions.move(files, folder),
             upload: (source, folder) => context.uploader.upload(source, folder),
             selected: () => this.#list.grid.selection.items,
-            folder: () => this.#canEdit ? this.#folder.file : null,
+            folder: () => this.#canEdit ? this.#folder?.file : null,
         });
         this.#breadcrumbs = new Breadcrumbs(dragging);
         this.#list = new FileList({
@@ -101,6 +106,7 @@ export class FilesView {
         const isPrefetched = drive.isPrefetched(wanted);
         if (!isPrefetched) await this.#context.feed.ready;
         this.#stopLoading();
+        /** @param {Item} file */
         const isWanted = ({id, path}) => id === wanted || path === wanted;
         const shown = this.#folder?.files.find(file => isWanted(file) && file.kind !== "folder");
         if (shown) {
@@ -202,6 +208,7 @@ export class FilesView {
         this.element.classList.remove("loading");
     }
 
+    /** @param {Item} file */
     async #load(file, {signal, page}) {
         const folder = new Folder(file);
         this.#hasMissedChanges = false;
@@ -212,6 +219,7 @@ export class FilesView {
         }, {signal, page});
     }
 
+    /** @param {Folder} folder */
     #enter(folder) {
         const previous = this.#folder?.file;
         const {grid} = this.#list;
@@ -226,7 +234,7 @@ export class FilesView {
         if (this.#hasMissedChanges) this.#scheduleReload();
         // After navigating up, highlight the folder that the user came from.
         if (previous?.parent_id === folder.file.id) grid.reveal(previous);
-        if (!this.element.contains(document.activeElement) && !document.activeElement.matches("input")) {
+        if (!this.element.contains(document.activeElement) && !document.activeElement?.matches("input")) {
             grid.element.focus({preventScroll: true, focusVisible: false});
         }
     }
@@ -235,7 +243,8 @@ export class FilesView {
 
     #listen() {
         const {signal} = this.#lifetime;
-        this.#feed.addEventListener("changes", event => this.#applyChanges(event.detail), {signal});
+        this.#feed.addEventListener("changes", event => this.#applyChanges(/** @type {CustomEvent} */ (event).detail),
+            {signal});
         this.#feed.addEventListener("name", () => this.#breadcrumbs.show(this.#breadcrumbs.names.join("/")), {signal});
         this.#feed.addEventListener("role", () => {
             this.#follow();
@@ -247,10 +256,10 @@ export class FilesView {
             if (this.#folder) this.#scheduleReload();
         }, {signal});
         // Whether a team lets its members share is known only after the first render.
-        this.#context.received.addEventListener("change", () => this.#toolbar.show(this.#folder?.file), {signal});
-        document.addEventListener("paste", event => this.#paste(event), {signal});
-        document.addEventListener("copy", event => this.#copy(event), {signal});
-        document.addEventListener("cut", event => this.#copy(event), {signal});
+        this.#context.received.addEventListener("change", () => this.#toolbar.show(this.#folder?.file ?? null), {signal});
+        handleClipboard({grid: this.#list.grid, actions: this.#actions, signal,
+            upload: (data, folder) => this.#context.uploader.upload(filesOfClipboard(data), folder),
+            target: () => this.#canEdit ? this.#folder?.file : undefined});
         document.addEventListener("keydown", event => {
             const isFind = (event.ctrlKey || event.metaKey) && event.key === "f";
             if (!isFind || document.querySelector("dialog[open]")) return;
@@ -298,7 +307,7 @@ export class FilesView {
                 // Keep the current list until the server responds.
                 if (error.isTransient && this.#folder === folder) this.#scheduleReload();
             });
-        }, min + this.#folder.files.length * perFile);
+        }, min + (this.#folder?.files.length ?? 0) * perFile);
     }
 
     /** Follows the folder if it was renamed, moved or deleted, or if the user's role has changed. */
@@ -324,8 +333,10 @@ export class FilesView {
     }
 
     /** Navigates to the nearest ancestor that still exists. */
-    async #leave(reason = `“${this.#folder.file.name}” is no longer available`) {
+    async #leave(reason = "") {
         const folder = this.#folder;
+        if (!folder) return;
+        reason ||= `“${folder.file.name}” is no longer available`;
         const names = folder.file.path.split("/");
         let ancestor = null;
         while (ancestor === null && names.length > 1) {
@@ -367,8 +378,9 @@ export class FilesView {
 
     /** A path begins with the drive's name only for those who may see all of it, and thus its backlog. */
     get #drivesWithPreviews() {
-        const name = this.#folder?.files.some(hasThumbnail) && drive.driveOf(this.#folder.file);
-        return name && rootOf(this.#folder.file.path) === name ? [name] : [];
+        if (!this.#folder?.files.some(hasThumbnail)) return [];
+        const name = drive.driveOf(this.#folder.file);
+        return rootOf(this.#folder.file.path) === name ? [name] : [];
     }
 
     get #isEmptyDrive() {
@@ -391,17 +403,20 @@ export class FilesView {
             element("a", {href: linkTo("search", text)}, `Search all files for “${text}”`));
     }
 
+    /** @param {Child} action */
     #showMessage(iconName, title, text, action = null) {
         this.#message.replaceChildren(...[icon(iconName), element("h2", {}, title),
             element("p", {}, text), action].filter(Boolean));
     }
 
+    /** @param {Item[]} files */
     #showSelection(files) {
         this.#bar.replaceChildren(...selectionBar(files, files.length > 0 ? this.#menuItems(files) : [],
             {clear: () => this.#list.grid.clearSelection(), detail: format.totalSize(files)}));
         this.#details.update();
     }
 
+    /** @param {Item} file */
     async #view(file) {
         const route = location.hash;
         const {DriveViewer} = await loadDeferred();
@@ -417,7 +432,7 @@ export class FilesView {
     /** The list is the previous history entry, unless the file was opened by its URL. */
     #closeViewer() {
         if (this.#isViewerAfterList) history.back();
-        else navigate(linkToPath(this.#folder.file.path), {replace: true});
+        else if (this.#folder) navigate(linkToPath(this.#folder.file.path), {replace: true});
     }
 
     // Actions
@@ -427,13 +442,15 @@ export class FilesView {
         return this.#folder !== null && !this.element.classList.contains("loading") && canEdit(this.#folder.file);
     }
 
+    /** @param {Item[]} files */
     #menuItems(files) {
         return menuItems(files, {
-            role: this.#folder.file.role, actions: this.#actions, showDetails: file => this.#details.open(file),
+            role: this.#folder?.file.role, actions: this.#actions, showDetails: file => this.#details.open(file),
             rename: file => this.#rename(file), share: file => openShareDialog(file, this.#context.user),
         });
     }
 
+    /** @param {Item[]} files */
     #handleKey(event, files) {
         const entry = files.length > 0 && this.#menuItems(files).find(known => known?.key === event.key);
         const isPlain = !event.ctrlKey && !event.metaKey && !event.altKey;
@@ -453,6 +470,7 @@ export class FilesView {
         event.preventDefault();
     }
 
+    /** @param {Item} file */
     async #rename(file) {
         const {grid} = this.#list;
         grid.reveal(file);
@@ -463,36 +481,13 @@ export class FilesView {
     }
 
     async #createFolder() {
-        const folder = await this.#actions.createFolder(this.#folder.file);
+        const folder = this.#folder && await this.#actions.createFolder(this.#folder.file);
         this.#show();
         if (folder) this.#list.grid.reveal(folder);
         return folder;
     }
 
     #choose(options) {
-        this.#context.uploader.choose(this.#folder.file, options);
+        if (this.#folder) this.#context.uploader.choose(this.#folder.file, options);
     }
-
-    #copy(event) {
-        const {grid} = this.#list;
-        const files = grid.selection.itemsForKeys;
-        if (event.target === grid.element && files.length > 0) writeFiles(event, files);
-    }
-
-    #paste(event) {
-        if (event.target.closest("input, textarea, dialog") || !this.#canEdit) return;
-        const folder = this.#folder.file;
-        const own = readFiles(event);
-        if (own?.isCut) this.#actions.move(own.files, folder);
-        else if (own) this.#actions.copy(own.files, folder);
-        else if (event.clipboardData.files.length === 0) return;
-        else this.#context.uploader.upload(filesOfClipboard(event.clipboardData), folder);
-        event.preventDefault();
-    }
-}
-
-/** Puts an item's ID in the address bar, unless the user has left `route`. A drive's name is as good as its ID. */
-function showAddress(file, route) {
-    if (location.hash !== route || route === linkToFile(file) || !/[/:]/.test(file.path)) return;
-    history.replaceState(history.state, "", linkToFile(file));
 }

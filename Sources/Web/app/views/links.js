@@ -18,7 +18,9 @@ class LinksView {
     element;
     #list;
     #links = [];
+    /** @type {string | null} */
     #cursor = null;
+    /** @type {Grid<API.LinkPage["links"][number]>} */
     #grid;
     #more = button("Show more", () => this.#load(this.#cursor).catch(showError), {hidden: true});
     #revokeAll = button("Revoke all", () => this.#revoke("all links", {}), {icon: "trash", disabled: true});
@@ -28,7 +30,9 @@ class LinksView {
     constructor(list, tab) {
         this.#list = list;
         const isOwn = list !== "links";
+        /** @param {API.LinkPage["links"][number]} link */
         const title = ({item}) => item?.split("/").at(-1) ?? "Unavailable item";
+        /** @param {Link} link */
         const details = link => `${kinds[link.role]} · ${summaryOf(link)}`;
         this.#grid = new Grid({
             label: "Links",
@@ -67,7 +71,12 @@ class LinksView {
         this.#grid.show(this.#links);
     }
 
-    /** Revokes one `link`, those of a `user`, or else all, including those that aren't shown yet. */
+    /**
+     * Revokes one `link`, those of a `user`, or else all, including those that aren't shown yet.
+     *
+     * @param what
+     * @param {{link?: API.LinkPage["links"][number], user?: string}} options
+     */
     async #revoke(what, {link, user}) {
         const isConfirmed = await confirmAction(`Revoke ${what}?`,
             "Revoked links stop working within a second. This can’t be undone.", "Revoke");

@@ -38,7 +38,9 @@ export class Navigation {
         received.addEventListener("change", () => this.#show(received));
     }
 
-    /** @param root the first component of the open folder's path, if it isn't in the user's own drive */
+    /**
+     * @param {string | null} root the first component of the open folder's path, if it isn't in the user's own drive
+     */
     mark(view, root = null) {
         this.#current = {view, root};
         const link = this.#links.get(root ? "shared" : view);
@@ -63,7 +65,7 @@ export class Navigation {
         this.#badge.hidden = unread === 0;
         this.#badge.replaceChildren(String(unread), element("span", {class: "visually-hidden"}, " unread"));
         const places = shares.filter(share => share.kind === "folder" && share.state !== "declined" && canRead(share))
-            .sort((a, b) => Boolean(b.isDrive) - Boolean(a.isDrive) || a.name.localeCompare(b.name))
+            .sort((a, b) => Number(b.isDrive ?? 0) - Number(a.isDrive ?? 0) || a.name.localeCompare(b.name))
             .slice(0, maxPlaces);
         // Rebuilding the links would take the focus from them.
         const shown = JSON.stringify(places.map(({path, name, isTeam}) => [path, name, isTeam]));

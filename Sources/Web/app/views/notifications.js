@@ -11,7 +11,14 @@ import {causeOf, damageOf, rewindButton} from "../files/mass-changes.js";
 
 const listFormat = new Intl.ListFormat("en");
 
-/** For each kind: the parts of its sentence around `item`, a link, and an icon if no user's face fits. */
+/** @typedef {import("../files/mass-changes.js").MassChange} MassChange */
+
+/**
+ * For each kind: the parts of its sentence around `item`, a link, and an icon if no user's face fits.
+ *
+ * @type {Record<InboxEntry["kind"] | "addedBySystem",
+ *     {icon?: string, text(parts: {who: Child, item: Node, count: number, notification: InboxEntry}): Children}>}
+ */
 const kinds = {
     shared: {text: ({who, item}) => [who, " shared ", item, " with you"]},
     filesReceived: {icon: "request", text: ({item, count}) => [`${format.count(count, "file")} arrived in `, item]},
@@ -27,9 +34,10 @@ const kinds = {
     identityLinked: {icon: "key", text: () => "Your account was linked to single sign-on"},
     identityUnlinked: {text: ({who}) => [who, " unlinked your account from single sign-on"]},
     signInDue: {icon: "clock", text: ({notification}) =>
-        `Sign in again by ${format.fullDate(notification.deadline)}, or your devices, keys and links will be suspended`},
+        `Sign in again by ${format.fullDate(/** @type {string} */ (notification.deadline))}, `
+            + "or your devices, keys and links will be suspended"},
     suspended: {icon: "block", text: () => "Your devices, keys and links were suspended until you signed in again"},
-    massChange: {icon: "rewind", text: ({notification}) => element("b", {}, damageOf(notification))},
+    massChange: {icon: "rewind", text: ({notification}) => element("b", {}, damageOf(/** @type {MassChange} */ (notification)))},
     fileDamaged: {icon: "warning", text: ({item}) => [item, " doesn’t have the content that was uploaded. Upload it again"]},
     webhookDisabled: {icon: "warning", text: ({notification}) =>
         ["Your ", element("a", {href: linkTo("account", "webhooks")}, "webhook"), ` to ${notification.name} was disabled`]},
@@ -44,9 +52,11 @@ export class NotificationsView {
     #message = element("div", {class: "message"});
     /** The IDs of those that were unread during this visit. They stay highlighted. */
     #new = new Set();
+    /** @type {string | null} */
     #shown = null;
     #lifetime = new AbortController();
 
+    /** @param {Context} context */
     constructor({received}) {
         const {signal} = this.#lifetime;
         this.#received = received;
@@ -73,17 +83,18 @@ export class NotificationsView {
         // If this fails they stay unread, and the next visit tries again.
         if (unread.length > 0) markRead(unread).then(() => this.#received.refresh()).catch(() => {});
         // Rebuilding the list would take the focus from its buttons.
-        const shown = notifications.map(({id, time, share_state: state}) => `${id} ${time} ${state}`).join();
+        const shown = notifications.map(({id, time, share_state: state}) => [id, time, state]).join();
         if (shown === this.#shown) return;
         this.#shown = shown;
         const hadFocus = this.#list.contains(document.activeElement);
         this.#list.replaceChildren(...notifications.map(notification => this.#createRow(notification)));
-        if (hadFocus) this.element.querySelector("h1").focus();
+        if (hadFocus) this.element.querySelector("h1")?.focus();
         this.#message.replaceChildren(...(notifications.length > 0 ? [] : [icon("bell"),
             element("h2", {}, "No notifications"),
             element("p", {}, "When someone shares with you or sends you files, it appears here.")]));
     }
 
+    /** @param {InboxEntry} notification */
     #createRow(notification) {
         const {id, kind, file_id: fileID, name, actors, count, time, share_state: state} = notification;
         const {icon: symbol, text} = kinds[kind === "addedToTeam" && actors[0] === "system" ? "addedBySystem" : kind];
@@ -111,8 +122,10 @@ export class NotificationsView {
                 : faceOf(actors[0], "large"),
             element("div", {}, isNew && element("span", {class: "visually-hidden"}, "New: "),
                 element("p", {}, text({who, item, count, notification})),
-                element("small", {}, isWarning ? causeOf(notification) : details.filter(Boolean).join(" · "))),
-            isWarning && element("span", {class: "answers"}, rewindButton(notification, this.#received)),
+                element("small", {}, isWarning ? causeOf(/** @type {MassChange} */ (notification))
+                    : details.filter(Boolean).join(" · "))),
+            isWarning && element("span", {class: "answers"},
+                    rewindButton(/** @type {MassChange} */ (notification), this.#received)),
             kind === "signInDue" && element("span", {class: "answers"}, button("Sign in", visitProvider)),
             state === "pending" && element("span", {class: "answers"},
                 answer("Decline", "declined"), answer("Accept", "accepted", {kind: "primary"})));

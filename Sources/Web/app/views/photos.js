@@ -1,7 +1,7 @@
 // The photos and videos in the user's chosen folders, by the date they were taken.
 
 import {send, sleep} from "../api/client.js";
-import {driveOf} from "../api/drive.js";
+import {driveOf, parentOf} from "../api/drive.js";
 import {selectionBar} from "../components/selection-bar.js";
 import {showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
@@ -39,21 +39,25 @@ export class PhotosView {
     #notice = element("p", {class: "search-status", role: "status", hidden: true});
     #message = element("div", {class: "message"});
     #bar = element("div", {class: "bar"});
-    /** The photo in the viewer, if any. */
+    /** @type {Photo | null} The photo in the viewer, if any. */
     #viewed = null;
     #isViewerAfterList = false;
-    /** Resolves when the first photos are shown. */
+    /** @type {Promise<void> | null} Resolves when the first photos are shown. */
     #opening = null;
     #isLoading = true;
+    /** @type {{timer: number | null, isDue: boolean, last: number}} */
     #refresh = {timer: null, isDue: true, last: 0};
+    /** @type {number | null} */
     #settleTimer = null;
     #pollTimer = setInterval(() => { if (!document.hidden) this.#changed([]); }, pollMilliseconds);
 
+    /** @param {Context} context */
     constructor({user, feed, uploader}) {
         this.#user = user;
         this.#actions = new PhotoActions(feed);
         this.#viewer = new DriveViewer({
             user, actions: this.#actions, caption,
+            /** @param {Photo} file */
             onShow: file => navigate(linkTo("photos", file.id), {replace: true}),
             onClose: () => this.#isViewerAfterList ? history.back() : navigate(linkTo("photos"), {replace: true}),
         });
@@ -63,7 +67,8 @@ export class PhotosView {
                     button("Folders", () => this.#chooseFolders().catch(showError), {icon: "folder", "aria-label": "Choose folders"}),
                     button("Upload", () => uploadPhotos(uploader, () => this.#loadFolders()), {icon: "upload", kind: "primary"}))),
             this.#notice, this.#timeline.element, this.#message, this.#bar);
-        feed.addEventListener("changes", ({detail}) => this.#changed(detail.changes), {signal: this.#lifetime.signal});
+        feed.addEventListener("changes", event => this.#changed(/** @type {CustomEvent} */ (event).detail.changes),
+            {signal: this.#lifetime.signal});
     }
 
     async open([id = null]) {
@@ -230,9 +235,10 @@ export class PhotosView {
     }
 }
 
+/** @param {Photo} file */
 function caption(file) {
     return element("span", {class: "photo-caption"}, element("span", {}, timeTitle(file.taken_at)),
         file.camera ? element("span", {}, file.camera) : null,
         (file.companions ?? []).map(other => element("a", {href: linkToFile(other)}, other.name)),
-        element("a", {href: linkToFile({id: file.parent_id})}, locationOf(file)));
+        element("a", {href: linkToFile(parentOf(file))}, locationOf(file)));
 }

@@ -52,6 +52,7 @@ const periods = [
 
 class ResultsView {
     element;
+    /** @type {Grid<Item>} */
     grid;
     /** Above the list, for what it is missing. */
     status = element("p", {class: "search-status", role: "status"});
@@ -63,7 +64,10 @@ class ResultsView {
     #lifetime = new AbortController();
     #request = new AbortController();
 
-    /** @param dateOf returns the date to show for a file */
+    /**
+     * @param {Context} context
+     * @param dateOf returns the date to show for a file
+     */
     constructor({feed, user, refresh}, head, dateOf = changedAt) {
         this.#actions = new FileActions(feed);
         this.#user = user;
@@ -80,8 +84,10 @@ class ResultsView {
             label: "Files",
             columns: [
                 {key: "name", title: "Name",
+                    /** @param {Item} file */
                     cell: file => nameCell(file, [element("span", {dir: "auto"}, locationOf(file)), ` · ${format.date(dateOf(file))}`])},
                 {key: "place", title: "Location",
+                    /** @param {Item} file */
                     cell: file => element("a", {href: linkToFolderOf(file), tabindex: -1, title: locationOf(file)}, locationOf(file))},
                 {key: "user", title: "Modified by", cell: file => authorOf(file, "small")},
                 {key: "modified", title: "Modified", cell: file => dateCell(dateOf(file))},
@@ -133,7 +139,10 @@ class ResultsView {
         });
     }
 
-    /** @param summary the content of the status line */
+    /**
+     * @param {{files: Item[], unavailable?: string[], indexing?: string[]}} options
+     * @param summary the content of the status line
+     */
     show({files, unavailable = [], indexing = []}, {icon: iconName, title, text}, ...summary) {
         this.grid.element.classList.toggle("has-authors", files.some(isByOthers));
         this.grid.element.classList.toggle("has-snippets", files.some(file => file.snippet));
@@ -147,12 +156,14 @@ class ResultsView {
             : [icon(iconName), element("h2", {}, title), element("p", {}, text)]));
     }
 
+    /** @param {Item[]} files */
     #showBar(files) {
         this.#details.update();
         this.#bar.replaceChildren(...selectionBar(files, files.length > 0 ? this.#menuItems(files) : [],
             {clear: () => this.grid.clearSelection()}));
     }
 
+    /** @param {Item[]} files */
     #handleKey(event, files) {
         const entry = files.length > 0 && this.#menuItems(files).find(known => known?.key === event.key);
         if (!entry) return;
@@ -160,6 +171,7 @@ class ResultsView {
         entry.run();
     }
 
+    /** @param {Item[]} files */
     #menuItems(files) {
         const entries = menuItems(files, {
             role: files.every(canEdit) ? files[0].role : "viewer", actions: this.#actions,
@@ -204,6 +216,7 @@ export class SearchView extends ResultsView {
     /** The route whose results are shown. */
     #route = null;
     #limit = initialResultLimit;
+    /** @type {number | null} */
     #timer = null;
 
     constructor(context) {
@@ -289,7 +302,8 @@ export class SearchView extends ResultsView {
 async function findFiles(query, limit, signal, onBusy) {
     // A file that changes between two pages can be on both.
     const files = new Map();
-    let page = null;
+    /** @type {Reply<"search"> | undefined} */
+    let page;
     let gaps = null;
     let content;
     const left = {snippets: limit * contentShares.snippets, pages: limit * contentShares.pages};
@@ -299,7 +313,7 @@ async function findFiles(query, limit, signal, onBusy) {
         for (const file of page.files) files.set(file.id, file);
         if (page.unavailable.length > 0) gaps ??= {unavailable: page.unavailable, indexing: page.indexing};
         content ??= page.content;
-        if (page.content?.limited) content.limited = true;
+        if (content && page.content?.limited) content.limited = true;
         left.snippets -= page.files.filter(file => file.snippet).length;
         if (page.files.every(file => file.snippet)) left.pages -= 1;
     } while (page.next_cursor && files.size < limit && left.snippets > 0 && left.pages > 0);
@@ -317,7 +331,11 @@ function describeGaps(content) {
     ].filter(Boolean).join(" ");
 }
 
-/** The user can't see the folder of an item that is shared by itself. */
+/**
+ * The user can't see the folder of an item that is shared by itself.
+ *
+ * @param {Item} file
+ */
 function linkToFolderOf({path}) {
     return path.includes("/") ? linkToPath(path.slice(0, path.lastIndexOf("/"))) : linkTo("shared");
 }

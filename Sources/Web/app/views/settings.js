@@ -23,6 +23,7 @@ export class SettingsView {
     element;
     #context;
     #cards = element("div", {class: "cards config"});
+    /** @type {string | null} */
     #shown = null;
 
     constructor(context) {
@@ -32,7 +33,7 @@ export class SettingsView {
 
     async open([name]) {
         const [config, branding] = await Promise.all([send("GET", "config"), name === BRANDING.name && brandingCard()]);
-        const sections = [...config.sections, BRANDING];
+        const sections = [...config.sections, /** @type {API.ConfigSection} */ (BRANDING)];
         const section = sections.find(other => other.name === name) ?? sections[0];
         // A refresh must not discard what has been typed.
         if (this.#shown === section.name) return;
@@ -41,8 +42,9 @@ export class SettingsView {
         if (branding) return this.#cards.replaceChildren(links, branding);
         const edited = () => tester?.dispatchEvent(new Event("edited"));
         const card = element("section", {class: "card", oninput: edited});
-        const tester = section.test_help && testCard(section, () => card.querySelector("form"));
+        const tester = section.test_help ? testCard(section, () => card.querySelector("form")) : null;
         const panel = element("div", {class: "panel"});
+        /** @param {API.ConfigSection} saved */
         const show = saved => {
             card.replaceChildren(element("h2", {}, saved.title), element("p", {class: "hint"}, saved.help), form(saved, show));
             panel.replaceChildren(PANELS[saved.name]?.(saved, this.#context) ?? "");
@@ -53,15 +55,22 @@ export class SettingsView {
     }
 }
 
+/** @param {API.ConfigSection[]} sections @param {API.ConfigSection} current */
 function navigation(sections, current) {
+    /** @param {API.ConfigSection} section */
     const isAdvanced = ({name}) => ADVANCED.includes(name);
+    /** @param {API.ConfigSection[]} listed */
     const links = listed => element("div", {class: "sections"}, listed.map(({name, title}) =>
         element("a", {href: linkTo("settings", name), "aria-current": name === current.name ? "page" : null}, title)));
     return element("nav", {"aria-label": "Sections"}, links(sections.filter(section => !isAdvanced(section))),
         element("details", {open: isAdvanced(current)}, element("summary", {}, "Advanced"), links(sections.filter(isAdvanced))));
 }
 
-/** The form has `changes()`, and `save()`, which returns whether the server accepted them. */
+/**
+ * The form has `changes()`, and `save()`, which returns whether the server accepted them.
+ *
+ * @param {API.ConfigSection} section
+ */
 function form(section, onSaved) {
     const erased = new Set();
     const changes = () => Object.fromEntries(section.fields.map(field => [field, valueOf(node.elements.namedItem(field.name))])
@@ -69,19 +78,19 @@ function form(section, onSaved) {
     const store = async () => {
         const saved = await send("PATCH", `config/${section.name}`, {body: changes()});
         const secret = section.fields.find(field => field.kind === "secret" && field.is_set && !erased.has(field.name));
-        const isLost = secret && !saved.fields.find(field => field.name === secret.name).is_set;
+        const isLost = secret && !saved.fields.find(field => field.name === secret.name)?.is_set;
         onSaved(saved);
         toast(isLost ? `Saved. Enter “${secret.label}” again for the new server` : "Saved");
     };
     const content = section.fields.map(field => control(field, section, erased));
     const node = createForm({content, action: "Save", send: store});
     if (section.operator_only) {
-        node.querySelector("footer").replaceWith(element("p", {class: "hint"},
+        node.querySelector("footer")?.replaceWith(element("p", {class: "hint"},
             "Only the operator can change this, with ", element("code", {}, `holdfast config set ${section.name}`), "."));
     }
     const save = () => store().then(() => true, error => {
-        node.querySelector(".problem").textContent = error.message;
-        node.elements.namedItem(error.field ?? "")?.focus();
+        node.querySelector(".problem")?.replaceChildren(error.message);
+        /** @type {HTMLElement | null} */ (node.elements.namedItem(error.field ?? ""))?.focus();
         return false;
     });
     return Object.assign(node, {changes, save});
@@ -93,6 +102,7 @@ function valueOf(input) {
     return input.type === "password" ? input.value : input.value.trim();
 }
 
+/** @param {API.ConfigSection["fields"][number]} field @param {API.ConfigSection} section */
 function control(field, section, erased) {
     const {name, kind, value, is_set: isSet} = field;
     const id = `hint-${section.name}-${name}`;
@@ -110,19 +120,23 @@ function control(field, section, erased) {
     const remove = kind === "secret" && isSet && button("Remove", () => {
         erased.add(name);
         Object.assign(input, {value: "", placeholder: "Removed when you save"}).dispatchEvent(new Event("input", {bubbles: true}));
-        remove.remove();
+        if (remove) remove.remove();
     });
     const label = field.label + (kind === "days" && !/days/i.test(field.label) ? " (days)" : "");
     return element("div", {class: "field"}, element("label", {}, label, input), hint, remove);
 }
 
-/** The server tests what is saved, so unsaved changes are saved first, and the button says so. */
+/**
+ * The server tests what is saved, so unsaved changes are saved first, and the button says so.
+ *
+ * @param {API.ConfigSection} section
+ */
 function testCard(section, currentForm) {
     const findings = element("div", {class: "findings", role: "status"});
     const isChanged = () => Object.keys(currentForm().changes()).length > 0;
     const onedited = () => {
         findings.replaceChildren();
-        node.querySelector("footer button").textContent = isChanged() ? "Save and test" : "Test";
+        node.querySelector("footer button")?.replaceChildren(isChanged() ? "Save and test" : "Test");
     };
     const run = async ({input = ""}) => {
         if (isChanged() && !await currentForm().save()) return;

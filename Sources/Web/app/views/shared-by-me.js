@@ -25,7 +25,8 @@ class SharesView {
     #poller;
 
     constructor(notifications, {header, rowsOf, action, empty: [symbol, heading, text], ...options}) {
-        const grid = new Grid({...options, onMenu: ([row], place) => openMenu([
+        /** @type {Grid<Item & {file?: Item}>} */
+        const grid = new Grid({.../** @type {GridOptions<Item & {file?: Item}>} */ (options), onMenu: ([row], place) => openMenu([
             {...action, run: () => action.run(row).then(() => this.open())},
             {text: row.file ? "Open folder" : "Open", icon: "folder", run: () => navigate(linkToPath((row.file ?? row).path))},
         ], place)});
@@ -49,6 +50,7 @@ class SharesView {
 }
 
 export class SharedByMeView extends SharesView {
+    /** @param {Context} context */
     constructor({user, notifications}) {
         super(notifications, {
             label: "Shared by me", header: tabs("shared-by-me"), rowsOf: filesOf,
@@ -61,6 +63,7 @@ export class SharedByMeView extends SharesView {
                         file.links > 0 && element("span", {class: "avatar small soft"}, icon("link"))),
                     element("span", {}, describe(file)))},
             ],
+            /** @param {Item} file */
             preview: file => icon(file.kind === "folder" ? "type-shared" : iconOf(file)),
             action: {text: "Share", icon: "share", run: file => openShareDialog(file, user)},
         });
@@ -68,7 +71,9 @@ export class SharedByMeView extends SharesView {
 }
 
 export class FileRequestsView extends SharesView {
+    /** @param {Context} context */
     constructor({notifications}) {
+        /** @param {Item} folder @param {Link} [link] */
         const show = (folder, link) => openFileRequest(folder, link).then(() => this.open()).catch(showError);
         const create = async () => {
             const folder = await pickFolder({title: "Where should the files go?", action: "Next",
@@ -99,13 +104,19 @@ function names(title, detail) {
     return element("div", {class: "names"}, title, element("small", {}, detail));
 }
 
+/** @param {Item} file */
 function linkTo(file) {
     return element("a", {href: linkToPath(file.path), tabindex: -1}, folderName(file));
 }
 
-/** Groups grants and links by file. */
+/**
+ * Groups grants and links by file.
+ *
+ * @param {Reply<"shares/by-me">} shared
+ */
 function filesOf({grants, links}) {
     const files = new Map();
+    /** @param {Item} file */
     const entryOf = file => {
         if (!files.has(file.id)) files.set(file.id, {...file, users: [], links: 0});
         return files.get(file.id);

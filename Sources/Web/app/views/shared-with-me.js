@@ -32,9 +32,10 @@ export class SharedWithMeView {
     /** Files, merged with the properties of their shares. */
     #entries = [];
     #isShowingDeclined = false;
-    /** The path of the file in the route, if any. */
+    /** @type {string | null} The path of the file in the route, if any. */
     #path = null;
 
+    /** @param {Context} context */
     constructor({user, feed, notifications, uploader, received}) {
         this.#received = received;
         this.#uploader = uploader;
@@ -95,6 +96,7 @@ export class SharedWithMeView {
         if (location.hash === linkTo("shared", file.path)) history.replaceState(null, "", linkToFile(file));
     }
 
+    /** @returns {Grid<Share>} */
     #createGrid() {
         return new Grid({
             label: "Shared with me",
@@ -118,11 +120,13 @@ export class SharedWithMeView {
         });
     }
 
+    /** @param {Share[]} files */
     #showBar(files) {
         this.#bar.replaceChildren(...selectionBar(files, this.#menuItems(files),
             {clear: () => this.#grid.clearSelection()}));
     }
 
+    /** @param {Share[]} files */
     #menuItems(files) {
         // Team drives need no answer.
         const allows = answer => !files.some(({isDrive}) => isDrive) && files.some(({state}) => state !== answer);
@@ -140,6 +144,7 @@ export class SharedWithMeView {
         ].filter(Boolean);
     }
 
+    /** @param {Share[]} files */
     async #answer(files, state) {
         await this.#received.answer(files, state);
         this.#grid.clearSelection();
@@ -147,11 +152,17 @@ export class SharedWithMeView {
     }
 }
 
-/** A stranger may have a familiar display name, so a new share leads with the username, which isn't cut off. */
+/**
+ * A stranger may have a familiar display name, so a new share leads with the username, which isn't cut off.
+ *
+ * @param {Share} share
+ * @returns {[string, (() => string)?]}
+ */
 function senderOf({shared_by: name, state}) {
     return state === "accepted" ? [name] : [name, () => [...new Set([name, displayName(name)])].join(" · ")];
 }
 
+/** @param {Share} file */
 function createLink(file) {
     if (!canRead(file)) return element("span", {}, file.name);
     const attributes = {tabindex: -1, draggable: "false", title: file.name};

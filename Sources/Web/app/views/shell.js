@@ -70,18 +70,23 @@ export class Shell {
     #queue;
     #panel;
     #main = element("main");
-    /** Closes the offline toast, or is null while connected. */
+    /** @type {AbortController | null} Closes the offline toast, or is null while connected. */
     #offlineToast = null;
     #usage = element("a", {class: "gauge", href: linkTo("account")});
     #account = element("button", {type: "button", class: "account-button", "aria-label": "Account",
         "aria-haspopup": "menu", onclick: () => this.#openAccountMenu().catch(showError)});
+    /** @type {number | null} */
     #usageTimer = null;
+    /** @type {{entry: object, view: View} | null} */
     #current = null;
-    /** The most recently requested route. */
+    /** @type {object | null} The most recently requested route. */
     #wanted = null;
     #lifetime = new AbortController();
 
-    /** @param queue the user's uploads from an expired session in this tab */
+    /**
+     * @param {Me} user
+     * @param queue the user's uploads from an expired session in this tab
+     */
     constructor(user, queue = null) {
         this.#queue = queue ?? new UploadQueue(user.username);
         setOwnDrive(user.drive.name);
@@ -106,7 +111,7 @@ export class Shell {
         this.showUser(user);
         addEventListener("hashchange", () => this.showRoute(), {signal});
         feed.addEventListener("changes", () => this.#scheduleUsageRefresh(), {signal});
-        feed.addEventListener("connection", event => this.#showConnection(event.detail), {signal});
+        feed.addEventListener("connection", event => this.#showConnection(/** @type {CustomEvent} */ (event).detail), {signal});
     }
 
     /** Shows the view first, and then starts background work. */
@@ -155,8 +160,7 @@ export class Shell {
             try {
                 const View = typeof entry.View === "string" ? (await loadDeferred())[entry.View] : entry.View;
                 if (this.#wanted !== route) return;
-                if (this.#current?.entry !== entry) this.#enter(entry, View);
-                const {view} = this.#current;
+                const {view} = this.#current?.entry === entry ? this.#current : this.#enter(entry, View);
                 if (!view.awaitsFeed) await this.#context.feed.ready;
                 if (this.#wanted === route) await view.open(names);
                 return;
@@ -178,6 +182,7 @@ export class Shell {
         this.#main.append(this.#current.view.element);
         this.#context.search.attach(this.#current.view);
         setTitle(entry.title);
+        return this.#current;
     }
 
     /** The current route as an entry of `views` and the remaining segments. */
@@ -202,7 +207,11 @@ export class Shell {
             navigation.element, setup, this.#usage);
     }
 
-    /** Updates the user's face, and the storage bar, which only a quota gives a meaning. */
+    /**
+     * Updates the user's face, and the storage bar, which only a quota gives a meaning.
+     *
+     * @param {Me} user
+     */
     showUser(user) {
         this.#context.user = user;
         remember([user]);
@@ -211,7 +220,8 @@ export class Shell {
         const used = Number(files) + Number(uploads) + Number(buckets);
         this.#usage.hidden = quota === null;
         this.#usage.replaceChildren(`${format.size(used)}${quota === null ? "" : ` of ${format.size(quota)}`} used`,
-            element("progress", {max: quota, value: used, class: used > quota * 0.9 && "full", "aria-hidden": "true"}));
+            element("progress", {max: quota, value: used, class: quota !== null && used > quota * 0.9 && "full",
+                "aria-hidden": "true"}));
     }
 
     async #openAccountMenu() {
@@ -235,6 +245,6 @@ export class Shell {
     #showConnection(isConnected) {
         this.#offlineToast?.abort();
         this.#offlineToast = isConnected ? null : new AbortController();
-        if (!isConnected) showOfflineToast(this.#offlineToast.signal).catch(showError);
+        if (this.#offlineToast) showOfflineToast(this.#offlineToast.signal).catch(showError);
     }
 }

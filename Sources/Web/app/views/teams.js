@@ -17,12 +17,14 @@ export class TeamsView {
     searchLabel = "Search teams";
     #search;
     #refresh;
+    /** @type {Grid<API.Team & {id: string}>} */
     #grid;
     #teams = new PagedList({
         read: cursor => pageOfTeams({limit: pageSize, cursor}), find: findTeams, show: teams => this.#show(teams),
     });
     #message = element("div", {class: "message"});
 
+    /** @param {Context} context */
     constructor({refresh, received, search}) {
         this.#search = search;
         // The navigation lists the teams too.
@@ -79,6 +81,7 @@ export class TeamsView {
         await this.#refresh();
     }
 
+    /** @param {API.Team} team */
     #menuItems(team) {
         return [
             {text: "Members and links", icon: "user-plus",
@@ -100,6 +103,7 @@ async function findTeams(text) {
     return {items: teams.filter(Boolean), truncated};
 }
 
+/** @param {API.Team} team */
 function describe({members}) {
     return members.map(({username, display_name: name}) => name || username).join(", ") || "No members yet";
 }

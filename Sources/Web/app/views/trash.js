@@ -33,11 +33,13 @@ export class TrashView {
     #received;
     /** The deleted files by drive. */
     #files = new Map();
-    /** Aborts the load in progress, or is null. */
+    /** @type {AbortController | null} Aborts the load in progress, or is null. */
     #loading = null;
+    /** @type {number | null} */
     #timer = null;
     #lifetime = new AbortController();
 
+    /** @param {Context} context */
     constructor({feed, notifications, received, refresh}) {
         this.#received = received;
         this.#refresh = refresh;
@@ -63,7 +65,8 @@ export class TrashView {
             failed.push("some shared folders and team drives");
             return this.#received.shares;
         });
-        const others = Map.groupBy(shares.filter(share => share.kind === "folder" && canEdit(share)), drive.driveOf);
+        const others = Map.groupBy(shares.filter(share => share.kind === "folder" && canEdit(share)),
+            share => drive.driveOf(share));
         others.delete(ownDrivePath());
         await Promise.all([own, ...[...others].map(([name, folders]) =>
             load(name, folders.map(folder => `“${folder.name}”`).join(", ")))]);
@@ -112,6 +115,7 @@ export class TrashView {
             element("p", {}, this.#note)]));
     }
 
+    /** @returns {Grid<Having<Item, "deleted_at">>} */
     #createGrid() {
         return new Grid({
             label: "Deleted files",
@@ -134,6 +138,7 @@ export class TrashView {
         });
     }
 
+    /** @param {Item[]} files */
     #menuItems(files) {
         return [
             {text: "Restore", icon: "restore", run: () => this.#restore(files)},
@@ -142,16 +147,19 @@ export class TrashView {
         ].filter(Boolean);
     }
 
+    /** @param {Item[]} files */
     #showBar(files) {
         this.#bar.replaceChildren(...selectionBar(files, this.#menuItems(files),
             {clear: () => this.#grid.clearSelection()}));
     }
 
+    /** @param {Item[]} files */
     async #restore(files) {
         await this.#actions.restore(files);
         await this.#refresh();
     }
 
+    /** @param {Item[]} files */
     async #deletePermanently(files) {
         if (!await confirmDeletion(`Permanently delete ${format.items(files)}?`)) return;
         await this.#actions.deletePermanently(files);

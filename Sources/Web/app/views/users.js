@@ -14,11 +14,14 @@ import * as format from "../core/format.js";
 import {fullName, remember} from "../core/display-names.js";
 import {linkTo, navigate} from "../core/route.js";
 
+/** @typedef {ListedUser & {id: string, name: string}} UserRow */
+
 export class UsersView {
     element;
     searchLabel = "Search users";
     #user;
     #refresh;
+    /** @type {Grid<UserRow>} */
     #grid;
     #users = new PagedList({
         read: cursor => pageOfUsers({limit: pageSize, cursor}),
@@ -27,6 +30,7 @@ export class UsersView {
     });
     #search;
 
+    /** @param {Context} context */
     constructor({user, refresh, search}) {
         this.#search = search;
         this.#user = user;
@@ -88,7 +92,11 @@ export class UsersView {
         await this.#refresh();
     }
 
-    /** Administrators can't lock themselves out. */
+    /**
+     * Administrators can't lock themselves out.
+     *
+     * @param {UserRow} user
+     */
     #menuItems(user, place) {
         const {username, disabled, administrator} = user;
         remember([user]);
@@ -126,18 +134,21 @@ export class UsersView {
             isOther && null,
             isOther && {text: "Delete", icon: "trash", kind: "danger",
                 run: () => this.#run(actions.remove(user))},
-        ].filter(entry => entry !== false);
+        ].flatMap(entry => entry === false ? [] : [entry]);
     }
 }
 
+/** @param {ListedUser} user */
 function usage({used_bytes: used, quota_bytes: quota}) {
     return format.size(used) + (quota === null ? "" : ` of ${format.size(quota)}`);
 }
 
+/** @param {ListedUser} user */
 function lastSignIn({last_sign_in_at: time}) {
     return time ? format.date(time) : "–";
 }
 
+/** @param {ListedUser} user */
 function describe({administrator, disabled, suspended}) {
     if (disabled) return "Disabled";
     if (suspended) return "Suspended";
