@@ -31,6 +31,8 @@ for (const [title, name, before, edited, after] of [
     ["each code of a character is kept", "shift_jis", "a\x87\x9a\xfa\x5bb", "あ∵∵髙", "\x82\xa0\x87\x9a\xfa\x5b\xfb\xfc"],
     ["Chinese is typed into GBK", "gb18030", "\xd6\xd0\x94\x39\xfc\x36", "中😀文", "\xd6\xd0\x94\x39\xfc\x36\xce\xc4"],
     ["ISO-2022-JP keeps other lines", "iso-2022-jp", "\x1b$@El\x1b(B\na", "東\na京", "\x1b$@El\x1b(B\na\x1b$B5~\x1b(B"],
+    ["Big5 gets the usual code of ten", "big5", "a", "a十", "a\xa4\x51"],
+    ["EUC-JP gets no code that iconv misreads", "euc-jp", "a", "a髙", null],
     // microsoft/vscode#49423 stored question marks.
     ["a character that the encoding lacks is refused", "windows-1251", "\xec", "мテ", null],
     ["an invalid byte doesn't swallow a typed letter", "shift_jis", "\x83", "\ufffdA", null],

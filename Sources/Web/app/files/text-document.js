@@ -132,12 +132,16 @@ function codesOf(encoding) {
     // Where a character has two codes, other programs write the one without these first bytes.
     const isRare = (/** @type {number} */ lead) =>
         encoding.name === "big5" ? lead < 0xa1 : encoding.name === "shift_jis" && (lead === 0xed || lead === 0xee);
+    // Browsers read these codes, but iconv takes them for errors or private characters.
+    const isUnportable = (/** @type {number[]} */ [lead, byte]) => encoding.name === "euc-jp" ? lead >= 0xf5
+        : encoding.name === "big5" && [0xa2cc, 0xa2ce, 0xc6cf, 0xc6d3, 0xc6d5, 0xc6d7, 0xc6de, 0xc6df]
+            .includes(lead << 8 | byte);
     const leads = encoding.upper_half ? [] : all.slice(0x81).sort((a, b) => Number(isRare(a)) - Number(isRare(b)));
     /** @type {Map<string, number[]>} */
     const codes = new Map();
     for (const code of [...all.map(byte => [byte]), ...leads.flatMap(lead => all.slice(0x40).map(byte => [lead, byte]))]) {
         const character = decode(Uint8Array.from(code));
-        if (character !== "\ufffd" && !codes.has(character)) codes.set(character, code);
+        if (character !== "\ufffd" && !codes.has(character) && !isUnportable(code)) codes.set(character, code);
     }
     return codes;
 }
