@@ -51,7 +51,9 @@ export function convertToUTF8({bytes, encoding}) {
  * @returns {Uint8Array | null}
  */
 export function encodeDocument({bytes, encoding, text: original}, edited) {
-    const text = edited.replace(/\p{Cs}/gu, "\ufffd").replace(lineBreaks, "\n");
+    let text = edited.replace(/\p{Cs}/gu, "\ufffd").replace(lineBreaks, "\n");
+    // A pasted U+FEFF is invisible, and would become a byte order mark.
+    if (!hasMark(bytes)) text = text.replace(/^\ufeff+/, "");
     if (text === original) return bytes;
     const [decode, encode] = [decoderOf(encoding), encoderOf(encoding)];
     const content = decode(bytes);
@@ -71,9 +73,16 @@ export function encodeDocument({bytes, encoding, text: original}, edited) {
         for (const byte of next) output.push(byte);
         if (next.length > 0) followsCR = startsWith(next.slice(-cr.length), cr) > 0;
     }
-    // Likewise, an invalid byte can form a character with its new neighbor.
     const result = Uint8Array.from(output);
+    // A mark overrides every choice of an encoding, and "яю" in Windows-1251 looks like one.
+    if (!mark && hasMark(result)) return null;
+    // An invalid byte can form a character with its new neighbor.
     return decode(result).replace(lineBreaks, "\n") === mark + text ? result : null;
+}
+
+/** @param {Uint8Array} bytes */
+function hasMark(bytes) {
+    return [[0xef, 0xbb, 0xbf], [0xff, 0xfe], [0xfe, 0xff]].some(mark => startsWith(bytes, mark) > 0);
 }
 
 /** @param {string} content */
