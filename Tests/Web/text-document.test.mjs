@@ -60,6 +60,18 @@ for (const [title, separator] of [["lines", index => ["\n", "\r\n", "\r"][index 
     });
 }
 
+test("rewritten paragraphs cost no more than one rewritten text", () => {
+    let seed = 1;
+    const letter = () => String.fromCharCode(97 + (seed = seed * 48_271 % 0x7fffffff) % 26);
+    const build = gap => Array.from({length: 1_000}, () => Array.from({length: 600}, letter).join("")).join(gap);
+    const [whole, paragraphs] = [" ", "\n\n"].map(gap => {
+        const [content, edited, start] = [open("utf-8", `\xff${build(gap)}`), build(gap), process.cpuUsage()];
+        assert.equal(show(encodeDocument(content, edited)), edited);
+        return process.cpuUsage(start).user;
+    });
+    assert.ok(paragraphs < 3 * whole, `${paragraphs} µs against ${whole}`);
+});
+
 test("a long paste doesn't disturb the lines after it", () => {
     const pasted = Array.from({length: 5_000}, (_, index) => `${index}\n`).join("");
     const rest = "\xfe\r\n\xff\n\n".repeat(500);

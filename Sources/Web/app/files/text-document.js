@@ -203,8 +203,11 @@ function splice(characters, text) {
         else [line.text, line.end] = [line.text + piece.text, piece.end];
     });
     const lines = text.split(/(?<=\n)/);
-    const pairs = match(old.map(line => line.text), lines);
+    const pairs = match(old.map(line => line.text), lines, old.length + lines.length);
     const kept = new Set(pairs.map(([index]) => index));
+    // All comparisons of characters share `maxSteps`, since a rewritten text has one between any two blank lines.
+    const keptLength = pairs.reduce((sum, [, index]) => sum + lines[index].length, 0);
+    const total = old.reduce((sum, line) => sum + line.text.length, text.length) - 2 * keptLength;
     const removed = new Map(old.filter((_, index) => !kept.has(index)).map(line => [line.text, line]));
     /** @type {(Piece | string)[]} */
     const parts = [];
@@ -213,7 +216,7 @@ function splice(characters, text) {
         const before = characters.slice(old[oldStart]?.first ?? characters.length, old[oldEnd]?.first);
         // A line that was only moved keeps its bytes too.
         const after = lines.slice(start, end).flatMap(line => removed.has(line) ? [line] : [...line]);
-        const same = new Map(match(before.map(piece => piece.text), after).map(([from, to]) => [to, before[from]]));
+        const same = new Map(match(before.map(piece => piece.text), after, total).map(([from, to]) => [to, before[from]]));
         after.forEach((item, index) => {
             const piece = same.get(index) ?? (item.length > 1 ? removed.get(item) : undefined);
             const last = parts[parts.length - 1];
@@ -231,8 +234,9 @@ function splice(characters, text) {
  *
  * @param {string[]} one
  * @param {string[]} two
+ * @param {number} total the number of items in all comparisons that share `maxSteps`
  */
-function match(one, two) {
+function match(one, two, total) {
     /** @type {[number[][], number[][]]} */
     const [pairs, tail] = [[], []];
     let [start, endOne, endTwo] = [0, one.length, two.length];
@@ -243,7 +247,7 @@ function match(one, two) {
         [...items.keys()].slice(start, end).filter(index => others.has(items[index]));
     const a = shared(one, endOne, new Set(two.slice(start, endTwo)));
     const b = shared(two, endTwo, new Set(one.slice(start, endOne)));
-    const limit = Math.max(minDifferences, Math.min(maxDifferences, maxSteps / (one.length + two.length)));
+    const limit = Math.max(minDifferences, Math.min(maxDifferences, maxSteps / total));
     for (let [x, y] = [0, 0]; x < a.length && y < b.length;) {
         const path = furthestPath(a.length - x, b.length - y, limit, (i, j) => one[a[x + i]] === two[b[y + j]]);
         for (const [i, j] of path.pairs) pairs.push([a[x + i], b[y + j]]);
