@@ -70,6 +70,26 @@ def test_a_corrected_encoding_is_kept_until_the_file_is_converted(ada, user):
 
 
 @pytest.mark.long
+def test_nothing_is_typed_or_saved_while_the_editor_changes_the_encoding(ada, user):
+    path = f"content/{user.name}/trip/plan.txt"
+    user.send("PUT", f"{path}?encoding=windows-1252", "мир".encode("koi8-r"))
+    ada.open("trip", "plan.txt")
+    ada.press("Edit")
+    expect(ada.field("Text")).to_have_value("ÍÉÒ")
+    held = []
+    ada.page.route("**/encoding?encoding=koi8-r", lambda route: held.append(route))
+    editor = ada.page.get_by_role("dialog", name="Editor")
+    with ada.page.expect_request("**/encoding?encoding=koi8-r"):
+        editor.get_by_role("combobox", name="Encoding").select_option("koi8-r")
+    expect(ada.field("Text")).not_to_be_editable()
+    ada.press("Convert to UTF-8")
+    expect(ada.text("Save as UTF-8?")).to_be_hidden()
+    held[0].continue_()
+    expect(ada.field("Text")).to_have_value("мир")
+    expect(ada.field("Text")).to_be_editable()
+
+
+@pytest.mark.long
 def test_a_markdown_file_is_created_and_text_opens_whatever_its_name(ada, user):
     ada.use_menu("More", "New Markdown file")
     ada.press("Create")

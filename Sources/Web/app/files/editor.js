@@ -129,12 +129,19 @@ class Editor {
     /** @param {string} name the encoding in which to read the saved bytes */
     async #reopen(name) {
         await this.#saving;
+        if (this.#field.readOnly) return;
         if (this.#isChanged && !await ask("Discard your changes?", "The file is read again in the other encoding.",
             {text: "Discard", outcome: true, kind: "primary"})) return;
-        const content = await readDocument(this.#base, name);
-        await chooseEncoding(this.#base.file, name).catch(error => showError(error, "Couldn’t remember the encoding"));
-        this.#content = content;
-        this.#field.value = content.text;
+        // What is typed or saved before the new text arrives would be overwritten by it.
+        this.#field.readOnly = true;
+        try {
+            const content = await readDocument(this.#base, name);
+            await chooseEncoding(this.#base.file, name).catch(error => showError(error, "Couldn’t remember the encoding"));
+            this.#content = content;
+            this.#field.value = content.text;
+        } finally {
+            this.#field.readOnly = false;
+        }
         this.#showState();
         this.#showEncoding();
     }
@@ -165,7 +172,7 @@ class Editor {
     }
 
     async #save({converts = false} = {}) {
-        if (!this.#isChanged && !converts) return;
+        if (this.#field.readOnly || (!this.#isChanged && !converts)) return;
         this.#saving ??= this.#write(this.#field.value, converts)
             .catch(error => showError(error.status === 401 ? {...error, message: "Sign in again in another tab"} : error,
                 `Couldn’t save “${this.#base.file.name}”`))
