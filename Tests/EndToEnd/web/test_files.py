@@ -242,3 +242,17 @@ def test_enter_and_escape_in_an_input_method_leave_the_name_open(ada):
     field.fill("計画.txt")
     ada.key("Enter")
     expect(ada.link("計画.txt")).to_be_visible()
+
+
+def test_a_file_is_cut_and_pasted_into_a_folder(user, sign_in, tmp_path):
+    ada = sign_in(user)
+    ada.drop(write_files(tmp_path, TRIP) / "trip")
+    expect(ada.text(f"{len(TRIP)} files uploaded")).to_be_visible()
+    ada.open("trip")
+    ada.select("plan.txt")
+    ada.key("Control+x")
+    ada.open("photos")
+    expect(ada.link("plan.txt")).to_be_hidden()
+    expect(ada.heading("photos")).to_be_visible()
+    ada.key("Control+v")
+    expect(ada.link("plan.txt")).to_be_visible()
