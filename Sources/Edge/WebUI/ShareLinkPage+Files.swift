@@ -60,10 +60,6 @@ extension ShareLinkPage {
             lines.isEmpty
             ? "<div class=\"message\">\(Self.icon("type-folder"))<p>This folder is empty.</p></div>"
             : "<ul class=\"files\">\n\(lines.joined(separator: "\n"))\n</ul>"
-        let photo = children.first { $0.mayHaveThumbnail && $0.format.type == .image }
-        let cover = photo.flatMap {
-            Self.thumbnailURL(of: $0, at: ShareLinkRequest.url(of: $0.name.utf8, in: url), .large)
-        }
         let count = page.folder.item.sums.map { ["\($0.files) file\($0.files == 1 ? "" : "s")"] }
         return self.page(
             """
@@ -73,7 +69,22 @@ extension ShareLinkPage {
             """,
             details: (count ?? []) + [Self.size(page.folder.item.bytes)],
             action: lines.isEmpty ? "" : Self.button("Download all", "\(url)?archive"),
-            cover: hasPreviews ? cover : nil)
+            cover: hasPreviews ? Self.coverURL(of: page, at: url, .large) : nil)
+    }
+
+    /// Returns the URL of the thumbnail that stands for a folder, on its page and in chats: that of
+    /// its first photo, or else its first video. Hidden and empty files don't count.
+    static func coverURL(of page: FolderPage, at url: String, _ size: ThumbnailSize) -> String? {
+        let files = page.children.filter {
+            !$0.isFolder && $0.mayHaveThumbnail && $0.bytes > 0
+                && $0.name.utf8.first != UInt8(ascii: ".")
+        }
+        let photo = files.first { $0.format.type == .image }
+        guard let cover = photo ?? files.first(where: { $0.format.type == .video }) else {
+            return nil
+        }
+        return self.thumbnailURL(
+            of: cover, at: ShareLinkRequest.url(of: cover.name.utf8, in: url), size)
     }
 
     /// Renders the page of a file.

@@ -152,7 +152,7 @@ extension WebUI {
         page.folders = try await self.folders(above: request.names ?? [], urls, opened)
         page.cacheOrigin = self.cacheOrigin(for: link, exchange)
         guard item.isFolder else {
-            if link.hasPreviews, link.password == nil {
+            if link.hasChatImage {
                 page.image = ShareLinkPage.thumbnailURL(of: item, at: url, .medium).map(
                     exchange.url)
             }
@@ -170,6 +170,9 @@ extension WebUI {
         let children = try await self.hidingRefusals {
             try await opened.drive.page(
                 of: ItemPath(from: item.number), after: after, limit: Self.childrenPerPage)
+        }
+        if link.hasChatImage {
+            page.image = ShareLinkPage.coverURL(of: children, at: url, .medium).map(exchange.url)
         }
         let body = page.folder(
             children, at: url, hasPreviews: link.hasPreviews,
@@ -253,4 +256,6 @@ extension WebUI {
 extension ShareLink {
     /// A preview reveals the content, so it would bypass a download limit.
     fileprivate var hasPreviews: Bool { self.options.maxDownloads == nil }
+    /// Whether a chat may show a thumbnail, which it does to everybody in the conversation.
+    fileprivate var hasChatImage: Bool { self.hasPreviews && self.password == nil }
 }

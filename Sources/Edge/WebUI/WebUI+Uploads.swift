@@ -39,7 +39,10 @@ extension WebUI {
             throw Refusal(.invalidRequest, "Upload files as multipart/form-data")
         }
         var names: [String] = []
-        while let name = try await Self.nextName(in: files) {
+        while let partName = try await Self.nextName(in: files) {
+            // The fields come before the first file, and describe only that one.
+            let fields = names.isEmpty ? files.fields : [:]
+            let name = fields["filename"] ?? partName
             guard names.count < Self.maxFilesPerForm else {
                 throw Refusal(
                     .invalidRequest,
@@ -48,6 +51,7 @@ extension WebUI {
             }
             var upload = DriveAccess.Upload(
                 to: try Self.path(of: name, opened), in: opened.link.item.drive, by: opened.subject)
+            upload.details.modifiedNanoseconds = Self.modificationTime(fields["modified_at"])
             if opened.link.options.role == .uploader {
                 upload.details.sender = Self.sender(named: files.fields["sender"])
             }
@@ -108,6 +112,7 @@ extension WebUI {
         var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: FileUploads.chunkBytes(for: size))
         plan.fingerprint = fingerprint
         plan.details.sender = Self.sender(named: document?["sender"]?.text)
+        plan.details.modifiedNanoseconds = Self.modificationTime(document?["modified_at"]?.text)
         if try await opened.drives.objects.metadata.hasReached(
             .secondRelease, deadline: opened.deadline)
         {
@@ -172,6 +177,11 @@ extension WebUI {
             throw Refusal(.invalidRequest, ItemName.error(in: text))
         }
         return ItemPath(from: opened.link.item.number, [name])
+    }
+
+    /// Parses a file's time. A malformed one is `nil`, because a visitor couldn't correct it.
+    private static func modificationTime(_ text: String?) -> Int64? {
+        text.flatMap { ISOTime.nanoseconds(of: $0) }
     }
 
     /// Returns a sender's name as one line, without characters that control terminals or the

@@ -47,6 +47,21 @@ import Testing
         }
     }
 
+    @Test func `a form's fields give its first file a name and a modification time`() throws {
+        try ShareLinkTests.run { ben, plans, visitor, _ in
+            let path = try await ben.link(plans, ["role": "uploader"]).string("path")
+            let fields = [("filename", "exact"), ("modified_at", "2001-02-03T04:05:06Z")]
+            let form = Form.body(fields: fields, files: [("one", [1]), ("two", [2])])
+            try await visitor.expect(200, "POST \(path)", body: form, headers: Form.headers)
+            for (name, hasTime) in [("exact", true), ("two", false)] {
+                let file = try await ben.get("files/\(try await ben.id("\(plans)/\(name)"))")
+                expectEqual(file.text.contains("2001-02-03T04:05:06"), hasTime, name)
+            }
+            let outside = Form.body(fields: [("filename", "../b")], files: [("b", [1])])
+            try await visitor.expect(400, "POST \(path)", body: outside, headers: Form.headers)
+        }
+    }
+
     @Test(.long) func `a form with too many files says how many were stored`() throws {
         try ShareLinkTests.run { ben, plans, visitor, _ in
             let path = try await ben.link(plans, ["role": "uploader"]).string("path")

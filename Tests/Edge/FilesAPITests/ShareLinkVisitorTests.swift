@@ -61,6 +61,28 @@ import Testing
         }
     }
 
+    @Test func `a chat shows a folder's first photo, unless the link is restricted`() throws {
+        try ShareLinkTests.run { ben, plans, visitor, _ in
+            func preview(_ path: String) async throws -> String {
+                try await visitor.expect(200, "GET \(path)", headers: Self.robots[0]).text
+            }
+            let open = try await ben.link(plans).string("path")
+            try await ben.create("\(plans)/.hidden.jpg", "x")
+            expectTrue(!(try await preview(open)).contains("og:image"))
+            for name in ["b.mp4", "c.jpg"] { try await ben.create("\(plans)/\(name)", "x") }
+            let tag = try await preview(open).split(separator: "\n").first {
+                $0.contains("og:image")
+            }
+            expectTrue(tag?.contains("\(open)/c.jpg?thumbnail=") == true)
+            let restricted = [
+                try await ben.link(plans, ["password": "a:b"]).string("path"),
+                try await ben.link(plans, ["max_downloads": 1]).string("path"),
+                try await ben.link(plans, ["role": "uploader"]).string("path"),
+            ]
+            for path in restricted { expectTrue(!(try await preview(path)).contains("og:image")) }
+        }
+    }
+
     @Test func `robots and probes don't use up a download`() throws {
         try ShareLinkTests.run { ben, plans, visitor, _ in
             let content = String(repeating: "private ", count: 100)

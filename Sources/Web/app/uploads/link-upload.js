@@ -23,6 +23,9 @@ export async function uploadThroughLink(url, file, sender, onProgress) {
     }
     const body = new FormData();
     body.append("sender", sender ?? "");
+    // The part's own name is ambiguous: browsers write both a quotation mark and `%22` as `%22`.
+    body.append("filename", file.name);
+    body.append("modified_at", new Date(file.lastModified).toISOString());
     body.append("file", file);
     let sentBytes = 0;
     // The body includes the multipart framing.
@@ -34,8 +37,8 @@ export async function uploadThroughLink(url, file, sender, onProgress) {
 async function sendChunks(url, file, sender, onProgress) {
     const headers = {"Upload-Key": `${browserKey()}-${file.lastModified}`};
     const put = async (target, body, onSent) => JSON.parse(await request("PUT", target, headers, body, onSent));
-    const {id, chunk_size: chunkBytes, missing} =
-        await retrying(() => put(`${url}?upload`, JSON.stringify({name: file.name, size: file.size, sender})));
+    const plan = {name: file.name, size: file.size, sender, modified_at: new Date(file.lastModified)};
+    const {id, chunk_size: chunkBytes, missing} = await retrying(() => put(`${url}?upload`, JSON.stringify(plan)));
     const chunk = number => file.slice((number - 1) * chunkBytes, number * chunkBytes);
     let sentBytes = missing.reduce((bytes, number) => bytes - chunk(number).size, file.size);
     let isComplete = false;
