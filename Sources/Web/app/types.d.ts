@@ -38,11 +38,19 @@ interface MenuItem {
     run(): unknown;
 }
 
+interface Column<T> {
+    key: string;
+    title: string;
+    cell(item: T): Children;
+    /** Whether its header sorts. In a `SearchableList`, it may be a function that returns the sort key. */
+    sorts?: boolean | ((item: T) => string | number);
+}
+
 interface GridOptions<T> {
     /** The accessible name. */
     label: string;
     /** The first one is the item's name. */
-    columns: {key: string, title: string, cell(item: T): Children, sorts?: boolean}[];
+    columns: Column<T>[];
     /** The icon or thumbnail before the name. */
     preview(item: T, size: string): Child;
     onMenu?(items: T[], anchor: Element | {x: number, y: number}): unknown;
@@ -57,10 +65,30 @@ interface GridOptions<T> {
     scrollsWithPage?: boolean;
 }
 
+/** A row of a list. One without a name needs a `textOf`. */
+type Sortable = {id: string, name?: string, kind?: string};
+
+interface SearchableListOptions<T> extends Omit<GridOptions<T>, "onSort"> {
+    /** That of the search box. Without one, Enter searches all files. */
+    searchLabel?: string;
+    /** Whether the reader has no account, and so no other files to search. */
+    isPublic?: boolean;
+    /** What a search looks at, by default the name. */
+    textOf?: (item: T) => string;
+    /** Reads the next page, and calls `show`. */
+    loadMore?: () => Promise<unknown>;
+    /** By default that of the items. */
+    order?: import("./files/sorting.js").Order;
+    /** Called when `shown` has changed. */
+    onShow?: () => void;
+}
+
 /** What the shell needs of a view. */
 interface View {
     element: HTMLElement;
     awaitsFeed?: boolean;
+    /** What the search box filters, by default the view itself. */
+    searchTarget?: Pick<import("./components/searchable-list.js").SearchableList<Sortable>, "find">;
     open(names: string[]): unknown;
     fail?(error: Error): void;
     close?(): void;

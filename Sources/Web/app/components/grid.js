@@ -224,7 +224,8 @@ export class Grid {
         event.stopPropagation();
         this.element.focus({preventScroll: true});
         const item = this.#list.items[index];
-        const isSelected = this.selection.ids.has(item.id);
+        // Without `onSelect`, a menu is for one item, even if Ctrl+A has highlighted all.
+        const isSelected = Boolean(this.#options.onSelect) && this.selection.ids.has(item.id);
         if (event.type === "click") {
             this.#options.onMenu(isSelected ? this.selection.items : [item], event.currentTarget);
             return;

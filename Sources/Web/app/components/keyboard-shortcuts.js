@@ -12,7 +12,7 @@ const keys = [
     ["F2", "Rename"],
     ["Delete", "Move to trash"],
     ["Ctrl+C, X, V", "Copy, cut, paste"],
-    ["A–Z", "Search this folder, or with Enter all files"],
+    ["A–Z", "Search this list, or with Enter all files"],
     ["+ − 0", "Zoom a photo in, out or to fit (Shift and arrows move it)"],
 ];
 

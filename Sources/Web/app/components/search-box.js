@@ -24,6 +24,7 @@ export class SearchBox {
             event.stopPropagation();
             this.focus();
         }, {signal, capture: true});
+        document.addEventListener("keydown", event => this.#startSearch(event), {signal});
     }
 
     /**
@@ -54,6 +55,23 @@ export class SearchBox {
         if (this.text === "") return;
         this.text = "";
         this.#view.find?.("");
+    }
+
+    /**
+     * Ctrl+F comes here, because the browser would find only the rows on the screen. So does typing in a list, whose
+     * character goes into the field.
+     *
+     * @param {KeyboardEvent} event
+     */
+    #startSearch(event) {
+        if (!this.#view.find || event.defaultPrevented || event.altKey || document.querySelector("dialog[open]")) return;
+        if (event.ctrlKey || event.metaKey) {
+            if (event.key !== "f") return;
+            event.preventDefault();
+            this.focus();
+        } else if (event.key.length === 1 && /** @type {Element} */ (event.target).matches("[role=grid]")) {
+            this.focus();
+        }
     }
 
     #handleKey(event) {

@@ -15,11 +15,11 @@ function prepareCollator() {
 /**
  * Returns a comparator for the names of these files. The first listing avoids the collator if all names are ASCII.
  *
- * @param {{name: string}[]} files
+ * @param {{name?: string}[]} files
  * @returns `{keyOf, compare}`, where `compare` takes the results of `keyOf(name)`
  */
 export function nameOrder(files) {
-    if (collator === null && files.length <= maxFastPathFiles && files.every(({name}) => isASCII.test(name))) {
+    if (collator === null && files.length <= maxFastPathFiles && files.every(({name = ""}) => isASCII.test(name))) {
         // After the first paint.
         requestAnimationFrame(() => setTimeout(prepareCollator));
         return {keyOf: asciiKey, compare};

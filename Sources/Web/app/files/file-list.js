@@ -5,7 +5,7 @@ import {Grid} from "../components/grid.js";
 import * as format from "../core/format.js";
 import {authorOf, dateCell, isByOthers, nameCell} from "./cells.js";
 import {arePhotos} from "./file-types.js";
-import {changedAt, matching, orders, sorted} from "./sorting.js";
+import {changedAt, matching, nextOrder, orders, sorted} from "./sorting.js";
 import {thumbnailOf} from "./thumbnails.js";
 
 const orderKey = "holdfast.order";
@@ -72,11 +72,8 @@ export class FileList {
         }))];
     }
 
-    /** Sizes and dates start descending, and other columns ascending. Sorting again reverses the order. */
     #sortBy(key) {
-        const isSame = this.#order.key === key;
-        const isDescending = isSame ? !this.#order.isDescending : key === "modified" || key === "size";
-        this.#order = {key, isDescending};
+        this.#order = nextOrder(this.#order, key);
         localStorage.setItem(orderKey, JSON.stringify(this.#order));
         this.#refresh();
     }

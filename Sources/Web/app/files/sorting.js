@@ -20,19 +20,34 @@ export const orders = [
     {key: "user", title: "last editor"},
 ];
 
+/** @typedef {{key: string, isDescending: boolean}} Order */
+
+/**
+ * The order after a click on a column. Sizes and dates start descending, and a second click reverses the order.
+ *
+ * @param {Order | undefined} order
+ * @param {string} key
+ * @returns {Order}
+ */
+export function nextOrder(order, key) {
+    return {key, isDescending: order?.key === key ? !order.isDescending : key === "modified" || key === "size"};
+}
+
 /**
  * When sorting by name, folders come first in both directions. Other orders break ties by name.
  *
- * @template {Pick<Item, "id" | "name" | "size" | "modified_at"> & {kind: string}} T
+ * @template {Sortable} T
  * @param {T[]} files
+ * @param {Order} order
+ * @param {(file: T) => string | number} keyOf
  * @returns {T[]}
  */
-export function sorted(files, {key, isDescending}) {
+export function sorted(files, {key, isDescending}, keyOf = keys[key]) {
     const sign = isDescending ? -1 : 1;
     const nameSign = key === "name" ? sign : 1;
     const names = nameOrder(files);
     const entries = files.map(file => ({
-        file, key: keys[key](file), name: names.keyOf(file.name),
+        file, key: keyOf(file), name: names.keyOf(file.name ?? ""),
         rank: key === "name" && file.kind === "folder" ? 0 : 1,
     }));
     entries.sort((one, two) => one.rank - two.rank || sign * compare(one.key, two.key)
@@ -41,15 +56,18 @@ export function sorted(files, {key, isDescending}) {
 }
 
 /**
- * Returns the files whose names contain every word of the text.
+ * Returns the files whose names, or else `textOf`, contain every word of the text.
  *
- * @param {Item[]} files
+ * @template {Sortable} T
+ * @param {T[]} files
+ * @param {string} text
+ * @param {(file: T) => string} textOf
  */
-export function matching(files, text) {
+export function matching(files, text, textOf = file => file.name ?? "") {
     const words = withoutAccents(text).split(/\s+/).filter(word => word !== "");
     if (words.length === 0) return files;
     return files.filter(file => {
-        const name = withoutAccents(file.name);
+        const name = withoutAccents(textOf(file));
         return words.every(word => name.includes(word));
     });
 }

@@ -144,10 +144,16 @@ async function uploadFolder() {
     return folder;
 }
 
-export function uploadPhotos(uploader, reloadFolders) {
-    const upload = async () => Promise.all([uploader.upload(filesOfInput(input), await uploadFolder()), reloadFolders()]);
-    const input = element("input",
-        {type: "file", multiple: true, accept: "image/*,video/*", onchange: () => upload().catch(showError)});
+/**
+ * @param {import("../uploads/uploader.js").Uploader} uploader
+ * @param {() => Promise<void>} reloadFolders
+ * @param {ReturnType<typeof filesOfInput> | null} dropped the files, or null to ask for them
+ */
+export function uploadPhotos(uploader, reloadFolders, dropped = null) {
+    const upload = async source => Promise.all([uploader.upload(source, await uploadFolder()), reloadFolders()]);
+    if (dropped) return void upload(dropped).catch(showError);
+    const input = element("input", {type: "file", multiple: true, accept: "image/*,video/*",
+        onchange: () => upload(filesOfInput(input)).catch(showError)});
     input.click();
 }
 

@@ -1,12 +1,11 @@
 // Replaces the plain listing on a link's page with the web app's list, tiles and viewer. The listing's HTML is the only
 // source of data.
 
-import {Grid} from "../components/grid.js";
+import {SearchableList} from "../components/searchable-list.js";
 import {element, icon, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {iconOf, prefersIcon, thumbnailClass, viewerOf} from "../files/file-types.js";
 import {pageOf, urlOf} from "../files/pdf.js";
-import {sorted} from "../files/sorting.js";
 import {Viewer} from "../files/viewer.js";
 import {loadThroughCache} from "./link-cache.js";
 
@@ -54,9 +53,9 @@ export class LinkFolder {
     #hasPreviews;
     #listing;
     #files;
-    #shown = [];
-    #order = {key: "name", isDescending: false};
     #status = element("span", {class: "hint", role: "status"});
+    /** @type {SearchableList<ReturnType<typeof filesIn>[number]>} */
+    #list;
     #grid;
     #viewer = new Viewer({source, onShow: file => location.replace(`#${file.id}`), onClose: () => this.#close()});
     /** Counts the loads, so that a later one ends an earlier one. */
@@ -69,7 +68,8 @@ export class LinkFolder {
         this.#hasPreviews = "previews" in listing.dataset;
         this.#files = filesIn(listing);
         const photos = this.#files.filter(file => file.thumbnail && ["image", "video"].includes(viewerOf(file) ?? ""));
-        this.#grid = new Grid({
+        this.#list = new SearchableList({
+            searchLabel: "Search this folder", isPublic: true, order: {key: "name", isDescending: false},
             label: "Files", scrollsWithPage: true, areTiles: photos.length > this.#files.length / 2, preview,
             columns: [
                 {key: "name", title: "Name", sorts: true, cell: file => this.#createName(file)},
@@ -77,11 +77,8 @@ export class LinkFolder {
                     cell: file => element("span", {title: format.fullDate(file.modified_at)}, format.date(file.modified_at))},
                 {key: "size", title: "Size", sorts: true, cell: file => format.size(file.size)},
             ],
-            onSort: key => {
-                this.#order = {key, isDescending: key === this.#order.key ? !this.#order.isDescending : key !== "name"};
-                this.#show();
-            },
         });
+        this.#grid = this.#list.grid;
         addEventListener("hashchange", () => this.#showViewer());
         if (new URLSearchParams(location.search).has("after")) this.reload();
         else if (this.#files.length > 0) this.#load(nextPage(listing), this.#files);
@@ -105,20 +102,18 @@ export class LinkFolder {
                 files = files.concat(filesIn(listing));
                 url = nextPage(listing);
             }
-            this.#show(files, format.count(files.length, "item"));
+            this.#show(files, format.count(files.length, "item"), true);
         } catch {
             this.#show(this.#files, "Couldn’t load all files. Reload the page to try again.");
         }
         this.#showViewer();
     }
 
-    #show(files = this.#files, status = this.#status.textContent) {
+    #show(files, status, isComplete = false) {
         if (!this.#grid.element.isConnected) this.#mount();
         this.#files = files;
         this.#status.textContent = status;
-        this.#shown = sorted(files, this.#order);
-        this.#grid.show(this.#shown);
-        this.#grid.showOrder(this.#order.key, this.#order.isDescending);
+        this.#list.show(files, {isComplete});
     }
 
     #mount() {
@@ -129,7 +124,11 @@ export class LinkFolder {
         this.#listing.closest(".link-page").classList.add("has-grid");
         // The form would otherwise be out of sight below a long list.
         this.#listing.before(...document.querySelectorAll(".upload-form"));
-        this.#listing.replaceChildren(element("div", {class: "listing-bar"}, this.#status, toggle), this.#grid.element);
+        const {searchLabel} = this.#list;
+        const search = element("input", {type: "search", placeholder: searchLabel, "aria-label": searchLabel,
+            oninput: () => this.#list.find(search.value)});
+        this.#listing.replaceChildren(element("div", {class: "listing-bar"}, this.#status, search, toggle),
+            this.#list.status, this.#grid.element);
     }
 
     #createName(file) {
@@ -147,7 +146,7 @@ export class LinkFolder {
 
     /** The URL's fragment names the file in the viewer, so that Back closes it and a reload keeps it. */
     #showViewer() {
-        const files = this.#hasPreviews ? this.#shown.filter(viewerOf) : [];
+        const files = this.#hasPreviews ? this.#list.shown.filter(viewerOf) : [];
         const file = files.find(({id}) => `#${id}` === location.hash);
         if (!file) return this.#viewer.hide();
         this.#grid.reveal(file);

@@ -36,6 +36,10 @@ export class FileRequestForm {
         this.#input.required = false;
         this.#button.before(this.#list, this.#progress, this.#status, this.#problem);
         this.#input.addEventListener("change", () => this.#add());
+        document.addEventListener("paste", event => this.#take(event, event.clipboardData));
+        // A file that misses the drop zone would replace the page, and end the uploads.
+        document.addEventListener("dragover", event => event.preventDefault());
+        document.addEventListener("drop", event => event.target !== this.#input && this.#take(event, event.dataTransfer));
         for (const kind of ["dragenter", "dragleave", "drop"]) {
             this.#input.addEventListener(kind, () =>
                 this.#input.parentElement.classList.toggle("over", kind === "dragenter"));
@@ -49,10 +53,20 @@ export class FileRequestForm {
         this.#add();
     }
 
-    #add() {
+    /**
+     * @param {Event} event
+     * @param {DataTransfer | null} transfer
+     */
+    #take(event, transfer) {
+        if (!transfer?.files.length || document.querySelector("dialog[open]")) return;
+        event.preventDefault();
+        this.#add(transfer.files);
+    }
+
+    #add(files = this.#input.files) {
         // Clear finished uploads from the list.
         if (!this.#isSending) this.#uploads = this.#uploads.filter(({state}) => state !== "done");
-        for (const file of this.#input.files) {
+        for (const file of files) {
             const upload = {file, state: "waiting", sentBytes: 0, problem: ""};
             upload.row = element("li");
             this.#uploads.push(upload);

@@ -25,6 +25,7 @@ export function filesOfInput(input) {
 
 /** Pasted images are all named "image.png", so they are renamed after the current time. */
 export function filesOfClipboard(clipboard) {
+    if ([...clipboard.items].some(item => item.webkitGetAsEntry?.()?.isDirectory)) return filesOfTransfer(clipboard);
     const time = new Date().toLocaleString("sv").replaceAll(":", ".");
     return batches([...clipboard.files].map(file => {
         const isImage = /^image\.\w+$/.test(file.name);

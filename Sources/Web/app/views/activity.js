@@ -4,13 +4,13 @@ import {pageOfUsers} from "../api/accounts.js";
 import {audit, auditOfAccount} from "../api/cluster.js";
 import {drives} from "../api/drive.js";
 import {select} from "../components/form.js";
-import {Grid} from "../components/grid.js";
+import {SearchableList} from "../components/searchable-list.js";
 import {tabs} from "../components/tabs.js";
 import {showError} from "../components/toasts.js";
 import {element, button, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {titleOfRoot} from "../core/locations.js";
-import {loadNames, nameOf, faceAndName} from "../core/display-names.js";
+import {fullName, loadNames, nameOf, faceAndName} from "../core/display-names.js";
 import {canShare} from "../core/roles.js";
 import {describeEntry, mentionedIn} from "../core/sentences.js";
 
@@ -42,6 +42,8 @@ const actorOf = ({username}, describe) => username ? describe(username) : "";
 
 export class ActivityView {
     element;
+    /** @type {SearchableList<AuditEntry & {id: string}>} */
+    searchTarget;
     #choice = element("span");
     /** @type {string | null} */
     #drive = null;
@@ -51,16 +53,15 @@ export class ActivityView {
     #cursors = new Map();
     /** The cursors whose next pages are being read. */
     #loading = new Set();
-    /** @type {Grid<AuditEntry & {id: string}>} */
-    #grid;
     #more = button("Show more", () => this.#load().catch(error => showError(error)), {hidden: true});
     #message = element("div", {class: "message"});
 
     /** @param {Context} context */
     constructor({user}) {
         this.#isAdministrator = user.administrator;
-        this.#grid = new Grid({
-            label: "Activity",
+        this.searchTarget = new SearchableList({
+            label: "Activity", searchLabel: "Search activity", loadMore: () => this.#load(),
+            textOf: entry => `${describeEntry(entry)} ${actorOf(entry, fullName)}`,
             columns: [
                 {key: "name", title: "Action", cell: entry => element("div", {class: "names"},
                     element("span", {title: entry.description}, describeEntry(entry)),
@@ -78,7 +79,7 @@ export class ActivityView {
         this.element = element("div", {class: "view activity"},
             element("header", {class: "top"}, tabs("activity"),
                 element("div", {class: "tools"}, this.#more, this.#choice)),
-            this.#grid.element, this.#message);
+            this.searchTarget.status, this.searchTarget.grid.element, this.#message);
     }
 
     /** The route may name a user, whose account an administrator wants to see. */
@@ -137,7 +138,8 @@ export class ActivityView {
     #show(title = "No activity yet", text = "Activity by users and apps is kept for 90 days.") {
         if (this.#drive === allAccounts.key) this.#entries.sort((one, two) => one.time < two.time ? 1 : -1);
         this.#more.hidden = this.#cursors.size === 0;
-        this.#grid.show(this.#entries.map((entry, index) => ({...entry, id: `${index}`})));
+        this.searchTarget.show(this.#entries.map((entry, index) => ({...entry, id: `${index}`})),
+            {isComplete: this.#cursors.size === 0});
         this.#message.replaceChildren(...(this.#entries.length > 0 ? [] : [icon("versions"),
             element("h2", {}, title), element("p", {}, text)]));
     }

@@ -2,7 +2,6 @@
 
 import {Problem} from "../api/client.js";
 import * as drive from "../api/drive.js";
-import {showShortcuts} from "../components/keyboard-shortcuts.js";
 import {openMenu} from "../components/menu.js";
 import {selectionBar} from "../components/selection-bar.js";
 import {showError, toast} from "../components/toasts.js";
@@ -260,12 +259,6 @@ export class FilesView {
         handleClipboard({grid: this.#list.grid, actions: this.#actions, signal,
             upload: (data, folder) => this.#context.uploader.upload(filesOfClipboard(data), folder),
             target: () => this.#canEdit ? this.#folder?.file : undefined});
-        document.addEventListener("keydown", event => {
-            const isFind = (event.ctrlKey || event.metaKey) && event.key === "f";
-            if (!isFind || document.querySelector("dialog[open]")) return;
-            event.preventDefault();
-            this.#context.search.focus();
-        }, {signal});
     }
 
     #applyChanges({reset, changes}) {
@@ -453,17 +446,10 @@ export class FilesView {
     /** @param {Item[]} files */
     #handleKey(event, files) {
         const entry = files.length > 0 && this.#menuItems(files).find(known => known?.key === event.key);
-        const isPlain = !event.ctrlKey && !event.metaKey && !event.altKey;
         if (event.key === "Backspace" && this.#breadcrumbs.parentLink) {
             navigate(this.#breadcrumbs.parentLink);
         } else if (entry) {
             entry.run();
-        } else if (event.key === "?") {
-            showShortcuts();
-        } else if (isPlain && event.key.length === 1) {
-            // Typing starts a search. The character itself goes into the field.
-            this.#context.search.focus();
-            return;
         } else {
             return;
         }

@@ -2,8 +2,8 @@
 
 import {pageOfLinks, revokeListed} from "../api/sharing.js";
 import {confirmAction} from "../components/dialog.js";
-import {Grid} from "../components/grid.js";
 import {openMenu} from "../components/menu.js";
+import {SearchableList} from "../components/searchable-list.js";
 import {tabs} from "../components/tabs.js";
 import {showError, toast} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
@@ -16,12 +16,12 @@ const kinds = {viewer: "Can view", uploader: "File request", editor: "Can view a
 
 class LinksView {
     element;
+    /** @type {SearchableList<API.LinkPage["links"][number] & {name: string}>} */
+    searchTarget;
     #list;
     #links = [];
     /** @type {string | null} */
     #cursor = null;
-    /** @type {Grid<API.LinkPage["links"][number]>} */
-    #grid;
     #more = button("Show more", () => this.#load(this.#cursor).catch(showError), {hidden: true});
     #revokeAll = button("Revoke all", () => this.#revoke("all links", {}), {icon: "trash", disabled: true});
     #message = element("div", {class: "message", hidden: true}, icon("link"), element("h2", {}, "No links"),
@@ -31,13 +31,12 @@ class LinksView {
         this.#list = list;
         const isOwn = list !== "links";
         /** @param {API.LinkPage["links"][number]} link */
-        const title = ({item}) => item?.split("/").at(-1) ?? "Unavailable item";
-        /** @param {Link} link */
-        const details = link => `${kinds[link.role]} · ${summaryOf(link)}`;
-        this.#grid = new Grid({
-            label: "Links",
+        const details = link => [link.label, kinds[link.role], summaryOf(link)].filter(Boolean).join(" · ");
+        this.searchTarget = new SearchableList({
+            label: "Links", searchLabel: "Search links", loadMore: () => this.#load(this.#cursor),
+            textOf: link => [link.name, link.label, !isOwn && link.created_by].filter(Boolean).join(" "),
             columns: [
-                {key: "name", title: "Item", cell: link => element("div", {class: "names"}, element("span", {}, title(link)),
+                {key: "name", title: "Item", cell: link => element("div", {class: "names"}, element("span", {}, link.name),
                     element("small", {}, !isOwn && [nameOf(link.created_by), " · "], details(link)))},
                 {key: "place", title: "Drive", cell: ({drive}) => element("span", {}, drive)},
                 {key: "user", title: "Created by", cell: link => faceAndName(link.created_by)},
@@ -46,14 +45,14 @@ class LinksView {
             preview: ({role}) => element("span", {class: "avatar soft"}, icon(role === "uploader" ? "request" : "link")),
             onMenu: ([link], place) => openMenu([
                 isOwn && link.item && {text: "Open", icon: "folder", run: () => navigate(linkToPath(link.item))},
-                {text: "Revoke", icon: "trash", kind: "danger", run: () => this.#revoke(`the link to “${title(link)}”`, {link})},
+                {text: "Revoke", icon: "trash", kind: "danger", run: () => this.#revoke(`the link to “${link.name}”`, {link})},
                 !isOwn && {text: `Revoke all links of ${link.created_by}`, icon: "trash", kind: "danger",
                     run: () => this.#revoke(`all links of ${link.created_by}`, {user: link.created_by})},
             ].filter(Boolean), place),
         });
         this.element = element("div", {class: "view links"},
             element("header", {class: "top"}, tabs(tab), element("div", {class: "tools"}, this.#more, this.#revokeAll)),
-            this.#grid.element, this.#message);
+            this.searchTarget.status, this.searchTarget.grid.element, this.#message);
     }
 
     open() {
@@ -68,7 +67,8 @@ class LinksView {
         this.#more.hidden = this.#cursor === null;
         this.#revokeAll.disabled = this.#links.length === 0 && this.#more.hidden;
         this.#message.hidden = !this.#revokeAll.disabled;
-        this.#grid.show(this.#links);
+        const rows = this.#links.map(link => ({...link, name: link.item?.split("/").at(-1) ?? "Unavailable item"}));
+        this.searchTarget.show(rows, {isComplete: this.#cursor === null});
     }
 
     /**

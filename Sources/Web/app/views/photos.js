@@ -9,6 +9,7 @@ import {locationOf, rootOf, titleOfRoot} from "../core/locations.js";
 import {canEdit} from "../core/roles.js";
 import {linkTo, linkToFile, navigate} from "../core/route.js";
 import {backlogNotice} from "../files/backlog.js";
+import {DragAndDrop} from "../files/drag-and-drop.js";
 import {DriveViewer} from "../files/drive-viewer.js";
 import {favoriteMenuItem} from "../files/favorites.js";
 import {PhotoActions, chooseFolders, copyForSharing, downloadPhotos, loadFolders, uploadPhotos} from "../photos/actions.js";
@@ -67,6 +68,9 @@ export class PhotosView {
                     button("Folders", () => this.#chooseFolders().catch(showError), {icon: "folder", "aria-label": "Choose folders"}),
                     button("Upload", () => uploadPhotos(uploader, () => this.#loadFolders()), {icon: "upload", kind: "primary"}))),
             this.#notice, this.#timeline.element, this.#message, this.#bar);
+        // The destination is the same as for the Upload button, so any folder will do here.
+        new DragAndDrop({folder: () => ({}), upload: files => uploadPhotos(uploader, () => this.#loadFolders(), files)})
+            .acceptFiles(this.element);
         feed.addEventListener("changes", event => this.#changed(/** @type {CustomEvent} */ (event).detail.changes),
             {signal: this.#lifetime.signal});
     }

@@ -2,8 +2,8 @@
 
 import {send, sleep} from "../api/client.js";
 import {select} from "../components/form.js";
-import {Grid} from "../components/grid.js";
 import {openMenu} from "../components/menu.js";
+import {SearchableList} from "../components/searchable-list.js";
 import {selectionBar} from "../components/selection-bar.js";
 import {tabs} from "../components/tabs.js";
 import {element, icon} from "../core/dom.js";
@@ -15,6 +15,7 @@ import {FileActions} from "../files/actions.js";
 import {authorOf, dateCell, isByOthers, nameCell} from "../files/cells.js";
 import {DetailsPanel} from "../files/details-panel.js";
 import {favoriteEvents, loadFavorites} from "../files/favorites.js";
+import {ListViewer} from "../files/list-viewer.js";
 import {menuItems} from "../files/menu-items.js";
 import {editName} from "../files/rename.js";
 import {changedAt} from "../files/sorting.js";
@@ -52,13 +53,17 @@ const periods = [
 
 class ResultsView {
     element;
-    /** @type {Grid<Item>} */
+    /** @type {SearchableList<Item>} */
+    list;
+    /** @type {import("../components/grid.js").Grid<Item>} */
     grid;
     /** Above the list, for what it is missing. */
     status = element("p", {class: "search-status", role: "status"});
     #actions;
     #user;
     #details;
+    /** @type {ListViewer} */
+    #viewer;
     #bar = element("div", {class: "bar"});
     #message = element("div", {class: "message"});
     #lifetime = new AbortController();
@@ -66,9 +71,11 @@ class ResultsView {
 
     /**
      * @param {Context} context
-     * @param dateOf returns the date to show for a file
+     * @param head
+     * @param {{dateOf?: (file: Item) => string, sorts?: boolean}} options `dateOf` returns the date to show for a file,
+     *     and `sorts` says whether the user may choose the order
      */
-    constructor({feed, user, refresh}, head, dateOf = changedAt) {
+    constructor({feed, user, refresh}, head, {dateOf = changedAt, sorts = true} = {}) {
         this.#actions = new FileActions(feed);
         this.#user = user;
         const {signal} = this.#lifetime;
@@ -80,29 +87,32 @@ class ResultsView {
             }, refreshDelayMilliseconds);
         }, {signal});
         favoriteEvents.addEventListener("change", refresh, {signal});
-        this.grid = new Grid({
-            label: "Files",
+        this.list = new SearchableList({
+            label: "Files", onShow: () => this.#viewer.update(),
             columns: [
-                {key: "name", title: "Name",
+                {key: "name", title: "Name", sorts,
                     /** @param {Item} file */
                     cell: file => nameCell(file, [element("span", {dir: "auto"}, locationOf(file)), ` · ${format.date(dateOf(file))}`])},
-                {key: "place", title: "Location",
+                {key: "place", title: "Location", sorts: sorts && (file => locationOf(file)),
                     /** @param {Item} file */
                     cell: file => element("a", {href: linkToFolderOf(file), tabindex: -1, title: locationOf(file)}, locationOf(file))},
-                {key: "user", title: "Modified by", cell: file => authorOf(file, "small")},
-                {key: "modified", title: "Modified", cell: file => dateCell(dateOf(file))},
-                {key: "size", title: "Size", cell: file => format.size(file.size)},
+                {key: "user", title: "Modified by", sorts, cell: file => authorOf(file, "small")},
+                {key: "modified", title: "Modified", sorts: sorts && dateOf, cell: file => dateCell(dateOf(file))},
+                {key: "size", title: "Size", sorts, cell: file => format.size(file.size)},
             ],
             preview: thumbnailOf,
             onSelect: files => this.#showBar(files),
             onMenu: (files, place) => openMenu(this.#menuItems(files), place),
             onKey: (event, files) => this.#handleKey(event, files),
         });
+        this.grid = this.list.grid;
+        this.#viewer = new ListViewer(this.list, {user, actions: this.#actions, signal});
         this.#details = new DetailsPanel(
             {grid: this.grid, actions: this.#actions, signal, share: file => openShareDialog(file, user)});
         sharingEvents.addEventListener("change", () => this.#details.refresh(0), {signal});
         this.element = element("div", {class: "view results"},
-            element("header", {class: "top"}, head, element("div", {class: "tools"}, this.#details.toggle)), this.status,
+            element("header", {class: "top"}, head, element("div", {class: "tools"}, this.#details.toggle)),
+            this.status, this.list.status,
             element("div", {class: "pane"}, this.grid.element, this.#message), this.#bar, this.#details.element);
     }
 
@@ -146,7 +156,7 @@ class ResultsView {
     show({files, unavailable = [], indexing = []}, {icon: iconName, title, text}, ...summary) {
         this.grid.element.classList.toggle("has-authors", files.some(isByOthers));
         this.grid.element.classList.toggle("has-snippets", files.some(file => file.snippet));
-        this.grid.show(files);
+        this.list.show(files);
         const names = drives => drives.map(drive => `“${titleOfRoot(drive)}”`).join(", ");
         const missing = unavailable.filter(drive => !indexing.includes(drive));
         this.status.replaceChildren(...summary, summary.some(Boolean) && indexing.length + missing.length > 0 ? " ·" : "",
@@ -185,8 +195,10 @@ class ResultsView {
 }
 
 export class RecentView extends ResultsView {
+    searchTarget = this.list;
+
     constructor(context) {
-        super(context, tabs("recent"), file => file.updated_at);
+        super(context, tabs("recent"), {dateOf: file => file.updated_at});
     }
 
     open() {
@@ -196,6 +208,8 @@ export class RecentView extends ResultsView {
 }
 
 export class FavoritesView extends ResultsView {
+    searchTarget = this.list;
+
     constructor(context) {
         super(context, element("h1", {}, "Starred"));
     }
@@ -220,7 +234,8 @@ export class SearchView extends ResultsView {
     #timer = null;
 
     constructor(context) {
-        super(context, element("h1", {}, "Search"));
+        // Sorting the first results would hide that larger or newer files follow.
+        super(context, element("h1", {}, "Search"), {sorts: false});
         this.#box = context.search;
         this.#refresh = context.refresh;
         this.status.before(element("div", {class: "filters"}, this.#type, this.#period));
@@ -254,7 +269,8 @@ export class SearchView extends ResultsView {
         await this.search(query, this.#limit, results => {
             this.#gaps.textContent = describeGaps(results.content);
             const title = results.next_cursor ? "No results so far" : "No results";
-            this.show(results, {icon: "search", title, text: "Try other words, or fewer filters."}, ...this.#summary(results));
+            this.show(results, {icon: "search", title, text: "Try other words, or fewer filters. Search for deleted files in Trash."},
+                ...this.#summary(results));
         });
     }
 

@@ -1,18 +1,19 @@
 // What the user shares with others, and their file requests.
 
 import {sharedByMe} from "../api/sharing.js";
-import {Grid} from "../components/grid.js";
 import {openMenu} from "../components/menu.js";
+import {SearchableList} from "../components/searchable-list.js";
 import {tabs} from "../components/tabs.js";
 import {showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {folderName, locationOf, ownDrivePath} from "../core/locations.js";
-import {faceOf, nameOf} from "../core/display-names.js";
+import {faceOf, fullName, nameOf} from "../core/display-names.js";
 import {linkToPath, navigate} from "../core/route.js";
-import {iconOf} from "../files/file-types.js";
+import {FileActions} from "../files/actions.js";
 import {pickFolder} from "../files/folder-picker.js";
-import {sorted} from "../files/sorting.js";
+import {ListViewer} from "../files/list-viewer.js";
+import {thumbnailOf} from "../files/thumbnails.js";
 import {openFileRequest, openShareDialog} from "../sharing/dialog.js";
 import {summaryOf} from "../sharing/links.js";
 import {Poller} from "../sharing/poller.js";
@@ -22,22 +23,25 @@ const maxNames = 3;
 /** Lists `rowsOf({grants, links})`. A row's menu has one `action`, and opens its item. */
 class SharesView {
     element;
+    /** @type {SearchableList<Item & {file?: Item}>} */
+    searchTarget;
     #poller;
 
     constructor(notifications, {header, rowsOf, action, empty: [symbol, heading, text], ...options}) {
-        /** @type {Grid<Item & {file?: Item}>} */
-        const grid = new Grid({.../** @type {GridOptions<Item & {file?: Item}>} */ (options), onMenu: ([row], place) => openMenu([
+        const order = {key: "name", isDescending: false};
+        const list = this.searchTarget = new SearchableList({order,
+            .../** @type {SearchableListOptions<Item & {file?: Item}>} */ (options), onMenu: ([row], place) => openMenu([
             {...action, run: () => action.run(row).then(() => this.open())},
             {text: row.file ? "Open folder" : "Open", icon: "folder", run: () => navigate(linkToPath((row.file ?? row).path))},
         ], place)});
         const message = element("div", {class: "message", hidden: true},
             icon(symbol), element("h2", {}, heading), element("p", {}, text));
         this.#poller = new Poller({notifications, read: given => sharedByMe(given).then(rowsOf), onRead: rows => {
-            grid.show(sorted(rows, {key: "name", isDescending: false}));
+            list.show(rows);
             message.hidden = rows.length > 0;
         }});
         this.element = element("div", {class: "view shared-by-me"},
-            element("header", {class: "top"}, header), grid.element, message);
+            element("header", {class: "top"}, header), list.status, list.grid.element, message);
     }
 
     open() {
@@ -50,23 +54,35 @@ class SharesView {
 }
 
 export class SharedByMeView extends SharesView {
+    /** @type {ListViewer} */
+    #viewer;
+    #lifetime = new AbortController();
+
     /** @param {Context} context */
-    constructor({user, notifications}) {
+    constructor({user, feed, notifications}) {
         super(notifications, {
             label: "Shared by me", header: tabs("shared-by-me"), rowsOf: filesOf,
+            searchLabel: "Search shared items", textOf: file => [file.name, ...file.users.map(fullName)].join(" "),
+            onShow: () => this.#viewer.update(),
             empty: ["share", "You haven’t shared anything yet", "Select a file or folder and click “Share”."],
             columns: [
-                {key: "name", title: "Name", cell: file => names(linkTo(file), describe(file))},
-                {key: "place", title: "Location", cell: file => element("span", {}, locationOf(file))},
+                {key: "name", title: "Name", sorts: true, cell: file => names(linkTo(file), describe(file))},
+                {key: "place", title: "Location", sorts: locationOf, cell: file => element("span", {}, locationOf(file))},
                 {key: "users", title: "Shared with", cell: file => element("span", {class: "named-face"},
                     element("span", {class: "faces"}, file.users.slice(0, maxNames).map(name => faceOf(name, "small")),
                         file.links > 0 && element("span", {class: "avatar small soft"}, icon("link"))),
                     element("span", {}, describe(file)))},
             ],
             /** @param {Item} file */
-            preview: file => icon(file.kind === "folder" ? "type-shared" : iconOf(file)),
+            preview: file => file.kind === "folder" ? icon("type-shared") : thumbnailOf(file),
             action: {text: "Share", icon: "share", run: file => openShareDialog(file, user)},
         });
+        this.#viewer = new ListViewer(this.searchTarget, {user, actions: new FileActions(feed), signal: this.#lifetime.signal});
+    }
+
+    close() {
+        super.close();
+        this.#lifetime.abort();
     }
 }
 
@@ -81,7 +97,8 @@ export class FileRequestsView extends SharesView {
             if (folder) await show(folder);
         };
         super(notifications, {
-            label: "File requests",
+            label: "File requests", searchLabel: "Search file requests",
+            textOf: link => `${link.name} ${folderName(link.file)}`,
             header: [element("h1", {}, "File requests"),
                 element("div", {class: "tools"}, button("New", create, {icon: "plus", kind: "primary"}))],
             rowsOf: ({links}) => links.filter(({role}) => role === "uploader")
@@ -89,9 +106,10 @@ export class FileRequestsView extends SharesView {
             empty: ["request", "Collect files from anyone",
                 "Send a link, and their files arrive in your folder. They need no account, and see nothing of yours."],
             columns: [
-                {key: "name", title: "Title", cell: link => names(element("button", {class: "choice", tabindex: -1,
+                {key: "name", title: "Title", sorts: true, cell: link => names(element("button", {class: "choice", tabindex: -1,
                     onclick: () => show(link.file, link)}, link.name), summaryOf(link))},
-                {key: "place", title: "Folder", cell: ({file}) => element("span", {}, linkTo(file))},
+                {key: "place", title: "Folder", sorts: ({file}) => folderName(file),
+                    cell: ({file}) => element("span", {}, linkTo(file))},
                 {key: "users", title: "Link", cell: link => element("span", {}, summaryOf(link))},
             ],
             preview: () => element("span", {class: "avatar soft team"}, icon("request")),

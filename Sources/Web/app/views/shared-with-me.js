@@ -1,24 +1,26 @@
 // The items that others have shared with the user.
 
-import {Grid} from "../components/grid.js";
 import {openMenu} from "../components/menu.js";
+import {SearchableList} from "../components/searchable-list.js";
 import {selectionBar} from "../components/selection-bar.js";
 import {tabs} from "../components/tabs.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {displayName, nameOf, faceAndName} from "../core/display-names.js";
+import {displayName, fullName, nameOf, faceAndName} from "../core/display-names.js";
 import {canLink, canRead, titleOfRole} from "../core/roles.js";
 import {navigate, linkTo, linkToFile, linkToPath} from "../core/route.js";
 import {downloadAttributes} from "../files/downloads.js";
 import {FileActions} from "../files/actions.js";
 import {DriveViewer} from "../files/drive-viewer.js";
 import {iconOf, viewerOf} from "../files/file-types.js";
+import {thumbnailOf} from "../files/thumbnails.js";
 import {openShareDialog} from "../sharing/dialog.js";
 import {Poller} from "../sharing/poller.js";
 import {readShares} from "../sharing/received.js";
 
 export class SharedWithMeView {
     element;
+    searchTarget;
     #user;
     #uploader;
     #received;
@@ -41,7 +43,8 @@ export class SharedWithMeView {
         this.#uploader = uploader;
         this.#user = user;
         this.#actions = new FileActions(feed);
-        this.#grid = this.#createGrid();
+        this.searchTarget = this.#createList();
+        this.#grid = this.searchTarget.grid;
         this.#viewer = new DriveViewer({
             user, actions: this.#actions,
             onShow: file => navigate(linkTo("shared", file.path), {replace: true}),
@@ -56,7 +59,7 @@ export class SharedWithMeView {
         this.element = element("div", {class: "view shared"},
             element("header", {class: "top"}, tabs("shared"),
                 element("div", {class: "tools"}, this.#showDeclined), this.#bar),
-            this.#grid.element, this.#message);
+            this.searchTarget.status, this.#grid.element, this.#message);
     }
 
     async open([path = null]) {
@@ -78,7 +81,7 @@ export class SharedWithMeView {
 
     #show() {
         const shown = this.#entries.filter(({state}) => this.#isShowingDeclined || state !== "declined");
-        this.#grid.show(shown);
+        this.searchTarget.show(shown);
         this.#showDeclined.hidden = !this.#entries.some(({state}) => state === "declined");
         this.#showDeclined.setAttribute("aria-pressed", this.#isShowingDeclined);
         this.#message.replaceChildren(...(shown.length > 0 ? [] : [icon("share"),
@@ -88,33 +91,37 @@ export class SharedWithMeView {
 
     /** Previews the file in the route. */
     #view() {
-        const files = this.#entries.filter(file => file.kind !== "folder" && viewerOf(file) !== null);
-        const file = files.find(({path}) => path === this.#path);
+        const file = this.#entries.filter(viewerOf).find(({path}) => path === this.#path);
         if (!file) return this.#viewer.hide();
-        this.#viewer.show(file, files);
+        this.#viewer.show(file, this.searchTarget.shown.filter(viewerOf));
         // That route leads back here, but works for the file's owner too.
         if (location.hash === linkTo("shared", file.path)) history.replaceState(null, "", linkToFile(file));
     }
 
-    /** @returns {Grid<Share>} */
-    #createGrid() {
-        return new Grid({
-            label: "Shared with me",
+    /** @returns {SearchableList<Share>} */
+    #createList() {
+        return new SearchableList({
+            label: "Shared with me", searchLabel: "Search shared items",
+            textOf: file => `${file.name} ${fullName(file.shared_by)}`,
             columns: [
-                {key: "name", title: "Name", cell: file => [
+                {key: "name", title: "Name", sorts: true, cell: file => [
                     element("div", {class: "names"}, createLink(file),
                         element("small", {}, nameOf(...senderOf(file)), ` · ${titleOfRole(file.role)}`)),
                     file.state !== "accepted"
                         && element("span", {class: "tag"}, file.state === "pending" ? "Pending" : "Declined"),
                 ]},
-                {key: "user", title: "Shared by", cell: file => faceAndName(...senderOf(file))},
-                {key: "modified", title: "Shared", cell: file => element("span",
+                {key: "user", title: "Shared by", sorts: file => displayName(file.shared_by),
+                    cell: file => faceAndName(...senderOf(file))},
+                {key: "modified", title: "Shared", sorts: file => file.shared_at ?? "", cell: file => element("span",
                     {title: file.shared_at && format.fullDate(file.shared_at)},
                     file.shared_at ? format.date(file.shared_at) : "")},
-                {key: "size", title: "Size", cell: file => canRead(file) ? format.size(file.size) : ""},
+                {key: "size", title: "Size", sorts: file => Number(file.size ?? 0),
+                    cell: file => canRead(file) ? format.size(file.size) : ""},
                 {key: "role", title: "Access", cell: file => element("span", {}, titleOfRole(file.role))},
             ],
-            preview: file => icon(file.kind === "folder" ? "type-shared" : iconOf(file)),
+            // Anybody can offer a share, and so could put a picture here.
+            preview: file => file.kind === "folder" ? icon("type-shared")
+                : file.state === "accepted" ? thumbnailOf(file) : icon(iconOf(file)),
             onSelect: files => this.#showBar(files),
             onMenu: (files, place) => openMenu(this.#menuItems(files), place),
         });

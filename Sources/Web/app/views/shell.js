@@ -7,6 +7,7 @@ import {Notifications} from "../api/notifications.js";
 import {currentUser} from "../api/session.js";
 import {avatar} from "../components/avatar.js";
 import {healthBanner} from "../components/health-banner.js";
+import {showShortcuts} from "../components/keyboard-shortcuts.js";
 import {showOfflineToast} from "../components/offline-toast.js";
 import {SearchBox} from "../components/search-box.js";
 import {showError} from "../components/toasts.js";
@@ -34,7 +35,7 @@ import {Navigation} from "./navigation.js";
  * A `View` that is a string names an export of deferred.js.
  *
  * A view is constructed with `{user, feed, notifications, received, navigation, search, uploader, refresh, cluster,
- * showUser}`. `SearchBox.attach` describes how it can use the search box. It has
+ * showUser}`. `SearchBox.attach` describes how it, or its `searchTarget`, can use the search box. It has
  * an `element` and `open(names)`, which receives the rest of the route. `open` is called once the feed is
  * ready, unless the view sets `awaitsFeed`, and again after `refresh()`. The optional `fail(error)` handles errors of
  * `open`, the optional `showUsage(drive)` receives changes of the storage usage, and the optional `close()` cleans up.
@@ -69,7 +70,11 @@ export class Shell {
     #context;
     #queue;
     #panel;
-    #main = element("main");
+    #main = element("main", {onkeydown: event => {
+        if (event.key !== "?" || !event.target.matches("[role=grid]")) return;
+        event.preventDefault();
+        showShortcuts();
+    }});
     /** @type {AbortController | null} Closes the offline toast, or is null while connected. */
     #offlineToast = null;
     #usage = element("a", {class: "gauge", href: linkTo("account")});
@@ -180,7 +185,7 @@ export class Shell {
         this.#current?.view.element.remove();
         this.#current = {entry, view: new View(this.#context)};
         this.#main.append(this.#current.view.element);
-        this.#context.search.attach(this.#current.view);
+        this.#context.search.attach(this.#current.view.searchTarget ?? this.#current.view);
         setTitle(entry.title);
         return this.#current;
     }

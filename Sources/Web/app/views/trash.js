@@ -2,8 +2,8 @@
 
 import * as drive from "../api/drive.js";
 import {confirmAction} from "../components/dialog.js";
-import {Grid} from "../components/grid.js";
 import {openMenu} from "../components/menu.js";
+import {SearchableList} from "../components/searchable-list.js";
 import {selectionBar} from "../components/selection-bar.js";
 import {showError} from "../components/toasts.js";
 import {button, element, icon} from "../core/dom.js";
@@ -12,8 +12,8 @@ import {isOwn, locationOf, ownDrivePath} from "../core/locations.js";
 import {faceAndName} from "../core/display-names.js";
 import {canEdit, canShare} from "../core/roles.js";
 import {FileActions} from "../files/actions.js";
-import {iconOf} from "../files/file-types.js";
 import {retentionNote} from "../files/retention.js";
+import {thumbnailOf} from "../files/thumbnails.js";
 import {readShares} from "../sharing/received.js";
 import {Semaphore} from "../uploads/semaphore.js";
 
@@ -22,6 +22,7 @@ const maxConcurrentRequests = 4;
 
 export class TrashView {
     element;
+    searchTarget;
     #refresh;
     #actions;
     #grid;
@@ -35,6 +36,7 @@ export class TrashView {
     #files = new Map();
     /** @type {AbortController | null} Aborts the load in progress, or is null. */
     #loading = null;
+    #isLoaded = false;
     /** @type {number | null} */
     #timer = null;
     #lifetime = new AbortController();
@@ -44,12 +46,13 @@ export class TrashView {
         this.#received = received;
         this.#refresh = refresh;
         this.#actions = new FileActions(feed);
-        this.#grid = this.#createGrid();
+        this.searchTarget = this.#createList();
+        this.#grid = this.searchTarget.grid;
         this.#empty = button("Empty trash", () => this.#emptyAll(), {icon: "trash", disabled: true});
         this.element = element("div", {class: "view trash"},
             element("header", {class: "top"}, element("h1", {}, "Trash"),
                 element("div", {class: "tools"}, this.#empty), this.#bar),
-            this.#warning, this.#grid.element, this.#message);
+            this.#warning, this.searchTarget.status, this.#grid.element, this.#message);
         feed.addEventListener("changes", () => this.#refreshSoon(), {signal: this.#lifetime.signal});
         notifications.addEventListener("change", () => this.#refreshSoon(), {signal: this.#lifetime.signal});
     }
@@ -72,6 +75,7 @@ export class TrashView {
             load(name, folders.map(folder => `“${folder.name}”`).join(", ")))]);
         if (signal.aborted) return;
         this.#loading = null;
+        this.#isLoaded = true;
         for (const name of this.#files.keys()) if (!isOwn(name) && !others.has(name)) this.#files.delete(name);
         this.#warning.hidden = failed.length === 0;
         this.#warning.replaceChildren(element("p", {}, `Couldn’t load the deleted items of ${failed.join(", ")}.`),
@@ -107,7 +111,9 @@ export class TrashView {
 
     #show() {
         const files = [...this.#files.values()].flat();
-        this.#grid.show(files.sort((one, two) => Date.parse(two.deleted_at) - Date.parse(one.deleted_at)));
+        const isComplete = this.#isLoaded && this.#warning.hidden;
+        const hasFolders = files.some(({kind}) => kind === "folder");
+        this.searchTarget.show(files, {isComplete, note: hasFolders ? "Files in deleted folders aren’t searched." : ""});
         this.#empty.disabled = !files.some(({path}) => isOwn(path));
         const isEmpty = files.length === 0 && !this.#loading && this.#warning.hidden;
         this.#message.replaceChildren(...(!isEmpty ? [] : [icon("trash"),
@@ -115,21 +121,24 @@ export class TrashView {
             element("p", {}, this.#note)]));
     }
 
-    /** @returns {Grid<Having<Item, "deleted_at">>} */
-    #createGrid() {
-        return new Grid({
-            label: "Deleted files",
+    /** @returns {SearchableList<Having<Item, "deleted_at">>} */
+    #createList() {
+        return new SearchableList({
+            label: "Deleted files", searchLabel: "Search trash", order: {key: "modified", isDescending: true},
+            textOf: file => `${locationOf(file)} ${file.name}`,
             columns: [
-                {key: "name", title: "Name", cell: file => element("div", {class: "names"},
+                {key: "name", title: "Name", sorts: true, cell: file => element("div", {class: "names"},
                     element("span", {title: file.path}, file.name),
                     element("small", {}, `${format.date(file.deleted_at)} · ${locationOf(file)}`))},
-                {key: "place", title: "Original location", cell: file => element("span", {}, locationOf(file))},
-                {key: "modified", title: "Deleted", cell: file => element("span",
+                {key: "place", title: "Original location", sorts: file => locationOf(file),
+                    cell: file => element("span", {}, locationOf(file))},
+                {key: "modified", title: "Deleted", sorts: file => Date.parse(file.deleted_at), cell: file => element("span",
                     {title: format.fullDate(file.deleted_at)}, format.date(file.deleted_at))},
-                {key: "size", title: "Size", cell: file => format.size(file.size)},
-                {key: "user", title: "Deleted by", cell: file => file.deleted_by ? faceAndName(file.deleted_by) : ""},
+                {key: "size", title: "Size", sorts: true, cell: file => format.size(file.size)},
+                {key: "user", title: "Deleted by", sorts: file => file.deleted_by ?? "",
+                    cell: file => file.deleted_by ? faceAndName(file.deleted_by) : ""},
             ],
-            preview: file => icon(iconOf(file)),
+            preview: (file, size) => thumbnailOf(file, size),
             onSelect: files => this.#showBar(files),
             onMenu: (files, place) => openMenu(this.#menuItems(files), place),
             onKey: (event, files) => {
