@@ -9,6 +9,7 @@ from playwright.sync_api import sync_playwright
 from support.cluster import PROGRAM, ROOT, WEAK_HASHES, Cluster
 from support.containers import run
 from support.proxied_cluster import ProxiedCluster
+from support.stray_values import watch_chromium
 
 # A real hash takes a tenth of a second, and nearly every test adds users and signs them in.
 if re.search(r"/\.build/.*(release|debug)/holdfast$", os.path.realpath(PROGRAM)):
@@ -36,12 +37,26 @@ def user(cluster):
 
 
 @pytest.fixture(scope="session")
-def browser(tmp_path_factory):
+def shown_stray_values():
+    return []
+
+
+@pytest.fixture(autouse=True)
+def stray_values(shown_stray_values):
+    """The texts with `undefined` or the like that pages have shown. They fail the test, unless it removes them."""
+    shown_stray_values.clear()
+    yield shown_stray_values
+    assert not shown_stray_values, f"a page showed {sorted(set(shown_stray_values))}"
+
+
+@pytest.fixture(scope="session")
+def browser(tmp_path_factory, shown_stray_values):
     """Headless Chromium."""
     with sync_playwright() as playwright:
         chromium = playwright.chromium.launch(
             executable_path="/usr/bin/chromium", args=["--no-sandbox", "--no-proxy-server"],
             env={**os.environ, "HOME": str(tmp_path_factory.mktemp("home"))})
+        watch_chromium(chromium, shown_stray_values)
         yield chromium
         chromium.close()
 

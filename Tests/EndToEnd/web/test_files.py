@@ -29,7 +29,7 @@ def test_a_dropped_folder_is_uploaded_and_its_names_are_shown_as_text(user, sign
 
 def test_a_file_can_be_dropped_while_the_list_is_redrawn(user, sign_in, tmp_path):
     ada = sign_in(user)
-    ada.drop(write_files(tmp_path, {"a.txt": b"a"}) / "a.txt", ada.heading("Welcome"),
+    ada.drop(write_files(tmp_path, {"a.txt": b"a"}) / "a.txt", onto=ada.heading("Welcome"),
              redraw="""point => {
                  const below = document.elementFromPoint(point.x, point.y);
                  below.replaceWith(below.cloneNode(true));

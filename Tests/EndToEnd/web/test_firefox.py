@@ -7,6 +7,7 @@ import subprocess
 import pytest
 
 from support.cluster import wait_for
+from support.stray_values import MISTAKES, STORED, write_firefox_extension
 from web.visitor import TRIP
 
 pytestmark = pytest.mark.long
@@ -33,7 +34,14 @@ class Firefox:
     def run(self, script, *arguments):
         return self.driver.execute_script(script, arguments, sandbox=None)
 
+    def take_stray_values(self):
+        """Returns and forgets those that pages of the current origin have shown."""
+        if not self.driver.get_url().startswith("http"):
+            return []
+        return self.run(f'const text = {STORED} ?? ""; delete {STORED}; return text').splitlines()
+
     def go(self, url):
+        assert self.take_stray_values() == []
         self.driver.navigate(url)
         self.run(COLLECT_ERRORS)
 
@@ -67,7 +75,8 @@ class Firefox:
 
 
 @pytest.fixture
-def firefox(tmp_path):
+def firefox(tmp_path, stray_values):
+    from marionette_driver.addons import Addons
     from marionette_driver.marionette import Marionette
 
     (tmp_path / "user.js").write_text(PREFERENCES)
@@ -79,9 +88,20 @@ def firefox(tmp_path):
             driver = Marionette(port=int(port.read_text()))
             driver.start_session()
             driver.set_window_rect(width=1280, height=880)
-            yield Firefox(driver)
+            Addons(driver).install(str(write_firefox_extension(tmp_path / "watch")), temp=True)
+            browser = Firefox(driver)
+            yield browser
+            stray_values.extend(browser.take_stray_values())
         finally:
             process.terminate()
+
+
+def test_a_stray_value_is_noticed(firefox, user):
+    firefox.go(f"{user.url}/ui/")
+    firefox.control("Username")
+    for script, text in MISTAKES.items():
+        firefox.run(script)
+        assert set(wait_for(script, firefox.take_stray_values)) == {text}
 
 
 def test_the_main_screens_work(firefox, user):

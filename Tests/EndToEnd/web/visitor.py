@@ -146,8 +146,8 @@ class Visitor:
         expect(self.heading("My files")).to_be_attached()
         return self
 
-    def drop(self, path, onto=None, redraw=""):
-        """Drags a local file or folder onto the list, with real drag events.
+    def drop(self, *paths, onto=None, redraw=""):
+        """Drags local files or folders onto the list, with real drag events.
 
         `redraw` is a script that runs while the pointer is over the list.
         """
@@ -155,7 +155,7 @@ class Visitor:
         # An element that is redrawn between being found and being measured has no box.
         box = wait_for("the target has a box", (onto or self.page.get_by_role("grid")).bounding_box)
         point = {"x": box["x"] + box["width"] / 2, "y": box["y"] + box["height"] / 2}
-        dragged = {"items": [], "files": [str(path)], "dragOperationsMask": 1}
+        dragged = {"items": [], "files": [str(path) for path in paths], "dragOperationsMask": 1}
         devtools = self.context.new_cdp_session(self.page)
         for kind in ("dragEnter", "dragOver", "drop"):
             devtools.send("Input.dispatchDragEvent", {"type": kind, "data": dragged, **point})
@@ -206,7 +206,6 @@ class Visitor:
         self.context.grant_permissions(["clipboard-read", "clipboard-write"])
         self.press("Copy link")
         expect(self.text("Link copied")).to_be_visible()
-        expect(self.page.get_by_role("dialog")).not_to_contain_text("undefined")
         return self.page.evaluate("navigator.clipboard.readText()")
 
     def expect_accessible(self):
