@@ -32,7 +32,7 @@ export async function editFile(file, feed) {
 async function readDocument({file, bytes}, name) {
     // Should the current version be newer than the bytes, saving reports a conflict.
     const decision = bytes && readEncoding({id: file.id}, {name});
-    const encoding = bytes && await (name ? decision : decidedOrUTF8(decision, bytes, true));
+    const encoding = decision && await (name ? decision : decidedOrUTF8(decision, bytes, true));
     if (!encoding) throw Object.assign(new Error("It is too large, or isn’t valid text"), {status: 422});
     return parseDocument(bytes, encoding);
 }
