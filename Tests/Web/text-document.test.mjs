@@ -33,7 +33,7 @@ for (const [title, name, before, edited, after] of [
     ["ISO-2022-JP keeps other lines", "iso-2022-jp", "\x1b$@El\x1b(B\na", "東\na京", "\x1b$@El\x1b(B\na\x1b$B5~\x1b(B"],
     ["Big5 gets the usual code of ten", "big5", "a", "a十", "a\xa4\x51"],
     ["EUC-JP gets no code that iconv misreads", "euc-jp", "a", "a髙", null],
-    ["letters that look like a byte order mark are refused", "windows-1251", "a", "яюa", null],
+    ["characters that look like a byte order mark are refused", "windows-1251", "a", "яюa", null],
     ["a pasted U+FEFF doesn't become a byte order mark", "utf-8", "a", "\ufeffba", "ba"],
     // microsoft/vscode#49423 stored question marks.
     ["a character that the encoding lacks is refused", "windows-1251", "\xec", "мテ", null],

@@ -33,7 +33,7 @@ enum { max_empty_rows = 10 };
 #define RESOLVE_FUNCTION(result, name, ...) &&(name = dlsym(library, #name))
 XML_FUNCTIONS(DECLARE_FUNCTION)
 enum { xml_element = 1, xml_end_element = 15 };
-/// A picture is one text node, which may exceed libxml2's default limit.
+/// An image is one text node, which may exceed libxml2's default limit.
 enum { xml_parse_huge = 1 << 19 };
 
 static void *reader;

@@ -23,10 +23,8 @@ package enum PDFPageResponse {
         _ page: String, of found: FoundItem, in drive: BucketName, for subject: Subject,
         _ drives: DriveAccess, to exchange: APIExchange
     ) async throws {
-        func missing(_ reason: String) -> Refusal { Refusal(.notFound, code: "no-page", reason) }
         guard found.located.isPresent, var file = found.object, let etag = ETag(file.head.etag.text)
         else { throw DriveRefusal.noSuchItem }
-        let noSuchPage = missing("This file has no such page")
         let (format, number) = (found.item.format, UInt32(page) ?? 0)
         let isOffice = format.decoder == .office
         let isWhole =
@@ -73,15 +71,28 @@ package enum PDFPageResponse {
                 try await reader.next()
             }
         }
-        switch try await PDFPage.render(
+        let rendered = try await PDFPage.render(
             number, of: file, in: drive, drives, on: exchange.loop, startingBy: exchange.deadline)
-        {
+        try await Self.respond(with: rendered, wantsCount: number == 0, headers, exchange)
+    }
+
+    private static var noSuchPage: Refusal { missing("This file has no such page") }
+
+    private static func missing(_ reason: String) -> Refusal {
+        Refusal(.notFound, code: "no-page", reason)
+    }
+
+    private static func respond(
+        with page: PDFPage, wantsCount: Bool, _ common: HeaderBlock, _ exchange: APIExchange
+    ) async throws {
+        var headers = common
+        switch page {
         case .rendered(let jpeg, let count):
             headers.addChecked("Content-Type", "image/jpeg")
             headers.addChecked(Self.countHeader, "\(count)")
             await exchange.respond(.ok, headers, body: jpeg)
         case .noSuchPage(let count):
-            guard number == 0 else { throw noSuchPage }
+            guard wantsCount else { throw noSuchPage }
             headers.addChecked(Self.countHeader, "\(count)")
             await exchange.respond(.noContent, headers)
         case .encrypted: throw missing("This file is password protected")

@@ -100,10 +100,11 @@ import Testing
 
     /// The schemas of all JSON responses under `/v1`, except those that are just a file. The
     /// presigned API has no document types, so `test_openapi.py` compares its actual responses.
+    /// Neither has a spreadsheet's grid, which a decoder writes and `test_office.py` checks.
     private static let schemas: [String: Schema] = {
         var schemas = ["Problem": Schema(named: "Problem"), "Fetched": Schema(named: "Fetched")]
         let paths = Schema(Schema.root)["paths"]
-        for path in paths.keys where path.hasPrefix("/v1/") {
+        for path in paths.keys where path.hasPrefix("/v1/") && !path.hasSuffix("/pages/{number}") {
             for method in paths[path].keys {
                 let responses = paths[path][method]["responses"]
                 for status in responses.keys where status.hasPrefix("2") {

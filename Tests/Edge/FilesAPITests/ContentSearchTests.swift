@@ -55,7 +55,7 @@ extension APIClient {
         var settings = SimulatedClusterSettings()
         (settings.nodeCount, settings.release) = (1, .secondRelease)
         settings.buckets += ["ben"].compactMap { BucketName($0) }
-        try Testbed(settings).run { testbed in
+        try Testbed(settings).run(within: .seconds(600)) { testbed in
             let ben = try await APIClient(testbed, "ben")
             testbed[0].durations.isolated = .milliseconds(1)
             try await ben.create("ben/a.txt", "Rechnungsnummer")

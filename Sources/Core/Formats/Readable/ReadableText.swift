@@ -81,9 +81,14 @@ public enum ReadableText {
                 next = next.dropFirst(6)
             }
             if !units.isEmpty {
-                _ = transcode(
-                    units.makeIterator(), from: UTF16.self, to: UTF8.self, stoppingOnError: false
-                ) { text.append($0) }
+                var (decoder, source) = (UTF16(), units.makeIterator())
+                decoding: while true {
+                    switch decoder.decode(&source) {
+                    case .scalarValue(let scalar): text += scalar.utf8
+                    case .error: text += "\u{fffd}".utf8
+                    case .emptyInput: break decoding
+                    }
+                }
                 rest = next
             } else if byte == UInt8(ascii: "\\"), let kind = rest.popFirst() {
                 text.append("nNrtbf".utf8.contains(kind) ? 0x20 : kind)

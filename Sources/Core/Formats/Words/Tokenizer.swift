@@ -92,7 +92,7 @@ struct Tokenizer: ~Copyable {
         return (forms, false)
     }
 
-    /// Folds only after stemming, because endings such as "ación" and "ый" need their accents.
+    /// Folds only after stemming, because suffixes such as "ación" and "ый" need their accents.
     private mutating func stems(of spelling: String, folded: [UInt8]) -> [[UInt8]] {
         let languages = Language.applying(to: folded, in: self.languages)
         guard !languages.isEmpty else { return [] }

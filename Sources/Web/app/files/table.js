@@ -58,7 +58,7 @@ export function createTable([head, ...body]) {
 }
 
 /**
- * Returns the table of a sheet, with column letters and row numbers, or null if it has no values.
+ * Returns the table of a sheet, with column names and row numbers, or null if it has no values.
  *
  * @param {Sheet} sheet
  */
@@ -81,7 +81,7 @@ export function createSheetTable(sheet) {
                 {class: is_number && "numeric", rowspan: rowspan > 1 && rowspan, colspan: colspan > 1 && colspan})];
         })];
     });
-    const head = [createCell("td", "", {}), ...columns.map(column => createCell("th", lettersOf(column), {scope: "col"}))];
+    const head = [createCell("td", "", {}), ...columns.map(column => createCell("th", columnName(column), {scope: "col"}))];
     return {
         table: rows.length > 0 ? assemble(head, body) : null,
         isTruncated: sheet.is_truncated || rows.length < sheet.rows.length,
@@ -99,8 +99,8 @@ function maxRows(columnCount) {
  * @param {number} column
  * @returns {string}
  */
-function lettersOf(column) {
-    return column > 0 ? lettersOf(Math.floor((column - 1) / 26)) + String.fromCharCode(65 + (column - 1) % 26) : "";
+function columnName(column) {
+    return column > 0 ? columnName(Math.floor((column - 1) / 26)) + String.fromCharCode(65 + (column - 1) % 26) : "";
 }
 
 /**

@@ -1,4 +1,4 @@
-// Shows a spreadsheet as a grid with a tab for each sheet. Its pages, which have the charts, pictures and colours, are
+// Shows a spreadsheet as a grid with a tab for each sheet. Its pages, which have the charts, images and colours, are
 // one click away.
 
 import {button, element} from "../core/dom.js";
@@ -59,7 +59,7 @@ function createSheet(sheet) {
     const {table, isTruncated} = createSheetTable(sheet);
     const notices = [
         isTruncated && "Preview truncated. Download the file to see all of it.",
-        sheet.has_drawings && "This sheet’s charts and pictures are in the page view.",
+        sheet.has_drawings && "This sheet’s charts and images are in the page view.",
         !table && !isTruncated && !sheet.has_drawings && "This sheet is empty.",
     ].filter(Boolean);
     return element("div", {class: "sheet"}, notices.length > 0 && hint(notices.join(" ")),

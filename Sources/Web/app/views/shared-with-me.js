@@ -119,7 +119,7 @@ export class SharedWithMeView {
                     cell: file => canRead(file) ? format.size(file.size) : ""},
                 {key: "role", title: "Access", cell: file => element("span", {}, titleOfRole(file.role))},
             ],
-            // Anybody can offer a share, and so could put a picture here.
+            // Anybody can offer a share, and so could put an image here.
             preview: file => file.kind === "folder" ? icon("type-shared")
                 : file.state === "accepted" ? thumbnailOf(file) : icon(iconOf(file)),
             onSelect: files => this.#showBar(files),
