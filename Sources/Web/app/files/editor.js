@@ -173,12 +173,14 @@ class Editor {
 
     async #save({converts = false} = {}) {
         if (this.#field.readOnly || (!this.#isChanged && !converts)) return;
+        // The base stays the same if the save fails or is cancelled.
+        const base = this.#base;
         this.#saving ??= this.#write(this.#field.value, converts)
             .catch(error => showError(error.status === 401 ? {...error, message: "Sign in again in another tab"} : error,
                 `Couldn’t save “${this.#base.file.name}”`))
             .finally(() => {
                 this.#saving = null;
-                this.#showState("Saved");
+                this.#showState(this.#base === base ? "" : "Saved");
             });
         this.#showState();
         await this.#saving;
