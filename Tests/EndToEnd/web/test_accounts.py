@@ -32,6 +32,9 @@ def test_signing_out_removes_file_names_from_the_browser(user, visit):
 @pytest.mark.long
 def test_the_avatar_shows_the_initials_of_the_display_name(user, sign_in):
     bob = sign_in(user)
+    # Other edges keep the old profile for a second.
+    cached = user.send("GET", "me")
+    bob.page.route("**/me", lambda route: route.fulfill(json=cached) if route.request.method == "GET" else route.fallback())
     bob.go("Settings")
     bob.press("Edit profile")
     bob.field("Name").fill("🦊 Bob Hopper")

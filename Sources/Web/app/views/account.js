@@ -21,6 +21,7 @@ import {retentionNote} from "../files/retention.js";
 import {nameOf} from "../core/display-names.js";
 import {titleOfRole} from "../core/roles.js";
 import {linkTo} from "../core/route.js";
+import {cacheUser} from "../core/storage.js";
 
 export class AccountView {
     element;
@@ -61,11 +62,12 @@ export class AccountView {
 
     async open([action, token] = []) {
         if (action === "confirm" && token) await this.#confirmEmail(token);
-        const user = await currentUser();
-        if (!user) return;
-        this.#onLoad(user);
-        this.#user = user;
-        this.#showUser();
+        const before = this.#user;
+        const loaded = await currentUser();
+        if (!loaded) return;
+        // A profile that was saved in the meantime is newer.
+        const user = this.#user === before ? loaded : this.#user;
+        this.#setUser(user);
         this.showUsage(user.drive);
         await Promise.all([this.#loadSessions(), this.#loadUploads(), this.#keys.load(), this.#twoFactor.load(),
             this.#webhooks.load(), this.#mail.load(user), this.#signOn.load(user)]);
@@ -77,6 +79,13 @@ export class AccountView {
         if (!advanced || advanced.open) return;
         advanced.open = true;
         this.#webhooks.element.scrollIntoView();
+    }
+
+    /** @param {Me} user */
+    #setUser(user) {
+        this.#onLoad(user);
+        this.#user = user;
+        this.#showUser();
     }
 
     #showUser() {
@@ -95,9 +104,12 @@ export class AccountView {
         const before = this.#user.email;
         const user = await showProfileDialog(this.#user, this.#mail.isAvailable);
         if (!user) return;
+        // Reading the profile again could reach another edge, whose cache has the old one for a second.
+        this.#setUser({...this.#user, ...user});
+        cacheUser(this.#user);
         const needsConfirmation = user.email && user.email !== before && !user.email_confirmed;
         if (needsConfirmation && this.#mail.isAvailable) await this.#mail.confirm(user.email);
-        await this.#refresh();
+        await this.#mail.load(this.#user).catch(showError);
     }
 
     async #confirmEmail(token) {
