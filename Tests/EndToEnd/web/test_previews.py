@@ -55,6 +55,17 @@ def test_links_show_code_and_tables(user, visit):
 
 
 @pytest.mark.long
+def test_a_phone_shows_the_whole_encoding_bar_and_hebrew_from_the_right(user, sign_in):
+    for name in "a.txt", "b.txt":
+        user.send("PUT", f"content/{user.name}/{name}?encoding=windows-1255", "שלום".encode("cp1255"), status=201)
+    ada = sign_in(user, device=PHONE)
+    ada.open("a.txt")
+    bar, arrow = (ada.page.locator(f".viewer .{name}").bounding_box() for name in ("encoding-bar", "next"))
+    assert arrow["y"] + arrow["height"] <= bar["y"]
+    expect(ada.text("שלום")).to_have_css("unicode-bidi", "plaintext")
+
+
+@pytest.mark.long
 def test_a_visitor_sees_the_guessed_encoding_and_can_try_another(user, visit):
     text = "Счёт за прошлый месяц мы оплатили вчера, а новый договор пришлём завтра."
     guest = visit(store(user, "a.txt", text.encode("cp1251")))
