@@ -211,7 +211,7 @@ def test_a_saved_mail_is_shown_as_text(ada, user):
     mail["Subject"] = "Счёт за май"
     mail.set_content('<p>Привет &lt;b&gt;</p><img src="/missing.png">', "html", "koi8-r", "base64")
     mail.add_attachment(b"%PDF", "application", "pdf", filename="счёт.pdf")
-    user.send("PUT", f"content/{user.name}/trip/a.eml", bytes(mail))
+    user.send("PUT", f"content/{user.name}/trip/a.eml", bytes(mail), status=201)
     ada.open("trip", "a.eml")
     expect(ada.page.locator(".text-view")).to_have_text("Subject: Счёт за май Привет <b> Attachment: счёт.pdf")
     expect(ada.page.locator(".text-view pre *")).to_have_count(0)

@@ -136,6 +136,8 @@ def test_a_team_member_moves_a_file_to_the_team_drive(friend, team, sign_in):
 def test_done_shares_with_the_name_in_the_field_and_a_display_name_must_be_chosen(ada, user, friend, trip):
     title = f"Ben {unique('Ode')}"
     friend.send("PATCH", "me", {"display_name": title})
+    search = f"directory?q={title.replace(' ', '+')}"
+    user.wait_at_every_edge("the new name's suggestion", lambda at: at.send("GET", search)["results"])
     ada.open_sharing("trip")
     ada.field("Add users or teams").fill(title)
     ada.button("Done").press("Enter")
