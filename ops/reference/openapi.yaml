@@ -1996,6 +1996,19 @@ paths:
                               count: {type: integer}
                               name: {type: string, description: The name of one of the items}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/files/{id}/relay:
+    get:
+      summary: Exchange changes with the other editors of a file
+      description: >
+        A WebSocket that needs the editor role on the file. It lists the file's open editors, and relays binary messages
+        between them, which the server neither interprets nor stores. `ops/design/editing.md` has the protocol. Visitors
+        of an edit link use `/s/SECRET/PATH?relay`. A file can have 50 open editors. The socket is closed when access
+        ends. After any other close, messages may have been lost, so reconnect and synchronize.
+      parameters:
+        - {$ref: "#/components/parameters/id"}
+      responses:
+        "101": {description: The connection is upgraded to WebSocket (RFC 6455)}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/locks:
     get:
       summary: List the WebDAV locks that cover an item, and those on anything below it

@@ -55,6 +55,9 @@ package enum CallTable {
                 ],
                 commands: [SetEdgePorts.self]),
 
+            // Editing together.
+            Row(callers: .edge, kinds: [MetaCallKind.relay]),
+
             // Single sign-on, for which a leader creates users and adds them to teams.
             Row(callers: .edge, kinds: [MetaCallKind.signOn]),
             Row(callers: .meta, commands: [CreateUser.self, ClaimEmail.self, SetTeamMember.self]),

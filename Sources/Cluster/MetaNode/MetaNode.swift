@@ -5,7 +5,7 @@
 // `Evaluator` turns commands into entries. Log/ stores and recovers the Raft logs, Snapshots/
 // transfers states, Duties/ has the leaders' background tasks (`LeaderDuty`), System/ plans voters
 // and layouts, Health/ watches disks, clocks, links and divergence, Secrets/ and Users/ handle
-// master keys and sign-ins, and Sync/ notes what sync clients have seen.
+// master keys and sign-ins, Sync/ notes what sync clients have seen, and Relay/ connects editors.
 
 import Catalog
 import ClusterClient
@@ -163,7 +163,7 @@ package actor MetaNode {
             environment: environment, loop: loop, stores: stores, peers: peers, secrets: secrets,
             end: end, cluster: cluster, groupTable: groupTable, logger: logger,
             queries: QueryLanes(searchIndexBytes: settings.searchIndexBytes), config: config,
-            setAside: setAside)
+            setAside: setAside, relay: RelayCalls(registry))
         let node = MetaNode(opened, settings, services, registry)
         opened.reportDamage(to: node.counters, logger)
         await node.countRecovering()

@@ -21,4 +21,5 @@ struct MetaServices: Sendable {
     let queries: QueryLanes
     let config: MetaConfig
     let setAside: SetAsideReplicas
+    let relay: RelayCalls
 }

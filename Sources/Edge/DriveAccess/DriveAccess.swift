@@ -364,6 +364,23 @@ package final class DriveAccess: Sendable {
         }
     }
 
+    /// Requires that the subject may write a file that isn't in the trash, now and for as long as
+    /// the request runs.
+    package func requireEditing(_ file: DriveItem, by subject: Subject, deadline: Instant)
+        async throws
+    {
+        let check: @Sendable (DriveAccess, Subject, Instant) async throws -> Void = {
+            drives, subject, deadline in
+            let found = try await drives.find(
+                ItemPath(from: file.number), in: file.drive, for: subject, deadline: deadline)
+            guard found.located.isPresent else { throw DriveRefusal.noSuchItem }
+            guard found.role >= .editor else { throw DriveRefusal.forbidden }
+            guard !found.item.isFolder else { throw DriveRefusal.wrongKind }
+        }
+        try await check(self, subject, deadline)
+        self.require(of: subject, check)
+    }
+
     /// Requires that the subject may store files at a path.
     private func requireWritePermission(
         at path: ItemPath, in drive: BucketName, for subject: Subject

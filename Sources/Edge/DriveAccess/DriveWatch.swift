@@ -13,7 +13,7 @@ package final class DriveWatch: Sendable {
         var isAll = false
         var hashes: Set<NameHash> = []
 
-        var isEmpty: Bool { !self.isAll && self.hashes.isEmpty }
+        package var isEmpty: Bool { !self.isAll && self.hashes.isEmpty }
 
         package func mayAffect(_ topics: [WatchTopic]) -> Bool {
             self.isAll || topics.contains { self.hashes.contains($0.hash) }

@@ -27,6 +27,11 @@ package struct WatchTopic: Sendable {
         return topic
     }
 
+    /// Returns the topic of the share links into a drive.
+    package static func links(in drive: BucketName) -> WatchTopic {
+        WatchTopic(.access(drive), of: drive)
+    }
+
     /// Returns the topics of everything in a drive.
     package static func all(in drive: BucketName) -> [WatchTopic] {
         [WatchTopic(.drive(drive), of: drive), WatchTopic(.bucket(drive), of: drive)]

@@ -226,11 +226,8 @@ package struct FilesAPI: EdgeAPI {
     /// server.
     private func checkSocket(_ exchange: APIExchange) throws {
         guard let origin = exchange.head.headers.text("origin") else { return }
-        let host = String(repairing: exchange.host ?? [])
-        // TLS may end at a proxy that the node wasn't told about.
-        let isOwn = origin == exchange.origin || origin == "https://\(host)"
         guard
-            isOwn
+            exchange.isOwnOrigin(origin)
                 || self.mayUseSession(origin, exchange.isSecure, exchange.host)
         else {
             throw Refusal(

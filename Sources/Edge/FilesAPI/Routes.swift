@@ -123,6 +123,7 @@ extension FilesRoute {
             RewindOperations.preview),
         .init(.post, "files/{}/rewind", for: .allFiles, RewindOperations.start),
         .init(.get, "files/{}/rewind/activity", for: .allFiles, RewindOperations.activity),
+        .init(.get, "files/{}/relay", RelayOperations.open),
         .init(.get, "files/{}/locks", lookup: .metadata, LockOperations.list),
         .init(.delete, "files/{}/locks/{}", LockOperations.delete),
         .init(.post, "files/{}/fences/{}", FenceOperations.create),

@@ -48,6 +48,12 @@ extension APIExchange {
         (self.isSecure ? "https://" : "http://") + String(repairing: self.host ?? [])
     }
 
+    /// Returns whether an `Origin` header names this server.
+    package func isOwnOrigin(_ origin: String) -> Bool {
+        // TLS may end at a proxy that the node doesn't know of.
+        origin == self.origin || origin == "https://" + String(repairing: self.host ?? [])
+    }
+
     /// The client's address for the audit log, with that of the cache node that declared it.
     package var auditAddress: String { self.auditAddress(of: self.clientAddress) }
 

@@ -62,10 +62,11 @@ extension DriveRequest {
     /// - Parameter step: Runs after each change. It must authenticate the client again before it
     ///   sends anything, and returns when it must run again at the latest. If it throws or returns
     ///   `nil`, the connection is closed.
+    @discardableResult
     package func push(
         to socket: WebSocketConnection, on watch: DriveWatch, due: Instant,
         step: @escaping () async throws -> Instant?
-    ) {
+    ) -> PushSocket {
         let exchange = self.exchange
         let pushing = exchange.exchange.push(to: socket, due: due) {
             do { return try await step() } catch {
@@ -75,6 +76,7 @@ extension DriveRequest {
         }
         pushing.onClose { watch.end() }
         watch.onChange { pushing.wake() }
+        return pushing
     }
 }
 

@@ -26,7 +26,7 @@ struct ShareLinkRequest {
     private static let punctuation = Array(".,;:!?)]>'\"* ".utf8)
     /// The parameters that get every client the content instead of a page, whatever their values.
     private static let actionParameters = ReuseKey.names(
-        "thumbnail", "download", "archive", "show", "detect")
+        "relay", "thumbnail", "download", "archive", "show", "detect")
     private static let knownParameters =
         Self.actionParameters
         + ReuseKey.names("size", "page", "after", "ticket", "upload", "chunk", "encoding")

@@ -30,6 +30,7 @@ extension WebUI {
         case (.get, .uploader), (.head, .uploader):
             try await self.checkAcceptsUploads(opened)
             await Self.respond(self.uploadPage(of: opened).fileRequest(at: request.root), exchange)
+        case (.get, _) where request["relay"] != nil: try await self.openRelay(opened)
         case (.get, _), (.head, _): try await self.open(opened)
         case (.post, .uploader), (.post, .editor):
             try await self.checkAcceptsUploads(opened)
@@ -93,6 +94,25 @@ extension WebUI {
             try await self.countingDownload(of: opened) {
                 try await self.sendContent(of: found, opened)
             }
+        }
+    }
+
+    /// Opens the WebSocket over which the editors of a file exchange their changes.
+    private func openRelay(_ opened: ShareLinkVisit) async throws {
+        let (link, exchange) = (opened.link, opened.exchange)
+        // Any page can open a WebSocket, and the browser may add the cookie for the password.
+        if let origin = exchange.head.headers.text("origin"), !exchange.isOwnOrigin(origin) {
+            throw Refusal(.crossSite, "WebSocket connections from \(origin) are not allowed")
+        }
+        guard link.options.role == .editor, link.hasPreviews else {
+            throw Refusal(.role, "This link doesn't allow editing")
+        }
+        guard let names = opened.request.names else { throw Self.fileNotFound }
+        try await self.hidingRefusals(as: Self.fileNotFound) {
+            let found = try await opened.drive.find(ItemPath(from: link.item.number, names))
+            try await RelaySocket.open(
+                DriveItem(found.item.number, in: link.item.drive),
+                as: RelayMember(name: "Visitor", user: nil), for: opened, self.gateway)
         }
     }
 

@@ -11,7 +11,8 @@ import Synchronization
 /// `@unchecked Sendable`: except for `wake`, it is used on the connection's loop, by one task at a
 /// time.
 public final class PushSocket: @unchecked Sendable {
-    /// Sends what is new. Returns when it must run again at the latest, or `nil` to close.
+    /// Sends what is new, and takes any binary messages. Returns when it must run again at the
+    /// latest, or `nil` to close.
     public typealias Step = () async -> Instant?
 
     private struct Signals {
@@ -65,7 +66,7 @@ public final class PushSocket: @unchecked Sendable {
                 let heartbeat =
                     Instant(nanoseconds: sent - sent % Self.heartbeatGrainNanoseconds)
                     + Self.heartbeatInterval
-                if isWoken || loop.now >= due {
+                if isWoken || loop.now >= due || self.socket.hasBinaries {
                     await self.run { self.due = await self.step?() }
                 } else if loop.now >= heartbeat {
                     try await self.socket.sendHeartbeat()

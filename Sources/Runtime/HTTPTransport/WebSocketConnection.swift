@@ -26,6 +26,19 @@ public final class WebSocketConnection {
     private var texts: [String] = []
     private static let maxTexts = 16
     private static let maxTextBytes = 16 << 10
+    /// Received binary messages that have not been taken.
+    private var binaries: [[UInt8]] = []
+    /// How many binary messages may await `takeBinaries` before the connection is no longer read.
+    /// They are ignored if it is `nil`.
+    public var binaryBatchLimit: (sizeBytes: Int, count: Int)?
+
+    var hasBinaries: Bool { !self.binaries.isEmpty }
+
+    private var isBatchFull: Bool {
+        guard let limit = self.binaryBatchLimit else { return false }
+        return self.binaries.count >= limit.count
+            || self.binaries.reduce(0) { $0 + $1.count } >= limit.sizeBytes
+    }
 
     init(_ messages: MessageStream, as side: Side) {
         self.messages = messages
@@ -48,6 +61,20 @@ public final class WebSocketConnection {
     public func send(_ text: String) async throws(StreamError) {
         try await self.send(WebSocketFrame(.text, Array(text.utf8)))
     }
+
+    /// Sends a binary message. Throws as for a text.
+    public func send(binary bytes: [UInt8]) async throws(StreamError) {
+        try await self.send(WebSocketFrame(.binary, bytes))
+    }
+
+    /// Says why the connection is about to be closed (RFC 6455 §7.4).
+    public func sendClose(code: UInt16) async throws(StreamError) {
+        self.isOver = true
+        try await self.send(WebSocketFrame(.close, [UInt8(code >> 8), UInt8(code & 0xff)]))
+    }
+
+    /// Removes and returns the binary messages that have arrived.
+    public func takeBinaries() -> [[UInt8]] { exchange(&self.binaries, with: []) }
 
     /// Sends an unsolicited pong, which the peer doesn't answer (RFC 6455 §5.5.3).
     func sendHeartbeat() async throws(StreamError) { try await self.send(WebSocketFrame(.pong)) }
@@ -73,14 +100,16 @@ public final class WebSocketConnection {
         // The responder may run for days, and is done with what it has read so far.
         self.messages.stalls?.memory.release(.response)
         if !self.isOver, let server, server.isDraining.load(ordering: .relaxed) {
-            self.isOver = true
             // Status 1001 is "going away" (RFC 6455 §7.4.1).
-            try await self.send(WebSocketFrame(.close, [0x03, 0xe9]))
+            try await self.sendClose(code: 1001)
         }
         while !self.isOver {
             if untilText, !self.texts.isEmpty { return true }
+            if self.isBatchFull { return true }
             switch WebSocketFrame.parse(self.messages.received.bytes, isFromClient: server != nil) {
             case .frame(let frame, let consumed):
+                // A tab that closes sends its last messages together with this frame.
+                if frame.kind == .close, self.hasBinaries { return true }
                 self.lastReceived = self.messages.loop.now
                 self.messages.received.consume(consumed)
                 switch frame.kind {
@@ -95,15 +124,17 @@ public final class WebSocketConnection {
                     {
                         self.texts.append(String(repairing: frame.payload))
                     }
-                case .binary, .pong: break
+                case .binary:
+                    if self.binaryBatchLimit != nil { self.binaries.append(frame.payload) }
+                case .pong: break
                 }
                 await LoopAccount.awaitTurn()
             case .refused:
-                self.isOver = true
                 // Status 1002 is a protocol error (RFC 6455 §7.4.1).
-                try await self.send(WebSocketFrame(.close, [0x03, 0xea]))
+                try await self.sendClose(code: 1002)
             case .needMore:
                 guard let count = try self.messages.fillNow() else { return true }
+                if count == 0, self.hasBinaries { return true }
                 self.isOver = count == 0
             }
         }

@@ -160,6 +160,7 @@ enum RoleTable {
         // The time is in the future.
         Row("GET files/<root>/rewind?to=<time>", unscopedEditors, 409),
         Row("POST files/<root>/rewind", #"{"to": "<time>"}"#, unscopedEditors, 409),
+        Row("GET files/<file>/relay", editors, 400),
         Row("GET files/<file>/locks", viewers),
         Row("DELETE files/<file>/locks/<00000000-0000-0000-0000-000000000000>", editors, 409),
         Row("POST files/<file>/fences/<7>", viewers),

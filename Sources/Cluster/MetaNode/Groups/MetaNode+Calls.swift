@@ -18,7 +18,7 @@ extension MetaNode {
     package nonisolated func answer(
         _ request: PeerRequest, from caller: Caller, via forwarder: Caller? = nil
     ) async -> PeerReply {
-        let peer = caller.node
+        let (peer, relay) = (caller.node, self.services.relay)
         do {
             switch request.kind {
             case MetaCallKind.propose:
@@ -65,6 +65,8 @@ extension MetaNode {
                 return try await self.config.answer(request, from: caller, on: self)
             case MetaCallKind.syncNotes:
                 return try await request.serve { try await SyncNoteCalls.answer($0, on: self) }
+            case MetaCallKind.relay:
+                return try await request.serve { try await relay.answer($0, on: self) }
             case MetaCallKind.view:
                 return try await request.serve {
                     try await self.snapshotSender.views.answer($0, on: self)

@@ -16,6 +16,8 @@ public enum SharedResource: String, CaseIterable, Sendable {
     case discardedUploads = "discarded_uploads"
     /// The write queues of the stores.
     case stores
+    /// The members of the channels in which editors exchange their changes.
+    case relay
 }
 
 /// A tenant has waited for its share of a resource in vain. The work was not done.

@@ -1,0 +1,243 @@
+import Catalog
+import ClusterClient
+import IORuntime
+import Primitives
+
+/// The channels of the files that are being edited in the groups that a node leads.
+///
+/// A message is stored once, until its last recipient has taken it. A sender never waits for a
+/// reader, and no message is dropped from a queue: if a limit is exceeded, a *member* is removed,
+/// which its browser sees as a reset. So whoever is still a member has missed nothing.
+///
+/// For example, Ada pastes 1 MB while Ben reads and Cleo's laptop sleeps. Ben has it at once, and
+/// it stays for Cleo. Once the channel holds too much, Cleo is removed, since her queue is longest.
+package struct RelayTable: Sendable {
+    package struct Limits: Sendable {
+        package var channelMembers = RelayMember.maxCount
+        package var tenantMembers = 100
+        /// Each has a call in flight, so this stays well below `PeerLimits.callsInFlight`.
+        package var nodeMembers = 1_000
+        package var channelBytes = 20 << 20
+        /// The queues of a tenant's members together.
+        package var tenantBytes = 24 << 20
+        package var nodeBytes = 32 << 20
+
+        package init() {}
+    }
+
+    /// Identifies a channel. After a slot move, one node may lead both its old and its new group.
+    struct Key: Hashable, Sendable {
+        let file: DriveItem
+        let group: GroupID
+    }
+
+    private struct Channel: Sendable {
+        /// The members, in the order of their IDs.
+        var tickets: [UInt64] = []
+        var lastID: UInt32 = 0
+        var sizeBytes = 0
+    }
+
+    private struct Member: Sendable {
+        let key: Key
+        let tenant: String
+        let profile: RelayMember
+        /// When it is removed, unless its edge has asked for messages again.
+        var expires: Instant
+        /// The numbers of the messages that it has yet to take.
+        var queue: ArraySlice<UInt64> = []
+        var queuedBytes = 0
+        /// Changes of the list aren't queued, so joining again and again fills no queue.
+        var needsList = true
+        var waiter: OneShot<Bool>?
+    }
+
+    /// How long an edge may take to pass a batch on to its client.
+    package static let gracePeriod: Duration = .seconds(10)
+
+    private let limits: Limits
+    private var channels: [Key: Channel] = [:]
+    private var members: [UInt64: Member] = [:]
+    private var messages: [UInt64: (message: RelayMessage, readers: Int)] = [:]
+    private var lastNumber: UInt64 = 0
+    private var tenantBytes: [String: Int] = [:]
+    package private(set) var sizeBytes = 0
+    /// How many members were removed because of a limit.
+    package private(set) var evictions: UInt64 = 0
+
+    package init(_ limits: Limits = Limits()) { self.limits = limits }
+
+    package var memberCount: Int { self.members.count }
+    /// The members' tickets in ascending order, with their channels.
+    var memberships: [(ticket: UInt64, key: Key)] {
+        self.members.map { (ticket: $0.key, key: $0.value.key) }.sorted { $0.ticket < $1.ticket }
+    }
+
+    // MARK: Members
+
+    /// Adds a member, and returns its ID, or `nil` if there are too many. It may be repeated.
+    package mutating func join(
+        _ profile: RelayMember, to file: DriveItem, in group: GroupID, ticket: UInt64,
+        of tenant: String, at now: Instant
+    ) -> UInt32? {
+        if let known = self.members[ticket] { return known.profile.id }
+        let key = Key(file: file, group: group)
+        guard self.members.values.count(where: { $0.tenant == tenant }) < self.limits.tenantMembers,
+            self.admit(
+                tenant, among: self.channels[key]?.tickets ?? [], self.limits.channelMembers),
+            self.admit(tenant, among: Array(self.members.keys), self.limits.nodeMembers)
+        else { return nil }
+        var (channel, profile) = (self.channels[key] ?? Channel(), profile)
+        channel.lastID &+= 1
+        channel.tickets.append(ticket)
+        profile.id = channel.lastID
+        self.channels[key] = channel
+        self.members[ticket] = Member(
+            key: key, tenant: tenant, profile: profile, expires: now + Self.gracePeriod)
+        self.announceList(of: key)
+        return profile.id
+    }
+
+    /// Returns whether one more member fits. If need be, the tenant with the most loses one, so
+    /// that a link's visitors can't lock out the file's owner.
+    private mutating func admit(_ tenant: String, among tickets: [UInt64], _ limit: Int) -> Bool {
+        guard tickets.count >= limit else { return true }
+        var counts: [String: Int] = [:]
+        for member in tickets.compactMap({ self.members[$0] }) {
+            counts[member.tenant, default: 0] += 1
+        }
+        guard let largest = counts.max(by: { ($0.value, $0.key) < ($1.value, $1.key) }),
+            largest.value > counts[tenant, default: 0] + 1
+        else { return false }
+        self.evict(among: tickets, of: largest.key)
+        return true
+    }
+
+    /// Removes the member with the longest queue.
+    private mutating func evict(among tickets: [UInt64], of tenant: String? = nil) {
+        let candidates = tickets.compactMap { ticket -> (Int, UInt64)? in
+            guard let member = self.members[ticket], tenant == nil || member.tenant == tenant
+            else { return nil }
+            return (member.queuedBytes, ticket)
+        }
+        guard let victim = candidates.max(by: { $0 < $1 }) else { return }
+        self.evictions += 1
+        self.remove(victim.1)
+    }
+
+    package mutating func remove(_ ticket: UInt64) {
+        while self.pop(for: ticket) != nil {}
+        guard let member = self.members.removeValue(forKey: ticket) else { return }
+        member.waiter?.send(true)
+        self.channels[member.key]?.tickets.removeAll { $0 == ticket }
+        if self.channels[member.key]?.tickets.isEmpty == true { self.channels[member.key] = nil }
+        self.announceList(of: member.key)
+    }
+
+    /// Removes the members whose edges have stopped asking.
+    package mutating func expire(at now: Instant) {
+        for ticket in self.members.filter({ $0.value.expires <= now }).keys.sorted() {
+            self.remove(ticket)
+        }
+    }
+
+    private mutating func announceList(of key: Key) {
+        for ticket in self.channels[key]?.tickets ?? [] {
+            self.members[ticket]?.needsList = true
+            self.members[ticket]?.waiter?.send(true)
+        }
+    }
+
+    // MARK: Messages
+
+    /// Queues messages for those who are members now. Returns the sender's ID, if it still is one.
+    package mutating func send(_ batch: [RelayMessage], from ticket: UInt64) -> UInt32? {
+        guard let key = self.members[ticket]?.key, let author = self.members[ticket]?.profile.id
+        else { return nil }
+        for sent in batch {
+            let readers = (self.channels[key]?.tickets ?? []).filter { other in
+                guard other != ticket, let id = self.members[other]?.profile.id else {
+                    return false
+                }
+                return sent.isDirect ? id == sent.member : id <= sent.member
+            }
+            let stamped = RelayMessage(
+                isDirect: sent.isDirect, member: author, payload: sent.payload)
+            if !readers.isEmpty { self.queue(stamped, for: readers, in: key) }
+        }
+        return self.members[ticket]?.profile.id
+    }
+
+    private mutating func queue(_ message: RelayMessage, for readers: [UInt64], in key: Key) {
+        let (number, cost) = (self.lastNumber + 1, message.costBytes)
+        self.lastNumber = number
+        self.messages[number] = (message: message, readers: readers.count)
+        self.channels[key]?.sizeBytes += cost
+        self.sizeBytes += cost
+        let tenants = readers.compactMap { self.members[$0]?.tenant }
+        for (reader, tenant) in zip(readers, tenants) {
+            self.members[reader]?.queue.append(number)
+            self.members[reader]?.queuedBytes += cost
+            self.members[reader]?.waiter?.send(true)
+            self.tenantBytes[tenant, default: 0] += cost
+        }
+        // Each round removes a member, and bytes exist only in members' queues.
+        while (self.channels[key]?.sizeBytes ?? 0) > self.limits.channelBytes {
+            self.evict(among: self.channels[key]?.tickets ?? [])
+        }
+        for tenant in tenants {
+            while self.tenantBytes[tenant, default: 0] > self.limits.tenantBytes {
+                self.evict(among: Array(self.members.keys), of: tenant)
+            }
+        }
+        while self.sizeBytes > self.limits.nodeBytes {
+            let largest = self.tenantBytes.max { ($0.value, $0.key) < ($1.value, $1.key) }
+            self.evict(among: Array(self.members.keys), of: largest?.key)
+        }
+    }
+
+    /// Has `waiter` signaled once `take` has something to report, which may be now.
+    package mutating func wait(for ticket: UInt64, until end: Instant, with waiter: OneShot<Bool>) {
+        guard self.members[ticket]?.needsList == false, self.members[ticket]?.queue.isEmpty == true
+        else { return waiter.send(true) }
+        self.members[ticket]?.waiter = waiter
+        self.members[ticket]?.expires = end + Self.gracePeriod
+    }
+
+    /// Removes and returns a member's next batch.
+    package mutating func take(for ticket: UInt64, at now: Instant) -> RelayAnswer {
+        var answer = RelayAnswer(id: self.members[ticket]?.profile.id)
+        if let member = self.members[ticket], member.needsList {
+            let tickets = self.channels[member.key]?.tickets ?? []
+            answer.members = tickets.compactMap { self.members[$0]?.profile }
+        }
+        self.members[ticket]?.needsList = false
+        self.members[ticket]?.waiter = nil
+        self.members[ticket]?.expires = now + Self.gracePeriod
+        var cost = 0
+        while cost < RelayMessage.batchBytes, let message = self.pop(for: ticket) {
+            answer.messages.append(message)
+            cost += message.costBytes
+        }
+        return answer
+    }
+
+    private mutating func pop(for ticket: UInt64) -> RelayMessage? {
+        guard let number = self.members[ticket]?.queue.popFirst(),
+            let member = self.members[ticket], let stored = self.messages[number]
+        else { return nil }
+        let cost = stored.message.costBytes
+        // A slice keeps the storage of the elements that it has dropped.
+        if member.queue.isEmpty { self.members[ticket]?.queue = [] }
+        self.members[ticket]?.queuedBytes -= cost
+        let rest = self.tenantBytes[member.tenant, default: 0] - cost
+        self.tenantBytes[member.tenant] = rest == 0 ? nil : rest
+        self.messages[number]?.readers -= 1
+        if stored.readers == 1 {
+            self.messages[number] = nil
+            self.channels[member.key]?.sizeBytes -= cost
+            self.sizeBytes -= cost
+        }
+        return stored.message
+    }
+}

@@ -1,0 +1,214 @@
+import Catalog
+import ClusterClient
+import DriveAccess
+import Formats
+import HTTPTransport
+import IORuntime
+import ObjectAccess
+import Primitives
+import Synchronization
+
+/// Connects an editor's WebSocket to the channel of its file. See ops/design/editing.md.
+///
+/// No frame passes in either direction without `Authorization.confirm`, so nothing else has to
+/// notice a revocation. The watch only closes an idle socket early. Each direction holds one batch:
+/// the socket isn't read, and the leader isn't asked, until the previous one has been passed on.
+package final class RelaySocket {
+    /// The result of the `receive` that runs in a task of its own.
+    private final class Mailbox: Sendable {
+        let result = Mutex<Result<RelayAnswer, any Error>?>(nil)
+    }
+
+    /// The close codes of RFC 6455 §7.4.1, and of IANA's registry.
+    private enum CloseCode: UInt16 {
+        case malformed = 1003
+        case denied = 1008
+        case reset = 1012
+        case full = 1013
+    }
+
+    private struct MalformedFrameError: Error {}
+
+    /// The kind of the message, and a member's ID.
+    private static let headerBytes = 5
+    /// After this much silence, the list is sent again. Browsers hide pongs from their pages.
+    private static let heartbeatInterval: Duration = .seconds(10)
+    /// An editor may send 500 KB a second, and be ahead of that by `maxBurst`.
+    private static let timePerByte: Duration = .microseconds(2)
+    private static let maxBurst: Duration = .seconds(40)
+    /// What a batch costs besides its messages, which allows about a hundred a second.
+    private static let batchOverheadBytes = 4 << 10
+    /// The period of the check that nothing has asked for. Heartbeats have their own.
+    private static let idleCheckPeriod: Duration = .seconds(300)
+
+    private let request: any DriveRequest
+    private let file: DriveItem
+    private let member: RelayMember
+    private let socket: WebSocketConnection
+    private let watch: DriveWatch
+    private let mailbox = Mailbox()
+    private var pushing: PushSocket?
+    private var membership: RelayMembership?
+    private var list = ""
+    private var lastSent: Instant
+    /// When the rate limit will have paid for all that the editor has sent.
+    private var paidUntil: Instant
+    /// When access is checked because the watch has reported a change.
+    private var plannedCheck: Instant?
+
+    private var loop: any EventLoop { self.request.exchange.loop }
+
+    /// Upgrades a request to the WebSocket of a file's channel, which outlives the call.
+    ///
+    /// - Throws: A `DriveRefusal` unless the request may write the file, 400 if it isn't a
+    ///   handshake, 429 if too many arrive, or `AccessError.upgradeRequired`.
+    package static func open(
+        _ file: DriveItem, as member: RelayMember, for request: any DriveRequest, _ gateway: Gateway
+    ) async throws {
+        let (exchange, drives) = (request.exchange, request.drives)
+        try await gateway.admitListener(exchange)
+        try await drives.requireEditing(file, by: request.subject, deadline: request.deadline)
+        try await drives.objects.metadata.require(.thirdRelease, deadline: request.deadline)
+        let watch = drives.watchers.makeWatch()
+        try await Self.follow(file, with: watch, for: request, since: exchange.began)
+        var isPushing = false
+        defer { if !isPushing { watch.end() } }
+        guard let socket = try await exchange.switchToWebSocket() else { return }
+        isPushing = true
+        socket.binaryBatchLimit = (
+            sizeBytes: RelayMessage.batchBytes, count: RelayMessage.maxBatchCount
+        )
+        let relay = RelaySocket(request, file, member, socket, watch)
+        relay.pushing = request.push(to: socket, on: watch, due: exchange.loop.now) {
+            do { return try await relay.step() } catch {
+                try await relay.close(after: error)
+                throw error
+            }
+        }
+        relay.pushing?.onClose {
+            guard let membership = relay.membership else { return }
+            exchange.loop.spawn { await membership.leave() }
+        }
+    }
+
+    private init(
+        _ request: any DriveRequest, _ file: DriveItem, _ member: RelayMember,
+        _ socket: WebSocketConnection, _ watch: DriveWatch
+    ) {
+        self.request = request
+        self.file = file
+        self.member = member
+        self.socket = socket
+        self.watch = watch
+        self.lastSent = request.exchange.loop.now
+        self.paidUntil = request.exchange.loop.now
+    }
+
+    private static func follow(
+        _ file: DriveItem, with watch: DriveWatch, for request: any DriveRequest,
+        since start: Instant
+    ) async throws {
+        let topics = try await request.userDrives.watched([file]).flatMap(\.topics)
+        try await request.follow(topics + [.links(in: file.drive)], with: watch, since: start)
+    }
+
+    /// Does what is due, and returns when it must run again at the latest.
+    private func step() async throws -> Instant {
+        let membership = try await self.joined()
+        try await self.forward(to: membership)
+        if let result = self.mailbox.result.withLock({ $0.take() }) {
+            try await self.deliver(result.get())
+            self.receive(from: membership)
+        }
+        if let planned = self.plannedCheck, self.loop.now >= planned {
+            let start = self.loop.now
+            try await self.request.exchange.authorization.recheck(by: self.request.deadline)
+            try await Self.follow(self.file, with: self.watch, for: self.request, since: start)
+            self.plannedCheck = nil
+        }
+        // The check waits until the cached credentials from before the change have expired.
+        if self.plannedCheck == nil, !self.watch.takeChanges().isEmpty {
+            self.plannedCheck = self.loop.now + Authorization.period
+        }
+        return self.plannedCheck ?? self.loop.now + Self.idleCheckPeriod
+    }
+
+    private func joined() async throws -> RelayMembership {
+        if let known = self.membership { return known }
+        let membership = try await RelayMembership(
+            of: self.member, in: self.file, self.request.drives.objects.metadata.cluster,
+            deadline: self.request.deadline)
+        self.membership = membership
+        self.receive(from: membership)
+        return membership
+    }
+
+    private func receive(from membership: RelayMembership) {
+        let (mailbox, pushing) = (self.mailbox, self.pushing)
+        self.loop.spawn {
+            let result: Result<RelayAnswer, any Error>
+            do { result = .success(try await membership.receive()) } catch {
+                result = .failure(error)
+            }
+            mailbox.result.withLock { $0 = result }
+            pushing?.wake()
+        }
+    }
+
+    /// Passes the frames that have arrived on to the leader.
+    private func forward(to membership: RelayMembership) async throws {
+        let messages = try self.socket.takeBinaries().map { frame -> RelayMessage in
+            guard frame.count >= Self.headerBytes, frame[0] <= 1 else {
+                throw MalformedFrameError()
+            }
+            let member = frame[1..<Self.headerBytes].reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
+            return RelayMessage(
+                isDirect: frame[0] == 1, member: member, payload: Array(frame[Self.headerBytes...]))
+        }
+        guard !messages.isEmpty else { return }
+        let (now, cost) = (
+            self.loop.now, messages.reduce(Self.batchOverheadBytes) { $0 + $1.costBytes }
+        )
+        self.paidUntil = max(self.paidUntil, now) + Self.timePerByte * cost
+        let ahead: Duration = self.paidUntil - now
+        if ahead > Self.maxBurst { try await self.loop.sleep(for: ahead - Self.maxBurst) }
+        try await self.request.confirmCredential()
+        try await membership.send(messages)
+    }
+
+    /// Sends a batch to the client. The list comes first, so that a newcomer is known when it asks.
+    private func deliver(_ answer: RelayAnswer) async throws {
+        if let id = answer.id, !answer.members.isEmpty {
+            let members = answer.members.map { member -> JSONValue in
+                let (id, name) = (JSONValue.number("\(member.id)"), JSONValue.text(member.name))
+                guard let user = member.user else { return ["id": id, "name": name] }
+                return ["id": id, "name": name, "user": .text(user.text)]
+            }
+            let list: JSONValue = ["you": .number("\(id)"), "members": .array(members)]
+            self.list = String(repairing: list.bytes)
+        }
+        if !answer.members.isEmpty || self.loop.now >= self.lastSent + Self.heartbeatInterval {
+            try await self.request.send([self.list], to: self.socket)
+            self.lastSent = self.loop.now
+        }
+        for message in answer.messages {
+            var frame: [UInt8] = [message.isDirect ? 1 : 0]
+            for shift in [24, 16, 8, 0] {
+                frame.append(UInt8(truncatingIfNeeded: message.member >> shift))
+            }
+            try await self.request.confirmCredential()
+            try await self.socket.send(binary: frame + message.payload)
+            self.lastSent = self.loop.now
+        }
+    }
+
+    private func close(after error: any Error) async throws {
+        // A frame may have been sent in part.
+        if error is StreamError { return }
+        var code = CloseCode.reset
+        if error is MalformedFrameError { code = .malformed }
+        if error as? ClusterError == .overloaded(.relay) { code = .full }
+        if self.request.exchange.authorization.denial != nil { code = .denied }
+        try await self.socket.sendClose(code: code.rawValue)
+    }
+}

@@ -1,0 +1,111 @@
+import Catalog
+import ClusterClient
+import MetaNode
+import Primitives
+import TestSupport
+import Testing
+
+@Suite struct RelayTableTests {
+    private static let now = Instant(nanoseconds: 1)
+    /// What each message of `send` costs.
+    private static let unit = 1_000 + RelayMessage.overheadBytes
+
+    private struct Fixture {
+        var table: RelayTable
+
+        init(_ change: (inout RelayTable.Limits) -> Void = { _ in }) {
+            var limits = RelayTable.Limits()
+            change(&limits)
+            self.table = RelayTable(limits)
+        }
+
+        @discardableResult
+        mutating func join(_ ticket: UInt64, _ tenant: String, in drive: String = "ada") throws
+            -> UInt32?
+        {
+            let file = DriveItem(.root, in: try #require(BucketName(drive)))
+            return self.table.join(
+                RelayMember(name: tenant, user: nil), to: file, in: GroupID(1), ticket: ticket,
+                of: tenant, at: RelayTableTests.now)
+        }
+
+        mutating func send(_ count: Int, from ticket: UInt64) {
+            let message = RelayMessage(
+                isDirect: false, member: .max, payload: [UInt8](repeating: 7, count: 1_000))
+            _ = self.table.send(Array(repeating: message, count: count), from: ticket)
+        }
+
+        /// Returns the number of messages in a member's next batch, or `nil` if it was removed.
+        mutating func take(_ ticket: UInt64) -> Int? {
+            let answer = self.table.take(for: ticket, at: RelayTableTests.now)
+            return answer.id == nil ? nil : answer.messages.count
+        }
+    }
+
+    @Test func `a repeated join adds no second member`() throws {
+        var relay = Fixture()
+        expectEqual([try relay.join(9, "ada"), try relay.join(9, "ada")], [1, 1])
+        expectEqual(relay.table.memberCount, 1)
+    }
+
+    @Test func `a full channel loses its slowest reader, and the others miss nothing`() throws {
+        var relay = Fixture { $0.channelBytes = 10 * Self.unit }
+        for (ticket, name) in ["ada", "ben", "cleo"].enumerated() {
+            try relay.join(UInt64(ticket), name)
+        }
+        for _ in 0..<5 {
+            relay.send(4, from: 0)
+            expectEqual(relay.take(1), 4)
+            expectTrue(relay.table.sizeBytes <= 10 * Self.unit)
+        }
+        expectEqual(relay.take(2), nil)
+        expectEqual(relay.table.sizeBytes, 0)
+    }
+
+    @Test(arguments: [false, true])
+    func `a tenant who hoards messages in many files loses only their own members`(isNode: Bool)
+        throws
+    {
+        var relay = Fixture {
+            if isNode { $0.nodeBytes = 12 * Self.unit } else { $0.tenantBytes = 7 * Self.unit }
+        }
+        try relay.join(1, "ada")
+        try relay.join(2, "ben")
+        // Ben's queue is the longest one.
+        relay.send(5, from: 1)
+        for number in UInt64(10)..<20 {
+            try relay.join(number, "eve", in: "eve-\(number)")
+            try relay.join(number + 10, "eve", in: "eve-\(number)")
+            relay.send(2, from: number)
+            expectTrue(relay.table.sizeBytes <= 12 * Self.unit)
+        }
+        expectEqual(relay.table.evictions, 7)
+        expectEqual(relay.take(2), 5)
+    }
+
+    @Test(arguments: [false, true])
+    func `visitors who fill all places can't lock out the owner`(isNode: Bool) throws {
+        var relay = Fixture { if isNode { $0.nodeMembers = 3 } else { $0.channelMembers = 3 } }
+        for ticket in UInt64(1)...3 { try relay.join(ticket, "visitors") }
+        expectEqual(try relay.join(4, "visitors"), nil)
+        expectEqual(try relay.join(5, "ada"), 4)
+        expectEqual(relay.table.memberCount, 3)
+    }
+
+    @Test func `a tenant's members are limited over all files`() throws {
+        var relay = Fixture { $0.tenantMembers = 1 }
+        try relay.join(1, "eve", in: "one")
+        expectEqual(try relay.join(2, "eve", in: "two"), nil)
+        expectEqual(try relay.join(3, "ada", in: "two"), 1)
+    }
+
+    @Test func `a member whose edge stops asking expires with its queue`() throws {
+        var relay = Fixture()
+        try relay.join(1, "ada")
+        try relay.join(2, "ben")
+        relay.send(3, from: 1)
+        _ = relay.table.take(for: 1, at: Self.now + .seconds(1))
+        relay.table.expire(at: Self.now + RelayTable.gracePeriod)
+        expectEqual([relay.table.memberCount, relay.table.sizeBytes], [1, 0])
+    }
+}
