@@ -1783,6 +1783,88 @@ paths:
                   source: {type: string, nullable: true, description: "`mark` for a byte order mark, `chosen` by a user, `declared` in XML or HTML, or `guessed`"}
                   upper_half: {type: string, nullable: true, description: "The characters of the bytes from 128 to 255, if each character is one byte"}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/files/{id}/text:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+    get:
+      summary: Open a text file for editing together
+      description: >
+        Returns the current version and its editing state, as they were at one instant. It requires the editor role,
+        and is recorded as a read in the audit log. A file of more than 4 MiB is refused with 413. Visitors of an edit
+        link get the same from `/s/SECRET/PATH?text`. Until an upgrade is confirmed, this and the save are refused with
+        `upgrade-required`.
+      responses:
+        "200":
+          description: The file
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [etag, version_id, content, encoding, state, save_ids]
+                properties:
+                  etag: {type: string, description: "For `If-Match`, with its quotes"}
+                  version_id: {type: string, description: "It stays the same through renames, and saves that change no byte"}
+                  content: {type: string, description: The file's bytes in Base64}
+                  encoding:
+                    type: object
+                    description: As from `/v1/files/{id}/encoding`
+                    required: [name, source, upper_half]
+                    properties:
+                      name: {type: string, nullable: true}
+                      source: {type: string, nullable: true}
+                      upper_half: {type: string, nullable: true}
+                  state:
+                    type: string
+                    nullable: true
+                    description: >
+                      What was saved with this version, in Base64. The server doesn't interpret it, so discard it unless
+                      it renders exactly `content`. Null after any other write, and 30 days after the last save
+                  save_ids:
+                    type: array
+                    maxItems: 64
+                    items: {type: string}
+                    description: The file's latest saves, newest first, also those from before another write
+        default: {$ref: "#/components/responses/Problem"}
+    put:
+      summary: Save a text file together with its editing state
+      description: >
+        Writes both or neither, and always changes the ETag. If the bytes are those of the current version, only the state
+        is written. A save replaces the previous save instead of keeping it as a version, except every ten minutes and when
+        the file shrinks sharply. A version that was written in another way is always kept. The response is 412 if the
+        ETag has changed, also by a rename, and 423 if the file is locked. Visitors of an edit link send the same to
+        `/s/SECRET/PATH?text&size=…`.
+      parameters:
+        - {name: If-Match, in: header, required: true, schema: {type: string}, description: The ETag from opening or from the last save}
+        - name: size
+          in: query
+          required: true
+          schema: {type: integer, minimum: 0, maximum: 4194304}
+          description: How many bytes of the body are the file's
+        - name: save_id
+          in: query
+          required: true
+          schema: {type: string, pattern: "^[0-9a-f]{16}$"}
+          description: >
+            Random, and new for each body. A save that is among `save_ids` changes nothing, and gets its first response
+            again, whose ETag may be outdated by then
+        - {name: keep, in: query, schema: {type: boolean}, description: "Keep the current version in any case, as a session's first save does"}
+        - {name: encoding, in: query, schema: {type: string}, description: "The encoding of the bytes. By default, a chosen one stays"}
+      requestBody:
+        required: true
+        description: The file's bytes, followed by at most 4 MiB of state. Without any state, the file has none afterwards
+        content:
+          "application/octet-stream": {schema: {type: string, format: binary}}
+      responses:
+        "200":
+          description: The file has the bytes
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [etag]
+                properties:
+                  etag: {type: string, description: "For the next `If-Match`, with its quotes"}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/sums:
     get:
       summary: Get the hashes of a file's blocks, or the checksums of its pieces
