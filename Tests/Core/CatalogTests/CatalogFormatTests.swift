@@ -12,7 +12,7 @@ import Wire
         let work = try DriveWorld().workSamples()
         let commands: [any Command] = [
             work.advance, work.report, FingerprintTests.recordHash, FingerprintTests.recordIDs,
-            DerivedTests.store, DerivedTests.coverDrive,
+            DerivedTests.store, DerivedTests.coverDrive, SaveTextTests.sample,
             DeliverAudit([QueuedAuditTests.sample], to: ada.drive),
             ConfirmAudit([QueuedAuditTests.sample], of: photos.slot),
             OpenCommandStream(client),

@@ -399,9 +399,9 @@ enum DriveSamples {
                 [.init(5, deep, .absent)], in: drive, by: subject,
                 at: Timestamp(milliseconds: 5))),
         AnyQuery(FileUploadQuery(UploadName(bucket: drive, id: UploadID(rawValue: 7)))),
-        AnyQuery(FileUploadsQuery(of: ada, in: drive)),
+        AnyQuery(FileUploadsQuery(of: ada, in: drive)), AnyQuery(SaveTextTests.lookupReplaced),
         AnyQuery(FingerprintTests.lookup), AnyQuery(FingerprintTests.listIDs),
-        AnyQuery(HashStateTests.lookup),
+        AnyQuery(HashStateTests.lookup), AnyQuery(SaveTextTests.lookup),
         AnyQuery(DerivedTests.lookup), AnyQuery(AwaitedPackagesQuery()),
         AnyQuery(
             AuditQuery(

@@ -29,6 +29,7 @@ import Wire
             "query 60 ", "query 61 ", "query 62 ", "query 63 ", "row 53", "row 220", "row 221",
             "global-index ",
             "token-choices ",
+            "command 28 ", "query 25 ", "query 26 ", "row 229", "row 230",
             "query 184 ",
             "query 164 ",
             "chosen-encoding ",

@@ -209,7 +209,7 @@ private final class LargestAnswers {
         Inbox Item LoginApproval Manifest MasterKeys Mounts Object RepairLedger Restore
         Session Slot Team Thumbnail TwoFactor Upload UploadPreflight UploadReceipt User UserSession
         Vacancy Version FormerLayout BatchPreflight Config Webhook ACMEState
-        ItemWatch
+        ItemWatch Editing ReplacedSave
         ItemRole MailToken Fingerprint ChunkIDs Derived AwaitedPackages
         MediaDetails IdentityClaim ChunkSizes AnnouncedChunks EndedSession ItemAccess
         ListedUser NamedShareLink IndexBuild

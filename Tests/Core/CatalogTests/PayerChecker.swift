@@ -90,9 +90,10 @@ struct PayerChecker {
             Amount.units(drive.historyItems) + Amount.bytes(drive.trashBytes + drive.versionBytes)
         case .auxiliary: .units(drive.auxiliaryItems + bucketItems)
         // Creating an item pays for deleting it, and then for purging it.
-        case .changes: .units(self.spent(of: "changes"), rowsEach: 3)
+        case .changes:
+            .units(self.spent(of: "changes") + self.derived("saves", "used"), rowsEach: 3)
         case .audit: .units(self.spent(of: "audited"))
-        case .derived: .bytes(drive.thumbnailBytes)
+        case .derived: .bytes(drive.thumbnailBytes + self.derived("editingBytes"))
         case .uploadVolume: .units(self.sentParts)
         case .perUser(let count): .rows(count * self.userCount)
         case .perRow(let parent, let count): .rows(count * self.amount(of: parent).rows)
@@ -100,6 +101,13 @@ struct PayerChecker {
             .rows(count * self.stored.values.reduce(0) { $0 + $1.rows })
         case .anyOf(let payers): payers.reduce(Amount()) { $0 + self.allowance(of: $1) }
         }
+    }
+
+    private func derived(_ names: String...) -> UInt64 {
+        let value = (["derived"] + names).reduce(self.drive as Any) { value, name in
+            unwrap(Mirror(reflecting: value).descendant(name))
+        }
+        return unwrap(value as? UInt64)
     }
 
     /// Returns what was taken from one of the drive's budgets. It is exact on the first day, and

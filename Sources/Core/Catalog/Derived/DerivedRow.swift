@@ -46,6 +46,16 @@ public enum DerivedKind: UInt8, CaseIterable, WireMessage, KeyNumber {
     /// The bytes of PDFs and grids, which share one allowance.
     var pdfBytes: UInt64 = 0
     var textBytes: UInt64 = 0
+    /// Whether the drive has ever had an `EditingRow`. If not, writes look for none.
+    var wasEdited = false
+    /// The bytes of editing states.
+    var editingBytes: UInt64 = 0
+    /// The changes that `SaveText` may make before it is charged like other commands.
+    var saves = RowBudget()
+
+    mutating func charge(editing bytes: Int64) {
+        self.editingBytes = self.editingBytes.adding(bytes)
+    }
 
     mutating func add(_ bytes: Int64, of kind: DerivedKind) {
         switch kind {

@@ -53,7 +53,8 @@ import Wire
     public internal(set) var uploadVolume: UploadVolume?
     var derived = DerivedState()
 
-    /// Thumbnails, texts, and PDFs with grids, may each use the quota, and at least this much.
+    /// Thumbnails, texts, editing states, and PDFs with grids, may each use the quota, and at least
+    /// this much.
     private static let minDerivedBytes: UInt64 = 16 << 20
 
     init(quotaBytes: UInt64?) { self.quotaBytes = quotaBytes }
@@ -78,6 +79,7 @@ import Wire
 
     private var maxDerivedBytes: UInt64 { max(self.quotaBytes ?? .max, Self.minDerivedBytes) }
     var hasSpaceForThumbnails: Bool { self.thumbnailBytes < self.maxDerivedBytes }
+    var hasSpaceForEditing: Bool { self.derived.editingBytes < self.maxDerivedBytes }
 
     func hasSpace(for kind: DerivedKind) -> Bool {
         switch kind {

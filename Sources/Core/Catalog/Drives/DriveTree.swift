@@ -25,9 +25,9 @@ public final class DriveTree {
     /// A change number that this entry has given to an item. See `Tables.changeTimes`.
     private var newChange: VersionID?
     /// The kinds of background work that this entry may have caused.
-    private var newWork: [WorkKind] = []
+    var newWork: [WorkKind] = []
     /// The folders in or below which something has changed, if the drive has webhooks.
-    private var changedFolders: Set<ItemNumber> = []
+    var changedFolders: Set<ItemNumber> = []
     private let folders: ChangedFolders
     private let grants: GrantCache
     /// The entries that are no longer the newest change of some folder. See `Tables.historyIDs`.
@@ -76,6 +76,7 @@ public final class DriveTree {
     var atomicSave: AtomicSave { AtomicSave(tree: self) }
     var watch: MassChangeWatch { MassChangeWatch(tree: self) }
     var claims: DriveClaims { DriveClaims(tree: self) }
+    var editing: EditingRows { EditingRows(tree: self) }
     var locks: DriveLocks { DriveLocks(tree: self) }
     /// The subject of the running command, if it has one.
     var subject: Subject? { (self.entry.command as? any SubjectCommand)?.subject }
@@ -468,6 +469,7 @@ public final class DriveTree {
             left -= 1
             try ShareLink.delete([link], in: self.entry)
         }
+        guard try self.editing.purge(item, &left) else { return false }
         if let file = item.file {
             try self.entry.manifests.releaseManifest(of: file.head, in: self.name)
             return true

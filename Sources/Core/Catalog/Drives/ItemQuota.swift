@@ -15,6 +15,8 @@ struct ItemQuota {
     private static let auditEntriesPerItem: UInt64 = 20
     private static let minChangeRation: UInt64 = 2_000
     private static let minAuditRation: UInt64 = 200
+    /// Enough for 140 hours of typing with a save every two seconds.
+    private static let minSaves: UInt64 = 252_000
     /// One link may use this fraction of the items and changes.
     private static let linkDivisor: UInt64 = 10
 
@@ -40,6 +42,12 @@ struct ItemQuota {
             return .trashFull
         }
         let (changes, reserve) = (limit * Self.changesPerItem, self.isByOwner ? 0 : limit)
+        // Typing has a budget of its own, so that it takes nothing from the other changes.
+        if tree.entry.command is SaveText,
+            tree.drive.derived.saves.take(1, of: changes + Self.minSaves, at: tree.entry.now)
+        {
+            return nil
+        }
         let subject = tree.subject
         let isAdmitted = tree.drive.changes.take(
             of: changes, leaving: reserve, minRation: Self.minChangeRation, at: tree.entry.now,

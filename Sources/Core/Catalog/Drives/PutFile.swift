@@ -181,10 +181,11 @@ extension DriveTree {
     ///   - sharedBytes: The bytes of the replaced file whose chunks the new one has too.
     ///   - mayBeAtomicSave: Whether a new file may instead become a version of one that has just
     ///     been renamed to a backup name. See `AtomicSave`.
+    ///   - keepsVersion: Whether the replaced content becomes an old version. See `SaveText`.
     func store(
         _ file: StoredFile, at found: FoundPath, _ missingFolders: MissingFolders,
         by subject: Subject, number: ItemNumber? = nil, sharedBytes: UInt64 = 0,
-        mayBeAtomicSave: Bool = true
+        mayBeAtomicSave: Bool = true, keepsVersion: Bool = true
     ) throws(StoreError) -> DriveOutcome {
         var file = file
         file.details.author = file.details.author ?? subject.user
@@ -196,7 +197,12 @@ extension DriveTree {
         }
         file.details.inheritFlags(from: found.item?.file?.details)
         if let before = found.item {
-            try self.keepVersion(of: before, sharedBytes: sharedBytes)
+            try self.editing.fileWillChange(before.number)
+            if keepsVersion {
+                try self.keepVersion(of: before, sharedBytes: sharedBytes)
+            } else if let head = before.file?.head {
+                try self.entry.manifests.releaseManifest(of: head, in: self.name)
+            }
             self.watch.noteOverwrite(of: before, with: file, in: found.folders)
             var item = before
             item.content = .file(file)

@@ -111,6 +111,7 @@ public enum CommandTable {
         // Drives.
         PutFile.self,
         PutFiles.self,
+        SaveText.self,
         CreateFolder.self,
         SetProperties.self,
         ChangeFavorites.self,

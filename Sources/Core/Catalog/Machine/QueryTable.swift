@@ -50,6 +50,8 @@ public enum QueryTable {
         UploadPreflightQuery.self,
         BatchPreflightQuery.self,
         UploadReceiptQuery.self,
+        EditingQuery.self,
+        ReplacedSaveQuery.self,
         PathsQuery.self,
         ItemChangesQuery.self,
         TrashQuery.self,

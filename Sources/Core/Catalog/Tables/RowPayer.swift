@@ -18,7 +18,7 @@ package indirect enum RowPayer: Sendable, ExpressibleByArrayLiteral {
     case changes
     /// `Drive.audited`. Sharing is refused without it, so it also pays for the recipient's rows.
     case audit
-    /// The space for thumbnails and for each `DerivedKind`.
+    /// The space for thumbnails, for editing states, and for each `DerivedKind`.
     case derived
     /// The sender's `UploadVolume`, for content that awaits its deletion.
     case uploadVolume

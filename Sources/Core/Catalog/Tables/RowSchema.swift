@@ -28,6 +28,7 @@ public enum RowSchema {
         Tables.pendingCopies.kind, Tables.fingerprints.kind, Tables.queuedAudit.kind,
         Tables.auditBacklogs.kind, Tables.auditBacklogsByDrive.kind,
         // Drives.
+        Tables.editing.kind, Tables.replacedSaves.kind,
         Tables.drives.kind, Tables.items.kind, Tables.itemLocations.kind,
         Tables.filesByContent.kind, Tables.thumbnails.kind, Tables.itemChanges.kind,
         Tables.tombstones.kind, Tables.fileVersions.kind, Tables.trash.kind, Tables.history.kind,

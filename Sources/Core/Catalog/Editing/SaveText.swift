@@ -1,0 +1,176 @@
+import OrderedStorage
+import Primitives
+import Wire
+
+/// Writes a file's content together with its editors' state. It needs
+/// `ClusterVersion.thirdRelease`.
+///
+/// Editors save every few seconds, which as versions would bury the file's history. So saves form
+/// *runs*. The first save of a run keeps what it overwrites as a version, and the others replace
+/// their predecessor. The drive ends a run, whatever its editors ask for:
+///
+/// - after ten minutes, so text that was in the file for that long is always in some version;
+/// - at any other write, so only what a save has written is ever replaced;
+/// - when the file shrinks sharply, so that deleting everything loses nothing at all.
+///
+/// For example, Ada opens version A, and saves from 14:00 until 14:25. The file then has the old
+/// versions A, that of 14:10 and that of 14:20.
+@Wire public struct SaveText: ItemCommand {
+    public static let rules = CommandRules(
+        tag: 28, scope: .dataGroups, proposer: .edge, grows: true)
+
+    /// The limit for the file, and also that for the state.
+    public static let maxBytes = 4 << 20
+    private static let maxRunTime: Duration = .seconds(600)
+    /// A file shrinks sharply if it loses half of its bytes, clamped to this range.
+    private static let sharpLossBytes: ClosedRange<UInt64> = 64...1_024
+
+    @Label("_") public let file: NewFile
+    @Label("_") public let content: ObjectContent
+    @Label("to") public let path: ItemPath
+    @Label("in") public let drive: BucketName
+    @Label("by") @Convertible public let subject: Subject
+    /// The `Item.change` that the file must have.
+    public let base: VersionID
+    /// Chosen by the client, so that it can repeat a save whose response was lost.
+    public let id: UInt64
+    public private(set) var state: ObjectContent?
+    public private(set) var stateBytes: UInt64 = 0
+    /// Whether to begin a new run.
+    public private(set) var keepsVersion = false
+
+    private var isWellFormed: Bool {
+        self.content.allows(size: self.file.size)
+            && self.state?.allows(size: self.stateBytes) ?? (self.stateBytes == 0)
+            && max(self.file.size, self.stateBytes) <= UInt64(Self.maxBytes)
+    }
+
+    public func apply(to tree: DriveTree) throws -> DriveOutcome {
+        let entry = tree.entry
+        let target = try tree.view.require(self.path, for: self.subject, as: .editor)
+        guard let old = target.item.file, !old.details.isSymbolicLink else {
+            throw DriveRefusal.wrongKind
+        }
+        let key = Tables.editing[self.drive, target.item.number]
+        var row = try entry.view.get(key) ?? EditingRow(updated: entry.now)
+        if let receipt = row.receipts.first(where: { $0.id == self.id }) {
+            // With the current ETag, the client would overwrite later saves that it hasn't seen.
+            var located = target.located
+            located.item.recordChange(receipt.change)
+            return .itemChanged(located)
+        }
+        try self.check(target, row, in: tree)
+        for content in [self.content] + (self.state.map { [$0] } ?? []) {
+            guard content.sealedFor == tree.sealedFor else { return .bucketReplaced }
+            if let chunk = try entry.chunks.markedChunk(in: content, of: self.drive.slot) {
+                return .chunkMarkedForDeletion(chunk)
+            }
+        }
+        let hash = old.hasTrustedHashes ? old.details.contentHash : nil
+        let outcome: DriveOutcome
+        if hash != nil, hash == self.file.details.contentHash {
+            outcome = try self.touch(target, old, &row, in: tree)
+        } else {
+            outcome = try self.overwrite(target, old, &row, in: tree)
+        }
+        let receipt = EditingRow.Receipt(id: self.id, change: entry.version)
+        row.receipts = Array(([receipt] + row.receipts).prefix(EditingRow.maxReceipts))
+        row.updated = entry.now
+        try self.storeState(in: &row, tree)
+        tree.drive.derived.wasEdited = true
+        try entry.set(key, to: row)
+        return outcome
+    }
+
+    private func check(_ target: AuthorizedItem, _ row: EditingRow, in tree: DriveTree) throws {
+        guard target.item.change == self.base else { throw DriveRefusal.changed }
+        guard try tree.locks.allowsWriting(target.path.items, by: self.subject) else {
+            throw DriveRefusal.locked
+        }
+        guard tree.entry.hasVersions(for: 2) else { throw DriveRefusal.limitReached }
+        guard self.stateBytes <= (row.state?.size ?? 0) || tree.drive.hasSpaceForEditing else {
+            throw DriveRefusal.quotaExceeded
+        }
+    }
+
+    /// Changes the ETag of a file that has the bytes already. That isn't a new version, so what an
+    /// outside write has stored can't be replaced afterwards either.
+    private func touch(
+        _ target: AuthorizedItem, _ old: StoredFile, _ row: inout EditingRow, in tree: DriveTree
+    ) throws -> DriveOutcome {
+        var (item, file) = (target.item, old)
+        file.details.encoding = self.file.details.encoding ?? old.details.encoding
+        item.content = .file(file)
+        item.recordChange(tree.entry.version)
+        try tree.editing.releaseState(of: &row)
+        row.isSettled = false
+        return try tree.editing.quietly {
+            try tree.write(item, from: target.item)
+            let folders = tree.propagate(target.path.folders, FolderDelta())
+            return try tree.report(item, in: folders, for: self.subject, as: nil)
+        }
+    }
+
+    private func overwrite(
+        _ target: AuthorizedItem, _ old: StoredFile, _ row: inout EditingRow, in tree: DriveTree
+    ) throws -> DriveOutcome {
+        let entry = tree.entry
+        let run = row.run.flatMap { self.continues($0, over: old, at: entry.now) ? $0 : nil }
+        try tree.requireSpace(
+            for: self.file.size, at: target.path, sharedBytes: run == nil ? 0 : old.head.size)
+        let head = ObjectHead(
+            version: entry.version, manifest: ManifestID(entry.version),
+            isInline: self.content.manifest.isInline, sealedFor: tree.sealedFor,
+            size: self.file.size, modified: entry.now, etag: self.file.etag,
+            sha256: self.file.sha256, checksums: self.file.checksums,
+            attributes: old.head.attributes)
+        var file = StoredFile(head: head, details: self.file.details)
+        file.details.encoding = file.details.encoding ?? old.details.encoding
+        file.details.createdSeconds = old.details.createdSeconds
+        try entry.manifests.add(self.content, as: head.manifest, in: self.drive)
+
+        // The audit log gets one entry for each user who saves during a run.
+        var (subject, next) = (self.subject, run ?? EditingRow.Run(start: entry.now))
+        let saver = ItemQuota.sender(subject.user, kind: subject.link == nil ? 0 : 1)
+        if next.savers.contains(saver) { subject.origin = nil } else { next.savers.append(saver) }
+        // `store` releases the old state.
+        (row.state, row.run, row.isSettled) = (nil, next, run == nil)
+        guard run != nil else {
+            return try tree.store(file, at: target.path, .refused, by: subject)
+        }
+
+        if let hash = old.details.contentHash {
+            let trace = ReplacedSave(
+                version: old.head.version, replaced: entry.now, replacedChange: entry.version)
+            try entry.set(Tables.replacedSaves[self.drive, target.item.number, hash], to: trace)
+        }
+        return try tree.editing.quietly {
+            try tree.store(file, at: target.path, .refused, by: subject, keepsVersion: false)
+        }
+    }
+
+    private func continues(_ run: EditingRow.Run, over old: StoredFile, at now: Timestamp) -> Bool {
+        let (size, range) = (old.head.size, Self.sharpLossBytes)
+        let sharpLoss = min(max(size / 2, range.lowerBound), range.upperBound)
+        // If the clock has gone back, the run may have any age.
+        return !self.keepsVersion && (.zero..<Self.maxRunTime).contains(now - run.start)
+            && self.file.size + sharpLoss > size && run.savers.count < EditingRow.Run.maxSavers
+    }
+
+    private func storeState(in row: inout EditingRow, _ tree: DriveTree) throws(StoreError) {
+        guard let state else { return }
+        let entry = tree.entry
+        entry.takeNextVersion()
+        // The ETag isn't a hash, with which a stolen disk would confirm a guessed state.
+        guard let etag = ObjectETag(entry.version.description) else {
+            brokenInvariant("a hexadecimal number is a valid ETag")
+        }
+        try entry.manifests.add(state, as: ManifestID(entry.version), in: self.drive)
+        row.state = ObjectHead(
+            version: entry.version, manifest: ManifestID(entry.version),
+            isInline: state.manifest.isInline, sealedFor: state.sealedFor, size: self.stateBytes,
+            modified: entry.now, etag: etag, sha256: nil, checksums: [],
+            attributes: ObjectAttributes())
+        tree.drive.derived.charge(editing: row.chargedBytes)
+    }
+}
