@@ -1791,8 +1791,7 @@ paths:
       description: >
         Returns the current version and its editing state, as they were at one instant. It requires the editor role,
         and is recorded as a read in the audit log. A file of more than 4 MiB is refused with 413. Visitors of an edit
-        link get the same from `/s/SECRET/PATH?text`. Until an upgrade is confirmed, this and the save are refused with
-        `upgrade-required`.
+        link get the same from `/s/SECRET/PATH?text`. Until an upgrade is confirmed, this and the save are refused with 501.
       responses:
         "200":
           description: The file
@@ -1864,6 +1863,26 @@ paths:
                 required: [etag]
                 properties:
                   etag: {type: string, description: "For the next `If-Match`, with its quotes"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/files/{id}/replaced-saves/{hash}:
+    get:
+      summary: Find a save that a later one has replaced
+      description: >
+        A sync client may have downloaded a save that isn't among the file's versions. This confirms for 90 days that the
+        file once had that content, which is then no conflicting edit. The content itself is gone.
+      parameters:
+        - {$ref: "#/components/parameters/id"}
+        - {name: hash, in: path, required: true, schema: {type: string}, description: The save's `content_hash`}
+      responses:
+        "200":
+          description: The last such save
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version_id]
+                properties:
+                  version_id: {type: string, description: It orders the save among the versions}
         default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/sums:
     get:

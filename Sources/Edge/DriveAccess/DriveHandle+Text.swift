@@ -4,6 +4,15 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
+/// The destination and options of a `SaveText`.
+@Memberwise package struct TextSave: Sendable {
+    package let path: ItemPath
+    package let base: VersionID
+    package let id: UInt64
+    package let keepsVersion: Bool
+    package var encoding: ChosenEncoding?
+}
+
 extension DriveHandle {
     /// A text, and two conversions of three times its size, with their copies.
     private static let memoryPerTextByte = 8
@@ -29,6 +38,57 @@ extension DriveHandle {
         let hint = encoding.map { DecodedText.Hint.chosen($0) } ?? chosen?.hint
         return await self.access.environment.blocking(.compute) { () -> DecodedText? in
             DecodedText(bytes, isComplete: isComplete, hint: hint)
+        }
+    }
+
+    /// Stores a file's bytes and its editing state, which may be empty, with one command.
+    package func save(
+        _ bytes: [UInt8], state: [UInt8], _ save: TextSave, on loop: any EventLoop
+    ) async throws -> LocatedItem {
+        let (bucket, bodies) = (try await self.open(), self.access.objects.bodies)
+        let sender = LiveSubject(self.subject, self.access)
+        var stateContent: ObjectContent?
+        if !state.isEmpty {
+            stateContent = try await self.writeRow(state, in: bucket, on: loop).row.content(
+                in: bucket)
+        }
+        let (body, row) = try await self.writeRow(bytes, in: bucket, on: loop)
+        var details = FileDetails()
+        details.encoding = save.encoding
+        let file = try self.access.describe(body, attributes: ObjectAttributes(), details: details)
+        let subject = try await sender.current(deadline: body.commitDeadline)
+        let outcome: DriveOutcome = try await bodies.submit(
+            referencing: row, in: bucket, on: loop, deadline: body.commitDeadline
+        ) { content in
+            SaveText(
+                file, content, to: save.path, in: self.name, by: subject, base: save.base,
+                id: save.id, state: stateContent, stateBytes: UInt64(state.count),
+                keepsVersion: save.keepsVersion)
+        }
+        switch outcome {
+        case .itemChanged(let located): return located
+        case .driveRefused(let refusal): throw refusal
+        case .bucketReplaced: throw self.access.objects.buckets.bucketReplaced(bucket)
+        case .chunkMarkedForDeletion: throw bodies.lateCommit()
+        }
+    }
+
+    private func writeRow(
+        _ bytes: [UInt8], in bucket: OpenBucket, on loop: any EventLoop
+    ) async throws -> (body: WrittenBody, row: BodyRow) {
+        let bodies = self.access.objects.bodies
+        var declared = DeclaredBody()
+        (declared.sizeBytes, declared.wantsSHA256) = (UInt64(bytes.count), true)
+        let body = try await bodies.write(
+            BytesSource(bytes), declared,
+            for: BodyDestination(key: OpenFileUpload.key, bucket: bucket),
+            on: loop, deadline: self.deadline())
+        switch body.content {
+        case .row(let row): return (body, row)
+        case .upload(let long):
+            // It takes chunks of less than 64 KiB to get here.
+            bodies.abandon(long, on: loop)
+            throw AccessError.bodyTooLarge(limitBytes: body.sizeBytes - 1)
         }
     }
 }

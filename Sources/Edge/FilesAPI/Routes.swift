@@ -109,6 +109,11 @@ extension FilesRoute {
         .init(
             .get, "files/{}/encoding", query: "version_id encoding", lookup: .content,
             ContentOperations.getEncoding),
+        .init(.get, "files/{}/text", ContentOperations.openText),
+        .init(
+            .put, "files/{}/text", query: "size save_id keep encoding", conditional: true,
+            readsBody: true, compressed: true, ContentOperations.saveText),
+        .init(.get, "files/{}/replaced-saves/{}", VersionOperations.findReplaced),
         .init(
             .get, "files/{}/sums", query: "version_id offset length piece_size", lookup: .content,
             SumOperations.get),

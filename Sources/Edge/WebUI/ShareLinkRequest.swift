@@ -30,6 +30,7 @@ struct ShareLinkRequest {
     private static let knownParameters =
         Self.actionParameters
         + ReuseKey.names("size", "page", "after", "ticket", "upload", "chunk", "encoding")
+        + ReuseKey.names("text", "save_id", "keep")
     private static let pageVariant = Array("page".utf8)
 
     let secret: String

@@ -27,6 +27,9 @@ extension WebUI {
             exchange: exchange, request: request, drives: visitor.drives, link: link,
             subject: found.subject, creatorName: found.creatorName)
         switch (exchange.head.method, link.options.role) {
+        case (.get, .editor) where request["text"] == "",
+            (.put, .editor) where request["text"] == "":
+            try await self.editText(opened)
         case (.get, .uploader), (.head, .uploader):
             try await self.checkAcceptsUploads(opened)
             await Self.respond(self.uploadPage(of: opened).fileRequest(at: request.root), exchange)
@@ -54,6 +57,20 @@ extension WebUI {
         as refusal: Refusal = Self.linkNotFound, _ work: () async throws -> Value
     ) async throws -> Value {
         do { return try await work() } catch is DriveRefusal { throw refusal }
+    }
+
+    /// Answers `GET ?text` and `PUT ?text`, which are those of `/v1/files/{id}/text`.
+    private func editText(_ opened: ShareLinkVisit) async throws {
+        let (item, request, exchange) = (opened.link.item, opened.request, opened.exchange)
+        guard let names = request.names else { throw Self.fileNotFound }
+        guard opened.link.hasPreviews else { throw DriveRefusal.forbidden }
+        let path = ItemPath(from: item.number, names)
+        guard exchange.head.method == .put else {
+            return await Self.send(
+                try await opened.openText(at: path, in: item.drive).json, exchange)
+        }
+        let saved = try await opened.saveText(at: path, in: item.drive) { request[$0] }
+        await Self.send(saved.json, exchange)
     }
 
     private func open(_ opened: ShareLinkVisit) async throws {

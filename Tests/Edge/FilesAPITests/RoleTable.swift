@@ -150,6 +150,12 @@ enum RoleTable {
         Row("HEAD files/<image>/thumbnail", viewers),
         Row("GET files/<pdf>/pages/<1>", viewers),
         Row("GET files/<file>/encoding", viewers),
+        Row("GET files/<file>/text", editors),
+        // The request has no condition.
+        Row("PUT files/<file>/text", editors, 400),
+        Row(
+            "GET files/<file>/replaced-saves/<\(String(repeating: "0", count: 64))>",
+            viewers, 404),
         Row("GET files/<file>/sums", viewers),
         Row("GET files/<file>/versions", viewers),
         Row("POST files/<file>/versions/<version>/restore", editors),

@@ -44,6 +44,22 @@ enum ContentOperations {
         await request.respond(.ok, EncodingDocument(of: text))
     }
 
+    static func openText(_ request: FilesRequest) async throws {
+        let file = try request.file
+        let opened = try await request.perform(as: .editor, on: file) {
+            try await request.openText(at: file.path, in: file.drive)
+        }
+        await request.respond(.ok, opened)
+    }
+
+    static func saveText(_ request: FilesRequest) async throws {
+        let file = try request.file
+        let saved = try await request.perform(as: .editor, on: file) {
+            try await request.saveText(at: file.path, in: file.drive) { request.parameter($0) }
+        }
+        await request.respond(.ok, saved)
+    }
+
     static func put(_ request: FilesRequest) async throws {
         let file = try FileReference(path: request.captures, field: "path")
         // A file ID alone is a valid path too.

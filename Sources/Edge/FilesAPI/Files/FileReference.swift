@@ -1,6 +1,5 @@
 import APIDocuments
 import Catalog
-import Compression
 import Gateway
 import HTTPSyntax
 import Primitives
@@ -77,16 +76,5 @@ extension ItemName {
     init(_ text: String, field: String) throws {
         guard let name = ItemName(text) else { throw Refusal.invalid(field, Self.error(in: text)) }
         self = name
-    }
-}
-
-enum FileETag {
-    /// Returns the change number in an ETag from `Item.etag`, or `nil` for any other ETag. The
-    /// ETag of a compressed download names the same change.
-    static func change(_ tag: ETag) -> VersionID? {
-        var words = tag.opaque.split(separator: "-")
-        if words.count == 3, ContentCoding(rawValue: String(words[2])) != nil { words.removeLast() }
-        guard !tag.isWeak, words.count == 2 else { return nil }
-        return UInt128(words[1], radix: 16).map(VersionID.init)
     }
 }

@@ -4,6 +4,7 @@ import DriveAccess
 import Formats
 import Gateway
 import HTTPSyntax
+import ObjectAccess
 import Primitives
 
 /// Old versions of files, which are kept until their retention ends.
@@ -31,6 +32,21 @@ enum VersionOperations {
             replacedAt: ISOTime.text(version.replaced), sentBy: details.sender,
             damaged: details.hashState == .damaged ? true : nil,
             unchecked: version.file.mayBeForged ? true : nil)
+    }
+
+    /// Finds a save that a later one has replaced, by its content hash.
+    static func findReplaced(_ request: FilesRequest) async throws {
+        let file = try request.file
+        guard let hash = FilesRequest.fingerprint(request.captures[1]) else {
+            throw Refusal.invalid("hash", "hash must be a content hash, in hexadecimal")
+        }
+        let metadata = request.drives.objects.metadata
+        guard try await metadata.hasReached(.thirdRelease, deadline: request.deadline) else {
+            throw DriveRefusal.noSuchItem
+        }
+        let save = try await request.query(
+            ReplacedSaveQuery(hash, of: file.path, in: file.drive, for: try request.subject))
+        await request.respond(.ok, ReplacedSaveDocument(versionID: save.version.description))
     }
 
     static func id(_ text: String) throws -> VersionID {

@@ -1,0 +1,98 @@
+import APIDocuments
+import Catalog
+import DriveAccess
+import Formats
+import HTTPSyntax
+import IORuntime
+import ObjectAccess
+import Primitives
+
+/// Opening and saving a text file with its editing state, for users and for visitors of edit links.
+extension DriveRequest {
+    /// The bytes, their Base64, the response, and its compressed form.
+    private static var memoryPerOpenedByte: Int { 5 }
+
+    /// Returns a file's current bytes and state.
+    ///
+    /// - Throws: `DriveRefusal.forbidden` unless the subject is an editor.
+    package func openText(at path: ItemPath, in name: BucketName) async throws -> OpenedTextDocument
+    {
+        let edited = try await self.findEdited(at: path, in: name)
+        let (drive, exchange) = (try self.drive(name), self.exchange)
+        guard let object = edited.file.object else { throw DriveRefusal.wrongKind }
+        guard object.head.size <= SaveText.maxBytes else { throw Refusal.tooLargeToEdit }
+        let text = try await drive.text(
+            of: edited.file, as: nil, reserving: exchange.memory, on: exchange.loop)
+        let size = Int(object.head.size + (edited.state?.head.size ?? 0))
+        try await exchange.memory.reserve(
+            forDocumentOf: 0, growth: 0, bufferBytes: Self.memoryPerOpenedByte * size)
+        func base64(_ object: FoundObject) async throws -> String {
+            let reader = try await drive.read(object, on: exchange.loop)
+            let bytes = try await reader.collect(0..<object.head.size)
+            return await self.drives.environment.blocking(.compute) { Base64.encode(bytes) }
+        }
+        var state: String?
+        if let stored = edited.state { state = try await base64(stored) }
+        return OpenedTextDocument(
+            etag: "\"\(edited.file.item.etag)\"", versionID: object.head.version.description,
+            content: try await base64(object), encoding: EncodingDocument(of: text), state: state,
+            saveIds: edited.saveIDs.map { id in
+                Hex.encode((0..<8).map { UInt8(truncatingIfNeeded: id >> (56 - 8 * $0)) })
+            })
+    }
+
+    /// Saves the request's body: a file's bytes, followed by its state.
+    ///
+    /// - Parameter parameter: Returns a parameter of the request's query.
+    package func saveText(
+        at path: ItemPath, in name: BucketName, parameter: (String) -> String?
+    ) async throws -> SavedTextDocument {
+        // Nothing is stored for someone whom the drive would refuse.
+        let item = try await self.findEdited(at: path, in: name).file.item
+        guard case .tags(let tags)? = Conditions(self.exchange.head.headers)?.match, tags.count == 1
+        else { throw Refusal.invalid("If-Match", "A save needs exactly one ETag in If-Match") }
+        guard let id = parameter("save_id").flatMap({ Hex.decode($0) }), id.count == 8 else {
+            throw Refusal.invalid("save_id", "save_id must be 16 hexadecimal digits")
+        }
+        let keep = parameter("keep") ?? "false"
+        guard keep == "true" || keep == "false" else {
+            throw Refusal.invalid("keep", "keep must be true or false")
+        }
+        // An ETag that this server didn't issue matches no change.
+        var save = TextSave(
+            path: ItemPath(from: item.number),
+            base: FileETag.change(tags[0]) ?? VersionID(rawValue: 0),
+            id: id.reduce(UInt64(0)) { $0 << 8 | UInt64($1) }, keepsVersion: keep == "true")
+        if let label = parameter("encoding") {
+            guard let encoding = TextEncoding(label: label.utf8) else {
+                throw Refusal.invalid("encoding", "encoding must be a name such as windows-1251")
+            }
+            save.encoding = ChosenEncoding(encoding.name)
+        }
+        let limit = SaveText.maxBytes
+        guard self.exchange.head.contentLength ?? 0 <= UInt64(2 * limit) else {
+            throw Refusal.tooLargeToEdit
+        }
+        let body = try await self.exchange.collectBody(limitBytes: 2 * limit)
+        guard let size = parameter("size").flatMap({ Int($0) }), (0...body.count).contains(size)
+        else { throw Refusal.invalid("size", "size must say how much of the body is the file") }
+        guard size <= limit, body.count - size <= limit else { throw Refusal.tooLargeToEdit }
+        try await self.exchange.memory.reserve(forDocumentOf: body.count, growth: 0)
+        let saved = try await self.drive(name).save(
+            Array(body[..<size]), state: Array(body[size...]), save, on: self.exchange.loop)
+        return SavedTextDocument(etag: "\"\(saved.item.etag)\"")
+    }
+
+    private func findEdited(at path: ItemPath, in name: BucketName) async throws -> EditedFile {
+        try await self.drives.objects.metadata.require(.thirdRelease, deadline: self.deadline)
+        let edited = try await self.query(EditingQuery(path, in: name, for: try self.subject))
+        guard edited.file.role >= .editor else { throw DriveRefusal.forbidden }
+        return edited
+    }
+}
+
+extension Refusal {
+    fileprivate static let tooLargeToEdit = Refusal(
+        .bodyTooLarge, status: .contentTooLarge,
+        "A file that is edited, and its editing state, may each have at most 4 MiB")
+}
