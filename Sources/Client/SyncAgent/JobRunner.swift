@@ -220,10 +220,12 @@ struct JobRunner: Sendable {
                 .hashed(try await self.remote.hashes(of: stamp.number, version: stamp.version))
             }
         case .listVersions(let stamp):
-            let ours = work.entry.local?.content?.hash
+            let (ours, base) = (work.entry.local?.content?.hash, work.entry.synced?.content?.hash)
+            let baseVersions = work.entry.sent.compactMap(\.baseVersion)
             return try await self.request { () async throws(FileClientError) in
                 .versions(
-                    try await self.remote.contentHashes(ofVersionsOf: stamp.number, wanted: ours))
+                    try await self.remote.history(
+                        of: stamp.number, ours: ours, base: base, baseVersions: baseVersions))
             }
         case .download(let stamp, let base, let folder):
             return try await self.download(work, stamp, base: base, into: folder)

@@ -93,7 +93,7 @@ public enum Side: Hashable, Sendable {
     var content: Content?
     var attributes: NodeAttributes?
     /// The version that the content replaces, or `nil` for a new item.
-    @Limit(SyncStateFormat.maxFieldBytes) var baseVersion: String?
+    @Limit(SyncStateFormat.maxFieldBytes) public internal(set) var baseVersion: String?
 
     /// Returns whether `node` has everything that this change sets.
     func isApplied(to node: TreeNode) -> Bool {

@@ -63,7 +63,7 @@ extension RemoteFolder {
     }
 
     /// Returns for each content hash whether the server confirms that the file has it: now, in the
-    /// trash, or as an old version.
+    /// trash, or as an old version. A replaced save counts too, since it is a draft of a later one.
     package func has(
         _ contents: [(file: UInt64, hash: [UInt8])]
     ) async throws(FileClientError) -> [Bool] {
@@ -72,8 +72,9 @@ extension RemoteFolder {
             do throws(FileClientError) {
                 let current: FileDocument = try await self.get(["files", self.id(file)])
                 if current.contentHash == Hex.encode(hash), current.hasTrustedHash { return true }
-                return try await self.contentHashes(ofVersionsOf: file, wanted: hash)
-                    .contains { $0.hash == hash }
+                let versions = try await self.contentHashes(ofVersionsOf: file, wanted: hash)
+                if versions.contains(where: { $0.hash == hash }) { return true }
+                return try await self.replacedSave(of: file, hash: hash) != nil
             } catch .refused {}
             return false
         }

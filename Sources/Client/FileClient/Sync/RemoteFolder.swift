@@ -166,6 +166,50 @@ import Primitives
         return hashes
     }
 
+    /// Returns the version of a save with this content hash that a later save has replaced, or
+    /// `nil` if there was none. Its content is gone, but the file's editors have continued from it.
+    func replacedSave(of file: UInt64, hash: [UInt8]) async throws(FileClientError) -> String? {
+        let id = self.id(file)
+        do throws(FileClientError) {
+            let save: ReplacedSaveDocument = try await self.api.get(
+                ["files", id, "replaced-saves", Hex.encode(hash)], about: id)
+            return save.versionID
+        } catch {
+            // Servers of earlier releases don't know the request, and have replaced nothing.
+            guard case .refused = error else { throw error }
+            return nil
+        }
+    }
+
+    /// Returns `contentHashes`, including the replaced saves that a sync client knows of.
+    ///
+    /// The client looks only at what is newer than its base. If the base were missing, an old
+    /// version to which the user has just gone back would seem to be on the server already.
+    ///
+    /// - Parameters:
+    ///   - ours: The hash of the local content.
+    ///   - base: The hash of the content that was synced last.
+    ///   - baseVersions: The versions that unconfirmed uploads were meant to overwrite.
+    package func history(
+        of file: UInt64, ours: [UInt8]?, base: [UInt8]?, baseVersions: [String] = []
+    ) async throws(FileClientError) -> [(version: String, hash: [UInt8]?)] {
+        var versions = try await self.contentHashes(ofVersionsOf: file, wanted: ours)
+        func insert(_ version: String, _ hash: [UInt8]?) {
+            guard let number = UInt128(version, radix: 16),
+                !versions.contains(where: { $0.version == version })
+            else { return }
+            let older = versions.firstIndex { (UInt128($0.version, radix: 16) ?? 0) < number }
+            versions.insert((version, hash), at: older ?? versions.count)
+        }
+        for case let hash? in [ours, base] {
+            if let version = try await self.replacedSave(of: file, hash: hash) {
+                insert(version, hash)
+            }
+        }
+        for version in baseVersions { insert(version, nil) }
+        return versions
+    }
+
     /// Requests a JSON document, unless the drive has another restore generation.
     func get<Document: JSONConvertible>(
         _ path: [String], _ query: [(String, String)] = []
