@@ -1294,16 +1294,7 @@ paths:
                     type: integer
                     nullable: true
                     description: How many more nodes can fail now without losing data, or null if that is unknown
-                  capacity:
-                    description: The space for files, after compression and before replication
-                    type: object
-                    nullable: true
-                    required: [used, free, growth_per_day, days_left]
-                    properties:
-                      used: {$ref: "#/components/schemas/Size"}
-                      free: {$ref: "#/components/schemas/Size"}
-                      growth_per_day: {type: integer, nullable: true, description: "In bytes, over the last week"}
-                      days_left: {type: integer, nullable: true, description: Null beyond ten years}
+                  capacity: {$ref: "#/components/schemas/Capacity"}
                   repairs: {$ref: "#/components/schemas/Repairs"}
                   tenants:
                     type: array
@@ -1318,6 +1309,71 @@ paths:
                         rows: {$ref: "#/components/schemas/Size"}
                         wait_milliseconds: {$ref: "#/components/schemas/Size"}  # The longest single wait in a queue.
                         refusals: {$ref: "#/components/schemas/Size"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/cluster/usage:
+    get:
+      summary: Report storage, traffic and active users over time. Administrators only
+      description: >-
+        The numbers lag by about a minute. A team's traffic and active users are those of its members
+      parameters:
+        - {name: days, in: query, schema: {type: integer, minimum: 1, maximum: 366, default: 90}}
+        - {name: account, in: query, schema: {type: string}, description: "A user or team, instead of the whole cluster"}
+        - {$ref: "#/components/parameters/report_format"}
+      responses:
+        "200":
+          description: The report
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [complete, capacity, days]
+                properties:
+                  complete: {type: boolean, description: False while files from an earlier release are still being counted}
+                  capacity: {$ref: "#/components/schemas/Capacity"}
+                  days: {type: array, maxItems: 366, items: {$ref: "#/components/schemas/UsageDay"}, description: "Oldest first, without gaps, since counting began. The last is today"}
+            text/csv:
+              schema: {type: string}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/cluster/usage/accounts:
+    get:
+      summary: List users or teams by their storage or traffic. Administrators only
+      description: >-
+        Each entry is a drive, which has its user's or team's name. It has another `owner` once it was transferred.
+        Traffic is that of the current month in UTC
+      parameters:
+        - {name: kind, in: query, schema: {type: string, enum: [users, teams], default: users}}
+        - {name: order, in: query, schema: {type: string, enum: [storage, traffic], default: storage}}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}}
+        - {$ref: "#/components/parameters/cursor"}
+        - {$ref: "#/components/parameters/report_format"}
+      responses:
+        "200":
+          description: One page, largest first
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [accounts, next_cursor]
+                properties:
+                  accounts:
+                    type: array
+                    items:
+                      type: object
+                      required: [name, owner, quota_bytes, file_bytes, version_bytes, trash_bytes, bucket_bytes, uploaded_bytes, downloaded_bytes, last_active]
+                      properties:
+                        name: {type: string}
+                        owner: {type: string}
+                        quota_bytes: {type: integer, nullable: true}
+                        file_bytes: {$ref: "#/components/schemas/Size"}
+                        version_bytes: {$ref: "#/components/schemas/Size"}
+                        trash_bytes: {$ref: "#/components/schemas/Size"}
+                        bucket_bytes: {$ref: "#/components/schemas/Size"}
+                        uploaded_bytes: {$ref: "#/components/schemas/Size"}
+                        downloaded_bytes: {$ref: "#/components/schemas/Size"}
+                        last_active: {type: string, format: date, nullable: true}
+                  next_cursor: {type: string, nullable: true}
+            text/csv:
+              schema: {type: string}
         default: {$ref: "#/components/responses/Problem"}
   /v1/edges:
     get:
@@ -1387,6 +1443,112 @@ paths:
                 quota_bytes: {type: integer, minimum: 0, nullable: true, description: Null for no limit}
       responses:
         "204": {description: The quota is set. Existing files are kept}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/drives/{name}/usage:
+    get:
+      summary: Report what takes a drive's space. Managers of the whole drive only
+      description: >-
+        `types` covers the files and the trash. Like all reports, it needs `holdfast upgrade confirm`
+      parameters:
+        - {name: name, in: path, required: true, schema: {type: string}}
+        - {name: days, in: query, schema: {type: integer, minimum: 1, maximum: 366, default: 90}}
+        - {name: table, in: query, schema: {type: string, enum: [days, types], default: days}, description: What the CSV contains}
+        - {$ref: "#/components/parameters/report_format"}
+      responses:
+        "200":
+          description: The report
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [complete, quota_bytes, types, days]
+                properties:
+                  complete: {type: boolean, description: False while files from an earlier release are still being counted}
+                  quota_bytes: {type: integer, nullable: true}
+                  types:
+                    type: array
+                    items:
+                      type: object
+                      required: [type, files, bytes]
+                      properties:
+                        type: {type: string, enum: [image, video, audio, pdf, document, spreadsheet, presentation, archive, other]}
+                        files: {$ref: "#/components/schemas/Size"}
+                        bytes: {$ref: "#/components/schemas/Size"}
+                  days: {type: array, maxItems: 366, items: {$ref: "#/components/schemas/UsageDay"}, description: "Oldest first, without gaps, since counting began. The last is today"}
+            text/csv:
+              schema: {type: string}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/drives/{name}/usage/largest:
+    get:
+      summary: List a drive's largest files, folders or old versions. Managers of the whole drive only
+      description: >-
+        The trash, and whatever is smaller than 10 KiB, is left out. Folders that differ by less than 1 % may be on each other's
+        pages. To free space, delete a file or a version by its IDs, and empty the trash
+      parameters:
+        - {name: name, in: path, required: true, schema: {type: string}}
+        - {name: kind, in: query, schema: {type: string, enum: [files, folders, versions], default: files}}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}}
+        - {$ref: "#/components/parameters/cursor"}
+        - {$ref: "#/components/parameters/report_format"}
+      responses:
+        "200":
+          description: One page, largest first. It may be short or empty, and still have a `next_cursor`
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [items, next_cursor]
+                properties:
+                  items:
+                    type: array
+                    items:
+                      type: object
+                      required: [id, path, bytes, modified_at, version_id]
+                      properties:
+                        id: {type: string}
+                        path: {type: string}
+                        bytes: {$ref: "#/components/schemas/Size"}
+                        modified_at: {type: string, format: date-time}
+                        version_id: {type: string, nullable: true}
+                  next_cursor: {type: string, nullable: true}
+            text/csv:
+              schema: {type: string}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/drives/{name}/usage/links:
+    get:
+      summary: List a drive's links with their views and downloads. Managers of the whole drive only
+      description: >-
+        A view is a load of the link's page. A download is a response with a file or an archive from its first byte
+      parameters:
+        - {name: name, in: path, required: true, schema: {type: string}}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}}
+        - {$ref: "#/components/parameters/cursor"}
+        - {$ref: "#/components/parameters/report_format"}
+      responses:
+        "200":
+          description: One page
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [links, next_cursor]
+                properties:
+                  links:
+                    type: array
+                    items:
+                      type: object
+                      required: [id, file_id, path, label, created_by, views, downloads]
+                      properties:
+                        id: {type: string}
+                        file_id: {type: string}
+                        path: {type: string}
+                        label: {type: string}
+                        created_by: {type: string}
+                        views: {$ref: "#/components/schemas/Size"}
+                        downloads: {$ref: "#/components/schemas/Size"}
+                  next_cursor: {type: string, nullable: true}
+            text/csv:
+              schema: {type: string}
         default: {$ref: "#/components/responses/Problem"}
   /v1/drives/{name}/backlog:
     get:
@@ -3907,6 +4069,11 @@ components:
   securitySchemes:
     session: {type: http, scheme: bearer}
   parameters:
+    report_format:
+      name: format
+      in: query
+      schema: {type: string, enum: [json, csv], default: json}
+      description: CSV is an attachment with the members of the list as its columns. Without `limit`, it has all pages
     utc_offset:
       name: utc_offset
       in: query
@@ -4316,6 +4483,29 @@ components:
                 A link works only while its creator is a manager of the item. When a removed user's drive is
                 transferred, its links pass to the new owner
             detail: {type: string, nullable: true, description: Why the link isn't active}
+    Capacity:
+      description: The space for files, after compression and before replication
+      type: object
+      nullable: true
+      required: [used, free, growth_per_day, days_left]
+      properties:
+        used: {$ref: "#/components/schemas/Size"}
+        free: {$ref: "#/components/schemas/Size"}
+        growth_per_day: {type: integer, nullable: true, description: "In bytes, over the last week"}
+        days_left: {type: integer, nullable: true, description: Null beyond ten years}
+    UsageDay:
+      description: The storage at the end of a day in UTC, and the traffic during it
+      type: object
+      required: [date, file_bytes, version_bytes, trash_bytes, bucket_bytes, uploaded_bytes, downloaded_bytes, active_users]
+      properties:
+        date: {type: string, format: date}
+        file_bytes: {$ref: "#/components/schemas/Size"}
+        version_bytes: {$ref: "#/components/schemas/Size"}
+        trash_bytes: {$ref: "#/components/schemas/Size"}
+        bucket_bytes: {$ref: "#/components/schemas/Size"}
+        uploaded_bytes: {$ref: "#/components/schemas/Size"}
+        downloaded_bytes: {$ref: "#/components/schemas/Size"}
+        active_users: {$ref: "#/components/schemas/Size"}
     LinkPage:
       type: object
       required: [links, next_cursor]
