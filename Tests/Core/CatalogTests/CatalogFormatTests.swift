@@ -13,6 +13,7 @@ import Wire
         let commands: [any Command] = [
             work.advance, work.report, FingerprintTests.recordHash, FingerprintTests.recordIDs,
             DerivedTests.store, DerivedTests.coverDrive, SaveTextTests.sample,
+            UsageTests.sampleDrives, UsageTests.recordSamples, UsageTests.recordTraffic,
             DeliverAudit([QueuedAuditTests.sample], to: ada.drive),
             ConfirmAudit([QueuedAuditTests.sample], of: photos.slot),
             OpenCommandStream(client),
@@ -188,7 +189,7 @@ import Wire
     static let queries: [AnyQuery] =
         ownQueries.map(AnyQuery.init) + RestoreTests.queries + VersionSamples.queries
         + DriveSamples.queries + WebhookTests.queries.map(AnyQuery.init)
-        + OutboxTests.queries.map(AnyQuery.init) + GlobalIndexTests.queries
+        + OutboxTests.queries.map(AnyQuery.init) + GlobalIndexTests.queries + UsageTests.queries
 
     static func answers() throws -> [CatalogAnswer] {
         let bootstrap = try SystemTests.bootstrap()

@@ -86,6 +86,7 @@ struct DriveChecker {
             try self.group.view.heldBytes(of: UploadName(bucket: self.drive, id: upload.id))
         }
         try #require(row.historyItems == versions.reduce(trashItems) { $0 + $1.weight })
+        if let census = row.census, census.isComplete { try self.check(census, versions) }
         try #require(row.trashBytes == trashBytes)
         try #require(row.versionBytes == versions.reduce(0) { $0 + $1.chargedBytes })
         // The owner's buckets also count as reserved bytes.
@@ -93,12 +94,38 @@ struct DriveChecker {
         try #require(hasBuckets || row.reservedBytes == held.reduce(0, +))
     }
 
-    private func rows<Row: WireMessage>(_ firstByte: UInt8) throws -> [Row] {
+    /// Recounts the files by type, and what is ranked by size.
+    private func check(_ census: FileCensus, _ versions: [FileVersion]) throws {
+        var (files, bytes) = ([ItemType: UInt64](), [ItemType: UInt64]())
+        for item in self.items.values {
+            guard let type = FileCensus.countedType(of: item) else { continue }
+            files[type, default: 0] += 1
+            bytes[type, default: 0] += item.bytes
+        }
+        try #require(census.types.count == files.count)
+        for total in census.types {
+            try #require(total.files == files[total.type] && total.bytes == bytes[total.type])
+        }
+        let ranked = self.items.values.filter { $0.isPresent && $0.number != .root }.map(\.bytes)
+        let expected = (ranked + versions.map(\.file.head.size)).count {
+            $0 >= SizeRanking.minBytes
+        }
+        let cursor = self.scan(0xf0)
+        var count = 0
+        while try cursor.next() != nil { count += 1 }
+        try #require(count == expected)
+    }
+
+    private func scan(_ firstByte: UInt8) -> any OrderedCursor {
         var prefix = KeyWriter()
         prefix.write(firstByte)
         prefix.write(self.drive.slot.rawValue)
         prefix.writeEscaped(self.drive.text.utf8)
-        let cursor = self.group.store.scan(CatalogFamilies.rows, KeyRange(prefix: prefix.key))
+        return self.group.store.scan(CatalogFamilies.rows, KeyRange(prefix: prefix.key))
+    }
+
+    private func rows<Row: WireMessage>(_ firstByte: UInt8) throws -> [Row] {
+        let cursor = self.scan(firstByte)
         var rows: [Row] = []
         while let row = try cursor.next() { rows.append(try Row(decoding: row.value)) }
         return rows

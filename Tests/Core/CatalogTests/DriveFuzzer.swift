@@ -36,6 +36,7 @@ struct DriveFuzzer {
             self.world.group.pass(.seconds(86_400 * self.number(1..<20)))
             try self.world.group.open(client)
             try self.world.expireRows()
+            try self.world.group.apply(operation: AnyCommand(SampleDrives([self.world.drive])))
             self.state = try DriveChecker(self.world.drive, in: self.world.group)
         case 2..<12: try self.upload(by: self.flag() ? subject : self.uploader())
         case 12..<24: try self.completeUpload(by: self.flag() ? subject : Subject(ada))

@@ -342,6 +342,7 @@ enum DriveSamples {
         return [
             CommandResult(CreateUser.Outcome.userCreated),
             CommandResult(ExpireRows.Outcome.rowsExpired),
+            CommandResult(RecordTraffic.Outcome.trafficRecorded(skipped: 2)),
             CommandResult(DriveOutcome.itemChanged(item)),
             CommandResult(DeleteFileVersions.Outcome.fileVersionsDeleted(count: 2, next: revision)),
             CommandResult(RevokeNestedShareLinks.Outcome.nestedLinksRevoked(next: [1])),

@@ -107,6 +107,20 @@ private final class LargestAnswers {
         try self.page(history, copies: nil) { !$0.next.isEmpty }
     }
 
+    func queryUsage() throws {
+        let (world, days) = (self.rows.world, UsageDay.maxDays)
+        try world.change(world.put(path("large", from: self.rows.folder), size: 20_000))
+        try world.sampleUsage()
+        try self.page(LargestItemsQuery(.files, of: ada.drive, for: ada), hasMore: \.hasMore)
+        try self.page(LinkVisitsQuery(of: ada.drive, for: ada), hasMore: \.hasMore)
+        try self.page(AccountUsageQuery(ofTeams: false, byTraffic: false), hasMore: \.hasMore)
+        try self.list(SpaceQuery(of: ada.drive, for: ada, days: days), limit: Int(days)) {
+            $0.history.days.count
+        }
+        let history = UsageHistoryQuery(of: .cluster, days: days, at: world.group.time)
+        try self.list(history, limit: Int(days)) { $0.days.count }
+    }
+
     func queryDrive() throws {
         let (drive, file) = (ada.drive, ItemPath(from: self.rows.files[0]))
         let item = DriveItem(file.start, in: drive)
@@ -221,6 +235,7 @@ private final class LargestAnswers {
         try answers.queryDrive()
         try answers.queryBuckets()
         try answers.queryCluster()
+        try answers.queryUsage()
         let covered = Set(answers.asked.map { "\($0)" } + Self.lookups)
         expectEqual(QueryTable.queries.map { "\($0)" }.filter { !covered.contains($0) }, [])
     }

@@ -179,6 +179,9 @@ struct SlotMoveGroups {
         try self.source.send(
             AnnounceEntries([GlobalEntry(Self.names[0], in: .buckets, of: Self.user.owner)]))
         try self.leaveFiles(in: "files-\(number)")
+        let world = try DriveWorld(self.source, owner: Self.user)
+        try world.change(world.put(path("large-\(number)"), size: SizeRanking.minBytes))
+        try world.sampleUsage()
     }
 
     /// Creates a signed-in user with files, versions and trash.

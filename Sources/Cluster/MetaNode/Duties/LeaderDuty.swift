@@ -63,7 +63,7 @@ struct LeaderContext: Sendable {
     private static let duties: [any LeaderDuty.Type] = [
         IdentityReview.self, DeliveryLoop<AuditDelivery>.self,
         Sweeper.self, Placer.self, ReferenceRecount.self, RowExpiry.self,
-        DriveRulesSync.self,
+        DriveRulesSync.self, UsageSampling.self,
         JobRecovery.self, SlotMover.self, BucketAccounting.self,
         DeletionBacklog.self, WorkDispatch.self, HoldingsScan.self,
         DeliveryLoop<ShareDelivery>.self, DeliveryLoop<NotificationDelivery>.self,

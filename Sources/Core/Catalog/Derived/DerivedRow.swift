@@ -46,6 +46,8 @@ public enum DerivedKind: UInt8, CaseIterable, WireMessage, KeyNumber {
     /// The bytes of PDFs and grids, which share one allowance.
     var pdfBytes: UInt64 = 0
     var textBytes: UInt64 = 0
+    /// It needs `ClusterVersion.thirdRelease`, like the remaining fields.
+    var census: FileCensus?
     /// Whether the drive has ever had an `EditingRow`. If not, writes look for none.
     var wasEdited = false
     /// The bytes of editing states.

@@ -61,6 +61,7 @@ public final class DriveTree {
         entry.invalidate(.bucket(name))
         var drive = Drive(quotaBytes: quotaBytes)
         drive.derived.coverage = try entry.view.coverageOfNewDrives()
+        if drive.derived.coverage.checksHashes { drive.derived.census = FileCensus() }
         entry.put(Tables.drives[name], drive)
         try entry.tree(of: name)?.write(
             Item(
@@ -77,6 +78,7 @@ public final class DriveTree {
     var watch: MassChangeWatch { MassChangeWatch(tree: self) }
     var claims: DriveClaims { DriveClaims(tree: self) }
     var editing: EditingRows { EditingRows(tree: self) }
+    var census: DriveCensus { DriveCensus(tree: self) }
     var locks: DriveLocks { DriveLocks(tree: self) }
     /// The subject of the running command, if it has one.
     var subject: Subject? { (self.entry.command as? any SubjectCommand)?.subject }
@@ -243,6 +245,7 @@ public final class DriveTree {
     private func writeRows(_ item: Item, _ before: Item?) {
         self.isChanged = true
         self.announcements.note(item, over: before)
+        self.census.count(item, over: before)
         let entry = self.entry
         if self.drive.hasWebhooks, item.isFolder { self.changedFolders.insert(item.number) }
         if let before, item.isFolder, before.change.entry != item.change.entry || !item.isPresent {

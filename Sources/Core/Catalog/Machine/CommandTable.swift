@@ -151,6 +151,11 @@ public enum CommandTable {
         RecordWebhookDelivery.self,
         RemoveEvents.self,
 
+        // Usage.
+        SampleDrives.self,
+        RecordUsageSamples.self,
+        RecordTraffic.self,
+
         // Locks.
         LockItem.self,
         UnlockItem.self,

@@ -89,6 +89,13 @@ public enum QueryTable {
         DriveRulesQuery.self,
         RetentionQuery.self,
 
+        // Usage.
+        SpaceQuery.self,
+        LargestItemsQuery.self,
+        LinkVisitsQuery.self,
+        UsageHistoryQuery.self,
+        AccountUsageQuery.self,
+
         // Uploads.
         UploadQuery.self,
         UploadsQuery.self,

@@ -100,6 +100,13 @@ public struct RestorePlan: Sendable {
                 drive.addAuxiliaryItems(-1, paidBy: grant.payer)
             }
             return drive.encoded
+        case Tables.usageSamples.section:
+            // The backup's copy for administrators may be older or newer. This one supersedes it.
+            var sample = try UsageSample(decoding: value)
+            (sample.version, sample.isDelivered) = (
+                VersionID.last(ofEntry: self.versionFloor), false
+            )
+            return sample.encoded
         case Tables.manifests.section:
             return try ManifestRow(decoding: value).withoutHolders.encoded
         case Tables.fingerprints.section:

@@ -41,6 +41,9 @@ public enum RowSchema {
         Tables.linksByCreator.kind, Tables.filesByFingerprint.kind,
         Tables.uploadsByFingerprint.kind, Tables.chunkIDs.kind, Tables.derived.kind,
         Tables.textsByAge.kind, Tables.announcedChunks.kind,
+        // Usage.
+        Tables.itemsBySize.kind, Tables.usageSamples.kind, Tables.usageDays.kind,
+        Tables.usageTotals.kind, Tables.accountUsages.kind, Tables.accountsByUsage.kind,
         // Mail.
         Tables.outbox.kind, Tables.mailCounts.kind, Tables.mailTokens.kind,
         // Users.

@@ -1,0 +1,154 @@
+import OrderedStorage
+import Primitives
+import Wire
+
+/// The bytes that a drive, a team or the cluster stores, before compression and replication.
+@Wire public struct StoredBytes: WireMessage, Equatable {
+    public var files: UInt64 = 0
+    public var versions: UInt64 = 0
+    public var trash: UInt64 = 0
+    public var buckets: UInt64 = 0
+
+    var total: UInt64 { self.files.plus(self.versions).plus(self.trash).plus(self.buckets) }
+
+    /// Updates a sum, one of whose terms has changed.
+    mutating func replace(_ old: Self, with new: Self) {
+        self.files = self.files.minus(old.files).plus(new.files)
+        self.versions = self.versions.minus(old.versions).plus(new.versions)
+        self.trash = self.trash.minus(old.trash).plus(new.trash)
+        self.buckets = self.buckets.minus(old.buckets).plus(new.buckets)
+    }
+}
+
+/// The bytes of request and response bodies.
+@Wire public struct TransferredBytes: WireMessage, Equatable {
+    public var uploaded: UInt64 = 0
+    public var downloaded: UInt64 = 0
+
+    public mutating func add(_ other: Self) {
+        self.uploaded = self.uploaded.plus(other.uploaded)
+        self.downloaded = self.downloaded.plus(other.downloaded)
+    }
+
+    func since(_ old: Self) -> Self {
+        Self(
+            uploaded: self.uploaded.minus(old.uploaded),
+            downloaded: self.downloaded.minus(old.downloaded))
+    }
+}
+
+/// One day in UTC of a `UsageSeries`. A day on which nothing happened has no row.
+///
+/// A row holds the storage with which its day began, which is also that with which all days since
+/// the previous row ended. So a report walks back from the present, and needs no older row.
+@Wire public struct UsageDay: WireMessage, Equatable {
+    /// The days since 1970.
+    public let number: UInt16
+    /// `nil` on the day on which counting began.
+    public let opening: StoredBytes?
+    public internal(set) var traffic = TransferredBytes()
+    public internal(set) var activeUsers: UInt64 = 0
+
+    /// The most days that a report covers, and how long rows are kept.
+    public static let maxDays: UInt16 = 366
+    private static let milliseconds: Int64 = 86_400_000
+
+    public static func number(at time: Timestamp) -> UInt16 {
+        UInt16(clamping: time.milliseconds / Self.milliseconds)
+    }
+
+    public static func start(of number: UInt16) -> Timestamp {
+        Timestamp(milliseconds: Int64(number) * Self.milliseconds)
+    }
+
+    /// Returns the number of the first day of a day's month.
+    public static func month(of number: UInt16) -> UInt16 {
+        // From Howard Hinnant, "chrono-Compatible Low-Level Date Algorithms". Years begin in March.
+        let ofEra = (Int(number) + 719_468) % 146_097
+        let leapDays: Int = ofEra / 1_460 - ofEra / 36_524 + ofEra / 146_096
+        let year = (ofEra - leapDays) / 365
+        let yearStart: Int = 365 * year + year / 4 - year / 100
+        let ofYear = ofEra - yearStart
+        let month = (5 * ofYear + 2) / 153
+        let monthStart = (153 * month + 2) / 5
+        return number - UInt16(ofYear - monthStart)
+    }
+
+    /// A row that a wrong clock has dated in the future is deleted when the clock is corrected.
+    var lifespan: Lifespan {
+        Lifespan(from: Self.start(of: self.number), for: .days(Self.maxDays + 1)).stamped()
+    }
+}
+
+/// Whose history a row belongs to.
+@Wire public enum UsageSeries: WireMessage, Equatable {
+    @Tag(0) case cluster
+    /// The drives of a team, and the traffic of its members.
+    @Tag(1) case team(UserName)
+    /// A drive, and the traffic of the user with its name.
+    @Tag(2) case drive(BucketName)
+
+    var slot: Slot {
+        if case .drive(let name) = self { name.slot } else { AccountPolicy.slot }
+    }
+
+    var name: [UInt8] {
+        switch self {
+        case .cluster: []
+        case .team(let team): Array("team \(team)".utf8)
+        case .drive(let drive): Array(drive.text.utf8)
+        }
+    }
+
+    /// Changes the row of a day. `opening` is the storage before the running command.
+    func update(
+        day number: UInt16, opening: StoredBytes?, in entry: OpenEntry,
+        _ change: (inout UsageDay) -> Void = { _ in }
+    ) throws(StoreError) {
+        let key = Tables.usageDays[self.slot, self.name, number]
+        let old = try entry.view.get(key)
+        var day = old ?? UsageDay(number: number, opening: opening)
+        change(&day)
+        if old == nil { try entry.add(key, day) } else if day != old { entry.put(key, day) }
+    }
+
+    /// Reads the rows of the last days, which end with the current storage.
+    func history(
+        days: UInt16, endingWith current: StoredBytes, isComplete: Bool, in view: CatalogView
+    ) throws(StoreError) -> UsageHistory {
+        let rows = try view.values(
+            Tables.usageDays.prefix(self.slot, self.name), limit: Int(min(days, UsageDay.maxDays)))
+        return UsageHistory(current: current, days: rows, isComplete: isComplete)
+    }
+}
+
+/// The current storage of a `UsageSeries`, and its latest days.
+@Wire public struct UsageHistory: WireMessage, Equatable {
+    public let current: StoredBytes
+    /// Newest first.
+    @Limit(Int(UsageDay.maxDays)) public let days: [UsageDay]
+    /// Whether the files from before `ClusterVersion.thirdRelease` have all been counted.
+    public let isComplete: Bool
+
+    /// Returns up to `count` days without gaps, oldest first, each with its closing storage.
+    public func series(count: Int, through today: UInt16) -> [(day: UsageDay, closing: StoredBytes)]
+    {
+        var rows: ArraySlice<UsageDay> = self.days.drop { $0.number > today }
+        var closing = self.current
+        var series: [(day: UsageDay, closing: StoredBytes)] = []
+        for number in (0...today).reversed().prefix(count) {
+            let row = rows.first?.number == number ? rows.popFirst() : nil
+            let day = row ?? UsageDay(number: number, opening: closing)
+            series.append((day, closing))
+            guard let opening = day.opening, !self.days.isEmpty else { break }
+            closing = opening
+        }
+        return series.reversed()
+    }
+}
+
+extension UInt64 {
+    /// These saturate, because edges and cache nodes supply the numbers.
+    func plus(_ other: UInt64) -> UInt64 { self + Swift.min(other, .max - self) }
+    func minus(_ other: UInt64) -> UInt64 { self - Swift.min(other, self) }
+}
