@@ -1467,6 +1467,7 @@ paths:
                   quota_bytes: {type: integer, nullable: true}
                   types:
                     type: array
+                    maxItems: 9
                     items:
                       type: object
                       required: [type, files, bytes]
@@ -1518,7 +1519,8 @@ paths:
     get:
       summary: List a drive's links with their views and downloads. Managers of the whole drive only
       description: >-
-        A view is a load of the link's page. A download is a response with a file or an archive from its first byte
+        A view is a load of the link's page. A download is a response with a file or an archive from its first byte.
+        A resumed download that a cache serves counts again. The numbers lag by half a minute
       parameters:
         - {name: name, in: path, required: true, schema: {type: string}}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}}

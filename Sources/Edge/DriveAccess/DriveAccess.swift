@@ -25,6 +25,7 @@ package final class DriveAccess: Sendable {
     package let passwords: PasswordHashing
     package let linkPasswords: ShareLinkPasswords
     package let reads: ReadAudit
+    package let traffic: TrafficMeter
     package let watchers: DriveWatchers
     let thumbnails: ThumbnailDecoder
     let logger: Logger
@@ -46,6 +47,7 @@ package final class DriveAccess: Sendable {
         self.passwords = PasswordHashing(objects.environment)
         self.linkPasswords = ShareLinkPasswords(self.passwords, objects)
         self.reads = ReadAudit(objects, registry: registry)
+        self.traffic = TrafficMeter(objects.metadata.cluster, registry: registry)
         self.thumbnails = ThumbnailDecoder(
             objects.bodies.settings, objects.environment, logger: logger)
         self.uploadHashes = TTLCache(
@@ -63,6 +65,7 @@ package final class DriveAccess: Sendable {
         self.passwords = drives.passwords
         self.linkPasswords = drives.linkPasswords
         self.reads = drives.reads
+        self.traffic = drives.traffic
         self.thumbnails = drives.thumbnails
         self.uploadHashes = drives.uploadHashes
         self.announcements = drives.announcements

@@ -1,5 +1,6 @@
 import Catalog
 import ClusterClient
+import DriveAccess
 import Gateway
 import HTTPSyntax
 import HTTPTransport
@@ -15,9 +16,12 @@ struct CacheNodeGate: HTTPResponder {
     let health: HealthEndpoints
     let publicURL: PublicURL?
     let denials: DenialLog
+    let traffic: TrafficMeter
     let router: any HTTPResponder
 
     private static let maxReportBytes = 1_024
+    /// What 100 Gbit/s carry between two reports. A cache node may invent larger numbers.
+    private static let maxServedBytes: UInt64 = 64 << 30
 
     func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async {
         // The node polls every second, so its removal takes effect as fast as a revocation.
@@ -84,8 +88,20 @@ struct CacheNodeGate: HTTPResponder {
         guard await self.health.notReadyReason() == nil,
             let url = self.publicURL?.description ?? own?.edgeURL(prefersHTTPS: isSecure)
         else { return try await exchange.respond(OutgoingResponse(.unavailable)) }
+        let before = self.cachedBytes(of: node)
         self.cluster.share(report, of: node)
+        // Edges count the misses, which they serve. After a restart, the node's numbers are lower.
+        if let before, let after = self.cachedBytes(of: node), after > before {
+            self.traffic.add(
+                cachedBytes: min(after - before, Self.maxServedBytes), on: exchange.loop)
+        }
         let assignment = CacheAssignment(site: site, clusterURL: url, edges: edges)
         try await exchange.respond(OutgoingResponse(.ok), body: assignment.encoded)
+    }
+
+    /// Returns what a cache node has served from its cache, or `nil` without a recent report.
+    private func cachedBytes(of node: NodeID) -> UInt64? {
+        let cache = self.cluster.caches.first { $0.record.id == node && $0.isUp }
+        return cache.map { $0.report.memory.bytes + $0.report.disk.bytes }
     }
 }

@@ -100,7 +100,8 @@ package final class EdgeNode: Sendable {
                 access, capacityBytes: settings.leaseCacheBytes, denials: self.denials,
                 registry: registry),
             hot: HotPath(blocks: access.blocks, meter: meter, registry: registry),
-            metrics: EdgeMetrics(registry), meter: meter, denials: self.denials, logger: logger,
+            metrics: EdgeMetrics(registry), meter: meter, traffic: drives.traffic,
+            denials: self.denials, logger: logger,
             settings: settings)
         let isLowOnMemory = { @Sendable in access.blocks.isLowOnMemory }
         func server(_ security: (any ChannelSecurity)?) -> HTTPServer {
@@ -113,7 +114,8 @@ package final class EdgeNode: Sendable {
             environment, settings: settings.httpForCacheNodes,
             responder: CacheNodeGate(
                 cluster: cluster, health: self.health, publicURL: settings.publicURL,
-                denials: self.denials, router: router), isLowOnMemory: isLowOnMemory)
+                denials: self.denials, traffic: drives.traffic, router: router),
+            isLowOnMemory: isLowOnMemory)
     }
 
     private var servers: [HTTPServer] {
@@ -198,7 +200,8 @@ package final class EdgeNode: Sendable {
         self.drives.watchers.wakeAll()
         for server in self.servers { await server.drain(by: deadline) }
         self.failures.flush()
-        await self.drives.reads.drain(
-            on: self.cluster.loop, by: self.drives.environment.now + Self.auditDrainTimeout)
+        let end = self.drives.environment.now + Self.auditDrainTimeout
+        await self.drives.reads.drain(on: self.cluster.loop, by: end)
+        await self.drives.traffic.flush(on: self.cluster.loop, by: end)
     }
 }

@@ -1,5 +1,6 @@
 import Catalog
 import ClusterClient
+import DriveAccess
 import FilesAPI
 import Gateway
 import HTTPSyntax
@@ -30,6 +31,7 @@ final class EdgeRouter: HTTPResponder {
     private let hot: HotPath
     private let metrics: EdgeMetrics
     private let meter: any UsageMeter
+    private let traffic: TrafficMeter
     private let logger: Logger
     private let accessLog: AccessLog
     private let denials: DenialLog
@@ -48,7 +50,7 @@ final class EdgeRouter: HTTPResponder {
         apis: [any EdgeAPI], s3: S3API, web: WebUI, crossOrigin: CrossOriginGate,
         limits: ClientLimits,
         leases: LeaseTable, hot: HotPath, metrics: EdgeMetrics, meter: any UsageMeter,
-        denials: DenialLog, logger: Logger,
+        traffic: TrafficMeter, denials: DenialLog, logger: Logger,
         settings: EdgeSettings
     ) {
         self.environment = environment
@@ -65,6 +67,7 @@ final class EdgeRouter: HTTPResponder {
         self.hot = hot
         self.metrics = metrics
         self.meter = meter
+        self.traffic = traffic
         self.logger = logger
         self.denials = denials
         self.accessLog = AccessLog(isOn: settings.logsAccess, logger: logger)
@@ -103,7 +106,12 @@ final class EdgeRouter: HTTPResponder {
             request, requestClass, transport, id: id, callTimeout: self.callTimeout,
             commonHeaders: headers, bucket: bucket, publicURL: url, compression: self.compression)
         await exchange.serve(meter: self.meter) {
-            defer { if transport.pushSocket == nil { self.denials.record(exchange) } }
+            defer {
+                if transport.pushSocket == nil { self.denials.record(exchange) }
+                self.traffic.add(
+                    uploaded: exchange.receivedBytes, downloaded: exchange.sentBytes,
+                    for: TenantContext.current.tenant, on: transport.loop)
+            }
             guard let hit else {
                 return await self.route(exchange, host, isStarting: !self.cluster.isStarted)
             }
@@ -140,6 +148,7 @@ final class EdgeRouter: HTTPResponder {
         if self.hot.send(head, body, of: hit.response, for: hit.tenant, to: transport) {
             let (span, count) = (self.environment.now - began, UInt64(body.count))
             self.metrics.record(.get, .ok, in: span, receivedBytes: 0, sentBytes: count)
+            self.traffic.add(downloaded: count, for: hit.tenant, on: transport.loop)
             self.accessLog.record(hot: request, id: id, sentBytes: count, in: span)
         }
         return hit

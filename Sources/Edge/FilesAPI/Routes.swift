@@ -91,6 +91,18 @@ extension FilesRoute {
         .init(.get, "drives", query: "owner limit cursor", DriveOperations.list),
         .init(.patch, "drives/{}", for: .administrators, DriveOperations.change),
         .init(.get, "drives/{}/backlog", DriveOperations.backlog),
+        .init(.get, "drives/{}/usage", query: "days table format", UsageOperations.getDrive),
+        .init(
+            .get, "drives/{}/usage/largest", query: "kind limit cursor format",
+            UsageOperations.listLargest),
+        .init(
+            .get, "drives/{}/usage/links", query: "limit cursor format", UsageOperations.listLinks),
+        .init(
+            .get, "cluster/usage", for: .administrators, query: "days account format",
+            UsageOperations.getCluster),
+        .init(
+            .get, "cluster/usage/accounts", for: .administrators,
+            query: "kind order limit cursor format", UsageOperations.listAccounts),
         .init(.get, "files", query: "path children cursor fields", FileOperations.find),
         .init(.get, "files/{}", query: "restore_generation", lookup: .metadata, FileOperations.get),
         .init(.patch, "files/{}", conditional: true, FileOperations.move),

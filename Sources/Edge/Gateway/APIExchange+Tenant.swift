@@ -1,3 +1,4 @@
+import HTTPSyntax
 import HTTPTransport
 import IORuntime
 import ObjectAccess
@@ -8,6 +9,14 @@ extension APIExchange {
     private var cacheNodeName: String? { self.cacheNode.map { "node \($0.node)" } }
 
     package var memory: RequestMemory { self.exchange.memory }
+
+    /// Whether the response is to a GET, and has content from its first byte.
+    package var hasBegunContent: Bool {
+        guard self.head.method == .get, self.status == .ok || self.status?.rawValue == 206 else {
+            return false
+        }
+        return self.head.headers.text("range")?.hasBytePrefix("bytes=0-") ?? true
+    }
 
     /// Serves the request in a context of its own, which is unauthenticated at first.
     package func serve(meter: any UsageMeter, _ work: () async -> Void) async {

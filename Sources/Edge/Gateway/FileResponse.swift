@@ -1,6 +1,7 @@
 import Catalog
 import DriveAccess
 import HTTPSyntax
+import IORuntime
 import ObjectAccess
 import Primitives
 
@@ -24,8 +25,20 @@ package enum FileResponse {
         to exchange: APIExchange, isDownload: Bool = false, mayCompress: Bool = false,
         publicMaxAge: Int64? = nil, modified declared: Timestamp? = nil, etag: String? = nil
     ) async throws {
-        let audit = drives.reads.recorder(of: found.item, in: drive, by: subject)
-        audit(exchange.auditAddress, 1, exchange.loop)
+        let read = drives.reads.recorder(of: found.item, in: drive, by: subject)
+        read(exchange.auditAddress, 1, exchange.loop)
+        // Later requests may be served from a lease, which calls only `audit`.
+        let (link, traffic) = (isDownload ? subject.link : nil, drives.traffic)
+        let audit: ReadAudit.Recorder = { address, count, loop in
+            read(address, count, loop)
+            guard let link else { return }
+            traffic.add(LinkVisits(downloads: UInt64(count)), to: link, in: drive, on: loop)
+        }
+        defer {
+            if let link, exchange.hasBegunContent {
+                traffic.add(LinkVisits(downloads: 1), to: link, in: drive, on: exchange.loop)
+            }
+        }
         var etag = etag ?? found.item.etag
         // A visitor resumes at the link, which must not append the new version to an old one.
         if subject.link != nil, let version = found.object?.head.version,

@@ -33,6 +33,7 @@ extension WebUI {
         case (.get, .uploader), (.head, .uploader):
             try await self.checkAcceptsUploads(opened)
             await Self.respond(self.uploadPage(of: opened).fileRequest(at: request.root), exchange)
+            self.count(LinkVisits(views: 1), opened)
         case (.get, _) where request["relay"] != nil: try await self.openRelay(opened)
         case (.get, _), (.head, _): try await self.open(opened)
         case (.post, .uploader), (.post, .editor):
@@ -107,10 +108,13 @@ extension WebUI {
         case nil where request.client == .browser || request.client == .robot,
             _ where request.client == .robot && !link.hasPreviews:
             try await self.sendPage(of: found, opened)
+            if names.isEmpty, request["after"] == nil { self.count(LinkVisits(views: 1), opened) }
         case .download, .show, .thumbnail, nil:
             try await self.countingDownload(of: opened) {
                 try await self.sendContent(of: found, opened)
             }
+            // `FileResponse` counts the downloads of files.
+            if found.item.isFolder { self.count(LinkVisits(downloads: 1), opened) }
         }
     }
 
@@ -131,6 +135,13 @@ extension WebUI {
                 DriveItem(found.item.number, in: link.item.drive),
                 as: RelayMember(name: "Visitor", user: nil), for: opened, self.gateway)
         }
+    }
+
+    /// Counts a response that was sent, unless it went to a chat's or a search engine's robot.
+    private func count(_ visits: LinkVisits, _ opened: ShareLinkVisit) {
+        let (link, exchange) = (opened.link, opened.exchange)
+        guard exchange.hasBegunContent, opened.request.client != .robot else { return }
+        opened.drives.traffic.add(visits, to: link.token, in: link.item.drive, on: exchange.loop)
     }
 
     private func sendContent(of found: FoundItem, _ opened: ShareLinkVisit) async throws {

@@ -342,7 +342,8 @@ extension SimulationDriver {
         let findings = try await HashChecker.violations(
             in: self.plan.buckets, of: self.cluster, through: self.majority)
         let index = try await IndexChecker.violations(of: self.cluster, through: self.majority)
-        for finding in findings + index { self.record(finding) }
+        let usage = try await UsageChecker.violations(of: self.cluster, through: self.majority)
+        for finding in findings + index + usage { self.record(finding) }
     }
 
     /// Checks that a node exited only if its disk failed or was full, and with the matching status.

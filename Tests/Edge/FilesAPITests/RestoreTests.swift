@@ -82,6 +82,23 @@ import Testing
         }
     }
 
+    @Test func `a restored cluster reports its usage, and keeps counting`() throws {
+        let store = BackupStore()
+        try Self.cluster(nodes: 1, seed: 1) { testbed in
+            try await APIClient(testbed, "ben").create("ben/a.pdf", "12345")
+            try await store.backUp(testbed)
+        }
+        try Self.cluster(nodes: 1, seed: 2) { testbed in
+            _ = try await store.restore(into: testbed).get()
+            let ben = try await APIClient(testbed, "ben", token: "").signIn()
+            try await ben.create("ben/b.zip")
+            expectEqual(
+                try await UsageChecker.violations(of: testbed.cluster, through: [testbed[0]]), [])
+            expectEqual(
+                try await ben.get("drives/ben/usage").rows("types", "type"), ["pdf", "archive"])
+        }
+    }
+
     @Test func `a restored cluster sends no old mail, and accepts no old link`() throws {
         let store = BackupStore()
         let token = try Self.cluster(nodes: 1, seed: 1) { testbed in

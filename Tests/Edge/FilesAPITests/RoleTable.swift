@@ -136,6 +136,11 @@ enum RoleTable {
         Row("GET edges", signedIn),
         Row("GET drives", signedIn),
         Row("GET drives/<drive>/backlog", viewers),
+        Row("GET drives/<drive>/usage", managers),
+        Row("GET drives/<drive>/usage/largest", managers),
+        Row("GET drives/<drive>/usage/links", managers),
+        Row("GET cluster/usage", admins),
+        Row("GET cluster/usage/accounts", admins),
         Row("PATCH drives/<drive>", #"{"quota_bytes": null}"#, admins, 204),
     ]
 

@@ -46,11 +46,11 @@ extension Tables {
     // MARK: Editing
 
     static let editing: Table<Key2<InBucket, ItemNumber>, EditingRow> = Table(
-        0xe5, section: 69, paidBy: .each(items),
+        0xe5, section: 74, paidBy: .each(items),
         lifespan: { $0.lifespan }, expire: EditingRow.expire)
     /// The replaced saves of each file by their content hash, with which sync clients ask for them.
     static let replacedSaves = Table<Key3<InBucket, ItemNumber, HashBytes>, ReplacedSave>(
-        0xe6, section: 70, paidBy: .changes,
+        0xe6, section: 75, paidBy: .changes,
         lifespan: { Lifespan(from: $0.replaced, for: CatalogLimits.itemTombstoneLifetime) })
 
     // MARK: History

@@ -147,7 +147,7 @@ enum ClusterOperations {
             diskUsed: report.diskUsedBytes, diskSize: report.diskLimitBytes)
     }
 
-    private static func describe(_ capacity: UsableCapacity) -> ClusterDocument.Capacity {
+    static func describe(_ capacity: UsableCapacity) -> ClusterDocument.Capacity {
         .init(
             used: capacity.usedBytes, free: capacity.freeBytes,
             growthPerDay: capacity.growthBytesPerDay.map { Int($0) },
