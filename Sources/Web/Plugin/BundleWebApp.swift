@@ -9,6 +9,7 @@ struct BundleWebApp: BuildToolPlugin {
         "/usr/bin/esbuild", "/usr/share/nodejs/markdown-it/index.js",
         "/usr/share/nodejs/qrcode-generator/qrcode.js", "/usr/share/nodejs/d3-dsv/dist/d3-dsv.js",
         "/usr/share/nodejs/prismjs/components/prism-core.js",
+        "/usr/share/nodejs/chart.js/dist/chart.mjs",
     ]
 
     func createBuildCommands(context: PluginContext, target: any Target) throws -> [Command] {
