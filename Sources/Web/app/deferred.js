@@ -60,6 +60,10 @@ export {SharedWithMeView} from "./views/shared-with-me.js";
 
 export {SettingsView} from "./views/settings.js";
 
+export {StorageView} from "./views/storage.js";
+
+export {UsageView} from "./views/usage.js";
+
 export {TeamsView} from "./views/teams.js";
 
 export {TrashView} from "./views/trash.js";

@@ -187,8 +187,8 @@ VIEWS = table((search, sort, thumbnails, viewer, selection, menu, keyboard, ente
     "links":            (YES, BY_TIME, NO_FILES, NO_FILES, ONE_ROW, "Revoke", YES, HERE),
     "activity":         (YES, BY_TIME, NO_FILES, NO_FILES, No("It is a log"), No("It is a log"), YES, HERE),
 })
-# These list no files or links. `test_two_of_everything_are_shown` opens them.
-OTHER_VIEWS = ["notifications", "users", "teams", "settings", "cluster", "setup", "buckets", "account"]
+# These are reports, or list no files or links. `test_two_of_everything_are_shown` opens them.
+OTHER_VIEWS = ["notifications", "users", "teams", "settings", "cluster", "setup", "buckets", "storage", "usage", "account"]
 
 
 def test_the_table_has_every_view():
@@ -267,6 +267,7 @@ def test_two_of_everything_are_shown(world, sign_in):
     ada.key("Escape")
 
     texts = {"notifications": list(PHOTOS), "buckets": ["one-", "two-"], "cluster": ["node-1", "node-2"],
+             "storage": ["Photos", "0 views"], "usage": ["Active today"],
              "account": ["device one", "device two", "upload one", "upload two", "key-two"]}
     for route in OTHER_VIEWS:
         previous = ada.page.locator(".view").element_handle()

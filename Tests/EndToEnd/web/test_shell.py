@@ -30,7 +30,7 @@ def test_two_members_find_their_team_and_its_files_from_any_view(cluster, user, 
     ada.go("My files")
     expect(ada.page.get_by_role("searchbox")).to_have_value("")
     ada.press("Account")
-    expect(ada.page.get_by_role("menuitem")).to_have_text(["Settings", "Connect a device", "Sign out"])
+    expect(ada.page.get_by_role("menuitem")).to_have_text(["Settings", "Storage", "Connect a device", "Sign out"])
     ada.expect_accessible()
 
     bob = sign_in(manager, device={**PHONE, "color_scheme": "dark"})

@@ -104,7 +104,7 @@ class Visitor:
         """Opens an entry of the navigation or of the account menu, and then follows links."""
         navigation = self.page.get_by_role("navigation", name="Main")
         entry = self.page.get_by_role("menuitem", name=place, exact=True)
-        if place in ("Settings", "Connect a device", "Admin console", "Sign out"):
+        if place in ("Settings", "Storage", "Connect a device", "Admin console", "Sign out"):
             self.press("Account")
         elif self.page.viewport_size["width"] <= 720 and place not in ("My files", "Photos", "Shared"):
             navigation.get_by_role("button", name="More").click()

@@ -20,6 +20,7 @@ export function openAccountMenu(user, usage, anchor) {
             element("small", {}, usage))),
         null,
         {text: "Settings", icon: "settings", run: () => navigate(linkTo("account"))},
+        {text: "Storage", icon: "space", run: () => navigate(linkTo("storage"))},
         {text: "Connect a device", icon: "device", run: () => showConnectDialog(user).catch(showError)},
         ...administrator ? [{text: "Admin console", icon: "shield", run: () => navigate(linkTo("users"))}] : [],
         null,

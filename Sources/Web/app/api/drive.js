@@ -207,8 +207,9 @@ export function restore(file) {
     return fileOf(change("restore", file));
 }
 
-export function emptyTrash() {
-    return send("DELETE", "trash");
+/** @param {string} [drive] defaults to the user's own */
+export function emptyTrash(drive) {
+    return send("DELETE", "trash", {query: {drive}});
 }
 
 /** @param {Item} file */

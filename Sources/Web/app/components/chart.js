@@ -42,8 +42,15 @@ export class DayChart {
         signal.addEventListener("abort", () => this.#chart?.destroy());
     }
 
-    /** Stacks the series. @param {string[]} days @param {Series[]} series */
+    /**
+     * Stacks the series.
+     *
+     * @param {string[]} days
+     * @param {Series[]} series
+     */
     show(days, series) {
+        // Drawing again would close a tooltip, and scroll the table to its top.
+        if (days.length > 0 && JSON.stringify([days, series]) === JSON.stringify([this.#days, this.#series])) return;
         [this.#days, this.#series] = [days, series];
         if (days.length === 0) {
             return this.element.replaceChildren(element("p", {class: "nothing"}, "Nothing has been recorded yet."));
@@ -68,9 +75,9 @@ export class DayChart {
         const summary = this.#table.firstChild ?? this.#table.appendChild(element("summary", {}, "Show as table"));
         summary.nextSibling?.remove();
         if (!this.#table.open) return;
-        this.#table.append(element("div", {tabindex: 0, role: "group", "aria-label": this.#options.label}, element("table", {},
-            element("tr", {}, ["Day", ...this.#series.map(({title}) => title)].map(title => element("th", {scope: "col"}, title))),
-            this.#days.map(cells).reverse())));
+        const head = [{title: "Day"}, ...this.#series].map(({title}) => element("th", {scope: "col"}, title));
+        this.#table.append(element("div", {tabindex: 0, role: "group", "aria-label": this.#options.label},
+            element("table", {}, element("tr", {}, head), this.#days.map(cells).reverse())));
     }
 
     async #draw() {
@@ -82,8 +89,9 @@ export class DayChart {
         // Only a computed colour has `light-dark()` resolved.
         const datasets = this.#series.map(({title, values}, index) => {
             const color = getComputedStyle(this.#legend.children[index], "::before").backgroundColor;
-            return {label: title, data: values, borderColor: color, pointBackgroundColor: color, fill: index ? "-1" : "origin",
-                backgroundColor: isArea ? color.replace(")", ", .3)") : color, borderWidth: isArea ? 2 : 0};
+            return {label: title, data: values, borderColor: color, pointBackgroundColor: color,
+                fill: index ? "-1" : "origin",
+                backgroundColor: isArea ? color.replace(")", ", .3)") : color, borderWidth: isArea ? 1.5 : 0};
         });
         this.#chart?.destroy();
         this.#chart = new library.Chart(this.#canvas,
@@ -101,7 +109,7 @@ export class DayChart {
                 line: {pointRadius: 0, borderJoinStyle: "round"}},
             scales: {
                 x: {stacked: true, grid: {display: false, drawBorder: false, tickLength: 0},
-                    ticks: {...ticks, maxRotation: 0, maxTicksLimit: 6, autoSkipPadding: 20, callback: index => nameOf(this.#days[index])}},
+                    ticks: {...ticks, maxRotation: 0, autoSkipPadding: 24, callback: index => nameOf(this.#days[index])}},
                 y: {stacked: true, min: 0, suggestedMax: isEmpty ? this.#options.isCount ? 4 : 1e6 : 0,
                     grid: {color: line, drawBorder: false, tickLength: 0},
                     ticks: {...ticks, maxTicksLimit: 5, precision: 0, callback: value => this.#text(value)}},

@@ -6,6 +6,7 @@ import {button, element} from "../core/dom.js";
 import {isOwn, ownDrivePath} from "../core/locations.js";
 import {displayName, faceOf, loadNames} from "../core/display-names.js";
 import {canEdit, canLink, canShare} from "../core/roles.js";
+import {linkTo, navigate} from "../core/route.js";
 import {openFileRequest} from "../sharing/dialog.js";
 import {favoriteMenuItem} from "./favorites.js";
 
@@ -98,6 +99,8 @@ export class Toolbar {
             {text: "Download this folder", icon: "download", run: () => actions.download([folder])},
             /[/:]/.test(folder.path) && favoriteMenuItem([folder]),
             {text: "Folder details", icon: "panel", run: () => details.open(folder)},
+            !/[/:]/.test(folder.path) && canShare(folder)
+                && {text: "Storage", icon: "space", run: () => navigate(linkTo("storage", folder.path))},
             ...(canEdit(folder) ? [null, {text: "Rewind this folder", hint: "Undo all changes since a time you choose",
                 icon: "rewind", run: () => actions.showRewind(folder)}] : []),
         ].filter(entry => entry !== false);

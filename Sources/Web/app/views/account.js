@@ -147,7 +147,8 @@ export class AccountView {
             return piece;
         }));
         this.#storage.replaceChildren(
-            element("h2", {}, "Storage"),
+            element("div", {class: "card-head"}, element("h2", {}, "Storage"),
+                element("a", {class: "button plain", href: linkTo("storage")}, "Free up space")),
             element("p", {}, quota === null ? `${format.size(used)} in total`
                 : `${format.size(drive.file_bytes)} of ${format.size(quota)} used by files`),
             quota === null ? "" : bar,

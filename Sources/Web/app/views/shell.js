@@ -56,10 +56,12 @@ const views = [
     {name: "users", title: "Users", isForAdministrators: true, View: "UsersView"},
     {name: "teams", title: "Teams", isForAdministrators: true, View: "TeamsView"},
     {name: "links", title: "Links", isForAdministrators: true, View: "AllLinksView"},
+    {name: "usage", title: "Usage", isForAdministrators: true, View: "UsageView"},
     {name: "settings", title: "Server settings", isForAdministrators: true, View: "SettingsView"},
     {name: "cluster", title: "Status", isForAdministrators: true, View: "ClusterView"},
     {name: "setup", title: "Setup", isForAdministrators: true, View: "SetupView"},
     {name: "account", title: "Settings", View: "AccountView"},
+    {name: "storage", title: "Storage", View: "StorageView"},
     {name: "buckets", title: "Buckets", View: "BucketsView"},
 ];
 
@@ -77,7 +79,7 @@ export class Shell {
     }});
     /** @type {AbortController | null} Closes the offline toast, or is null while connected. */
     #offlineToast = null;
-    #usage = element("a", {class: "gauge", href: linkTo("account")});
+    #usage = element("a", {class: "gauge", href: linkTo("storage")});
     #account = element("button", {type: "button", class: "account-button", "aria-label": "Account",
         "aria-haspopup": "menu", onclick: () => this.#openAccountMenu().catch(showError)});
     /** @type {number | null} */
