@@ -39,6 +39,7 @@ struct Subcommand: Sendable {
         RewindCommand.subcommand,
         StatCommand.subcommand,
         DiskUsageCommand.subcommand,
+        UsageCommand.subcommand,
         LocksCommand.subcommand,
         ShareCommand.subcommand,
         ShareCommand.unshare,

@@ -45,7 +45,7 @@ def test_commands_say_to_sign_in_first(cluster, tmp_path):
     stranger.write("a", "text")
     for command in ("ls", "put a b", "get a b", "cat a", "cp a b", "mv a b", "rm a", "mkdir a", "du", "stat a",
                     "search a", "share a", "link a", "trash", "versions list a", "team list", "whoami", "logout",
-                    "audit", "locks a", "cache warm a", "sync folder b", "sync install folder b"):
+                    "audit", "usage", "locks a", "cache warm a", "sync folder b", "sync install folder b"):
         assert "run holdfast login URL" in stranger.stderr(USAGE, *command.split()), command
     assert "missing argument URL" in stranger.stderr(USAGE, "login")
     assert "--username NAME or --browser" in stranger.stderr(USAGE, "login", cluster.url())

@@ -1,0 +1,218 @@
+import APIDocuments
+import FileClient
+import Formats
+import IORuntime
+import Settings
+
+/// `holdfast usage`: prints the reports of a drive, or of the cluster.
+enum UsageCommand {
+    static let subcommand = Subcommand(
+        name: "usage", summary: StatCommand.subcommand.summary,
+        help: """
+            Usage: holdfast usage [DRIVE] [--show REPORT]
+                   holdfast usage --cluster [USER | TEAM] [--show REPORT]
+
+            Show what takes the space of your drive, or of a team drive that you manage.
+
+              --cluster          for administrators: the cluster, or one user or team
+              --show REPORT      summary (the default), or days: storage and traffic by day
+                                 of a drive: types, links, or the largest files, folders
+                                 or versions
+                                 of the cluster: users or teams, largest first
+              --days N           the days to cover, 1 to 366 (default 30)
+              --limit N          the rows of a list (default 20, and all with --json)
+              --json             print one JSON object per row, with the API's fields
+              --csv              print all rows as CSV. The summary's rows are its days
+
+            Days are in UTC. The traffic of users and teams is that of this month.
+
+            Connection options: holdfast help connection
+
+            """,
+        parser: ClientCommand.parser(
+            flags: ["cluster", "json", "csv"], values: ["show", "days", "limit"],
+            operands: 0...1, operandName: "DRIVE"),
+        run: { options, environment in
+            let report = try UsageCommand.report(options)
+            let sources = SettingSources(options: options)
+            let days = try sources.number("days", in: 1...366) ?? 30
+            let limit =
+                try sources.number("limit", in: 1...UsageCommand.maxRows)
+                ?? (options.flag("json") ? Int.max : UsageCommand.defaultRows)
+            let drives = try await ClientCommand.drives(options, environment, for: "usage")
+            let client = try await UsageCommand.client(report, days: days, options, drives)
+            if options.flag("csv") { return ExitStatus.writing(try await client.csv()) }
+            let rows = try await UsageCommand.rows(report, limit: limit, options, client)
+            if options.flag("json") {
+                return ExitStatus.writing(
+                    rows.map { String(decoding: $0.line, as: UTF8.self) }.joined())
+            }
+            if rows.isEmpty { ErrorLine.note("nothing to show") }
+            return ExitStatus.writing(
+                report == .summary
+                    ? rows.map(UsageCommand.summary).joined()
+                    : UsageCommand.table(rows, report.columns))
+        })
+
+    private static let defaultRows = 20
+    private static let maxRows = 1_000_000
+
+    /// Returns the report that the options ask for, or throws a usage error if they conflict.
+    private static func report(_ options: ParsedOptions) throws -> UsageTable {
+        let choices = options.flag("cluster") ? UsageTable.ofCluster : UsageTable.ofDrive
+        let name = options.value("show") ?? UsageTable.summary.rawValue
+        guard let report = UsageTable(rawValue: name), choices.contains(report) else {
+            let names = choices.map(\.rawValue).joined(separator: ", ")
+            throw CommandError.usage("unknown report '\(name)'; expected one of: \(names)")
+        }
+        let hasDays = report == .summary || report == .days
+        if options.flag("csv"), options.flag("json") || options.value("limit") != nil {
+            throw CommandError.usage("option '--csv' can't be used with --json or --limit")
+        }
+        if options.value("days") != nil, !hasDays {
+            throw CommandError.option("days", requires: "--show summary or days")
+        }
+        if options.value("limit") != nil, hasDays || report == .types {
+            throw CommandError.option("limit", requires: "a list, such as --show files")
+        }
+        if options.flag("cluster"), !hasDays, let name = options.operands.first {
+            throw CommandError.usage("unexpected argument '\(name)'")
+        }
+        return report
+    }
+
+    private static func client(
+        _ report: UsageTable, days: Int, _ options: ParsedOptions, _ drives: DriveClient
+    ) async throws -> UsageClient {
+        var name = options.operands.first
+        var path = ["cluster", "usage"]
+        var query: [(String, String)] = []
+        if !options.flag("cluster") {
+            if name == nil { name = try await drives.account().drive?.name }
+            guard let drive = name else { throw CommandError.usage("missing DRIVE") }
+            path = ["drives", drive, "usage"]
+        } else if let name {
+            query.append(("account", name))
+        }
+        switch report {
+        case .summary, .days: query.append(("days", "\(days)"))
+        case .types: query.append(("table", "types"))
+        case .links: path.append("links")
+        case .files, .folders, .versions:
+            path.append("largest")
+            query.append(("kind", report.rawValue))
+        case .users, .teams:
+            path.append("accounts")
+            query.append(("kind", report.rawValue))
+        }
+        return UsageClient(drives, path: path, query: query, about: name ?? "the cluster's usage")
+    }
+
+    /// Returns the rows of a report. The summary has one, which is the whole document.
+    private static func rows(
+        _ report: UsageTable, limit: Int, _ options: ParsedOptions, _ client: UsageClient
+    ) async throws -> [JSONValue] {
+        switch report {
+        case .files, .folders, .versions:
+            return try await client.rows("items", of: LargestItemsDocument.self, limit: limit)
+        case .links:
+            return try await client.rows("links", of: LinkUsageDocument.self, limit: limit)
+        case .users, .teams:
+            return try await client.rows("accounts", of: AccountUsageDocument.self, limit: limit)
+        case .summary, .days, .types:
+            let document: JSONValue
+            if options.flag("cluster") {
+                document = try await client.document(ClusterUsageDocument.self).json
+            } else {
+                document = try await client.document(DriveUsageDocument.self).json
+            }
+            if case .bool(false)? = document["complete"] {
+                ErrorLine.note("older files are still being counted, so some numbers are too low")
+            }
+            return report == .summary ? [document] : Self.list(report.rawValue, of: document)
+        }
+    }
+
+    private static func list(_ name: String, of document: JSONValue) -> [JSONValue] {
+        guard case .array(let rows)? = document[name] else { return [] }
+        return rows
+    }
+
+    /// Describes today's storage, the traffic of all days, and the types or the capacity.
+    private static func summary(_ document: JSONValue) -> String {
+        let days = Self.list("days", of: document).compactMap { UsageDayDocument(json: $0) }
+        let period = " in " + TransferText.counted(UInt64(days.count), "day")
+        let uploaded: UInt64 = days.map(\.uploadedBytes).reduce(0, &+)
+        let downloaded: UInt64 = days.map(\.downloadedBytes).reduce(0, &+)
+        var rows: [[String]] = [
+            ["files", TransferText.size(days.last?.fileBytes ?? 0)],
+            ["buckets", TransferText.size(days.last?.bucketBytes ?? 0)],
+            ["versions", TransferText.size(days.last?.versionBytes ?? 0)],
+            ["trash", TransferText.size(days.last?.trashBytes ?? 0)],
+            ["uploaded", TransferText.size(uploaded) + period],
+            ["downloaded", TransferText.size(downloaded) + period],
+        ]
+        if let quota = DriveUsageDocument(json: document)?.quotaBytes {
+            rows.append(["quota", TransferText.size(quota) + " for files and buckets"])
+        }
+        if let capacity = ClusterUsageDocument(json: document)?.capacity {
+            let (used, free) = (TransferText.size(capacity.used), TransferText.size(capacity.free))
+            let end = capacity.daysLeft.map { "in about " + TransferText.counted($0, "day") }
+            let trend = capacity.growthPerDay == nil ? "no forecast yet" : "not within ten years"
+            rows.append(["active today", "\(days.last?.activeUsers ?? 0)"])
+            rows.append(["cluster", "\(used) used, \(free) free"])
+            rows.append(["full", end ?? trend])
+        }
+        let types = Self.table(Self.list("types", of: document), UsageTable.types.columns)
+        return ListedRows.text(rows) + (types.isEmpty ? "" : "\n" + types)
+    }
+
+    /// Formats rows with a header, or returns nothing if there are none.
+    private static func table(_ rows: [JSONValue], _ columns: [String]) -> String {
+        guard !rows.isEmpty else { return "" }
+        let header = columns.map { UsageTable.titles[$0] ?? $0.uppercased() }
+        let cells = rows.map { row in columns.map { Self.cell($0, of: row) } }
+        return ListedRows.text([header] + cells)
+    }
+
+    private static func cell(_ column: String, of row: JSONValue) -> String {
+        // The API sends numbers above 2^53 as strings.
+        var text = row[column]?.text ?? ""
+        if case .number(let digits)? = row[column] { text = digits }
+        if column.hasSuffix("bytes"), let bytes = UInt64(text) { return TransferText.size(bytes) }
+        return text.isEmpty ? "-" : text
+    }
+}
+
+/// A report, by its name after `--show`.
+private enum UsageTable: String {
+    case summary, days, types, files, folders, versions, links, users, teams
+
+    static let ofDrive: [Self] = [.summary, .days, .types, .files, .folders, .versions, .links]
+    static let ofCluster: [Self] = [.summary, .days, .users, .teams]
+
+    /// The headers that differ from their fields' names.
+    static let titles = [
+        "bytes": "SIZE", "file_bytes": "FILES", "bucket_bytes": "BUCKETS",
+        "version_bytes": "VERSIONS", "trash_bytes": "TRASH", "uploaded_bytes": "UPLOADED",
+        "downloaded_bytes": "DOWNLOADED", "active_users": "USERS", "quota_bytes": "QUOTA",
+        "last_active": "ACTIVE", "modified_at": "MODIFIED", "version_id": "VERSION",
+    ]
+
+    private static let sizes = [
+        "file_bytes", "bucket_bytes", "version_bytes", "trash_bytes", "uploaded_bytes",
+        "downloaded_bytes",
+    ]
+
+    /// The fields that a table shows.
+    var columns: [String] {
+        switch self {
+        case .summary, .days: ["date"] + Self.sizes + ["active_users"]
+        case .types: ["type", "files", "bytes"]
+        case .files, .folders: ["bytes", "modified_at", "path"]
+        case .versions: ["bytes", "modified_at", "version_id", "path"]
+        case .links: ["views", "downloads", "label", "path"]
+        case .users, .teams: ["name", "quota_bytes"] + Self.sizes + ["last_active"]
+        }
+    }
+}
