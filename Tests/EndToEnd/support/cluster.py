@@ -1,6 +1,7 @@
 """A cluster of real processes on loopback, and a client of its files API."""
 
 import base64
+import collections
 import contextlib
 import functools
 import hmac
@@ -53,13 +54,25 @@ def totp(secret):
     return f"{(int.from_bytes(digest[offset:offset + 4], 'big') & 0x7fffffff) % 1_000_000:06}"
 
 
+# The locks of the port ranges that this process has taken most recently.
+RESERVATIONS = collections.deque()
+
+
 def free_base_port():
-    """A base port, below the ephemeral range, at which all listeners of eleven nodes are free."""
-    for _ in range(50):
-        base = random.SystemRandom().randrange(10_000, 31_000)
-        with contextlib.suppress(OSError):
+    """A base port, below the ephemeral range, at which all listeners of eleven nodes are free.
+
+    A port is also free before its node starts, and while it is killed. If another process took it then, a proxy would
+    send requests to the wrong cluster. So ranges don't overlap, and each is locked by an abstract socket.
+    """
+    bases = [block + step for block in range(10_000, 31_000, 500) for step in range(0, 96, 12)]
+    for base in random.SystemRandom().sample(bases, len(bases)):
+        with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX) as lock:
+            lock.bind(f"\0holdfast-test-ports-{base}")
             for port in (base + offset + node for offset in (0, 100, 200, 400) for node in range(1, 12)):
                 socket.create_server(("127.0.0.1", port)).close()
+            RESERVATIONS.append(lock.dup())
+            if len(RESERVATIONS) > 40:
+                RESERVATIONS.popleft().close()
             return base
     raise AssertionError("no free ports")
 
