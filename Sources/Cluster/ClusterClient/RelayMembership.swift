@@ -2,6 +2,7 @@ import Catalog
 import IORuntime
 import PeerTransport
 import Primitives
+import Synchronization
 import Wire
 
 /// An edge's end of one editor's membership in a file's channel.
