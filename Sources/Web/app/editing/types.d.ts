@@ -1,0 +1,61 @@
+// What the editor sees of an editing session (session.js). Open one with `editFile(item)` from app-server.js, or with
+// `editLink(url, name)` from link-server.js. Positions count UTF-16 units, and lines end in "\n".
+
+declare namespace Editing {
+    /** Replaces `from..<to`. In a list, each change applies to the result of the one before. */
+    type Change = {from: number, to: number, insert: string};
+    type Selection = {anchor: number, head: number};
+    /** Another open editor. `user` is null for a link's visitor. */
+    type Peer = {id: string, user: string | null, name: string, selection: Selection | null};
+
+    /**
+     * - `saved`: the file has exactly this text.
+     * - `saving`: it will have it within seconds.
+     * - `offline`: the server can't be reached. The session keeps trying.
+     * - `unencodable`: the file's encoding lacks a character. Offer `convertToUTF8`.
+     * - `too-large`: the text is over the limit, until some is deleted.
+     * - `refused`: the quota is full, the file is locked, or the user must sign in. The session keeps trying.
+     * - `ended`: the file was deleted, is no longer text, or access has ended. Offer `saveCopy` or a download.
+     */
+    type State = "saved" | "saving" | "offline" | "unencodable" | "too-large" | "refused" | "ended";
+    /** `message` is the server's reason. `isKept` is false if the browser had no space for the unsaved text. */
+    type Status = {state: State, message: string, hasUnsaved: boolean, isKept: boolean};
+
+    /** Unsaved text in this browser. `listDrafts(user)` and `removeDrafts(user)` in drafts.js are for sign-out. */
+    type Draft = {key: string, file: string, name: string, text: string, lineage?: string, version?: string, state?: string};
+
+    /**
+     * Dispatches these `CustomEvent`s:
+     * - `text`, with `Change[]`: the text has changed, other than exactly as passed to `edit`. Apply them at once.
+     * - `status` and `peers`: read the property again.
+     * - `file`: a new version was saved or read, so `file` and `content` have changed.
+     * - `conflict`, with `{name, text, discard}`: unsaved text couldn't be merged with a write from outside, and is now
+     *   in the file `name`. If `name` is null, no copy could be created: offer `text` as a download, then call `discard()`.
+     */
+    interface Session extends EventTarget {
+        readonly text: string;
+        readonly status: Status;
+        readonly peers: Peer[];
+        /** The file as last read or saved. Null for a link. */
+        readonly file: Item | null;
+        /** The saved bytes, their encoding and their text. */
+        readonly content: import("../files/text-document.js").TextDocument;
+        /** Applies what the user did. It dispatches `text` if it had to correct it, as for half a surrogate pair. */
+        edit(changes: Change[]): void;
+        select(selection: Selection | null): void;
+        /** These affect only the user's own changes. They dispatch `text`. */
+        undo(): void;
+        redo(): void;
+        /** While an input method composes, others' changes wait, so that they don't interrupt it. */
+        setComposing(isComposing: boolean): void;
+        /** Saves now. It never rejects: read `status` afterwards. */
+        save(): Promise<void>;
+        convertToUTF8(): Promise<void>;
+        /** Reads the file again, as after `chooseEncoding` or when a feed reports a change. */
+        refresh(): Promise<void>;
+        /** Saves the text as a new file, and returns its name. */
+        saveCopy(): Promise<string>;
+        /** Leaves without saving. Unsaved text stays as a draft for the next session, unless `discards`. */
+        close(options?: {discards?: boolean}): void;
+    }
+}
