@@ -10,6 +10,7 @@ struct BundleWebApp: BuildToolPlugin {
         "/usr/share/nodejs/qrcode-generator/qrcode.js", "/usr/share/nodejs/d3-dsv/dist/d3-dsv.js",
         "/usr/share/nodejs/prismjs/components/prism-core.js",
         "/usr/share/nodejs/chart.js/dist/chart.mjs",
+        "/usr/share/nodejs/yjs/dist/yjs.mjs",
     ]
 
     func createBuildCommands(context: PluginContext, target: any Target) throws -> [Command] {

@@ -22,7 +22,30 @@ declare namespace Editing {
     type Status = {state: State, message: string, hasUnsaved: boolean, isKept: boolean};
 
     /** Unsaved text in this browser. `listDrafts(user)` and `removeDrafts(user)` in drafts.js are for sign-out. */
-    type Draft = {key: string, file: string, name: string, text: string, lineage?: string, version?: string, state?: string};
+    type Draft = {key: string, file: string, name: string, text: string, lineage?: string, etag?: string, state?: string};
+
+    /** `after` starts a timer, and returns the function that cancels it. */
+    type Clock = {now(): number, random(): number, after(milliseconds: number, task: () => void): () => void};
+    /** `encoding` is null for binary content, `state` may be empty, and `saveIDs` is null until an upgrade is confirmed. */
+    type Version = {
+        etag: string, id: string, bytes: Uint8Array, encoding: import("../files/text-encoding.js").Encoding | null,
+        state: Uint8Array, saveIDs: string[] | null,
+    };
+    type Save = {etag: string, id: string, bytes: Uint8Array, state: Uint8Array, keeps: boolean, encoding: string | null};
+
+    /** One file on the server, as one user reaches it. Its errors are `Problem`s. */
+    interface Server {
+        id: string;
+        name: string;
+        user: string;
+        file: Item | null;
+        read(): Promise<Version>;
+        /** Returns the new ETag. */
+        save(save: Save): Promise<string>;
+        /** Creates another file, unless it exists. */
+        create(name: string, bytes: Uint8Array, encoding: string | null): Promise<void>;
+        connect(): WebSocket;
+    }
 
     /**
      * Dispatches these `CustomEvent`s:

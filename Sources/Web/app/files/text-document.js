@@ -236,7 +236,7 @@ function splice(characters, text) {
  * @param {string[]} two
  * @param {number} total the number of items in all comparisons that share `maxSteps`
  */
-function match(one, two, total) {
+export function match(one, two, total) {
     /** @type {[number[][], number[][]]} */
     const [pairs, tail] = [[], []];
     let [start, endOne, endTwo] = [0, one.length, two.length];

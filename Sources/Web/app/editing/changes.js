@@ -1,0 +1,64 @@
+// Compares plain texts, and moves changes from one text to another. No change begins or ends inside a surrogate pair.
+
+import {match} from "../files/text-document.js";
+
+/** @typedef {Editing.Change} Change */
+
+/** @param {string} text @param {Change[]} changes */
+export function applyChanges(text, changes) {
+    return changes.reduce((result, {from, to, insert}) => result.slice(0, from) + insert + result.slice(to), text);
+}
+
+/** @param {string} text @param {number} index */
+export function splitsPair(text, index) {
+    return (text.codePointAt(index - 1) ?? 0) > 0xffff;
+}
+
+/**
+ * Returns the changes that turn one text into the other, at most one for each run of changed lines. The last comes
+ * first, so that all positions are those in `before`.
+ *
+ * @param {string} before
+ * @param {string} after
+ */
+export function changesBetween(before, after) {
+    if (before === after) return [];
+    const [one, two] = [before.split(/(?<=\n)/), after.split(/(?<=\n)/)];
+    /** @type {Change[]} */
+    const changes = [];
+    let [x, y, offset] = [0, 0, 0];
+    for (const [i, j] of [...match(one, two, one.length + two.length), [one.length, two.length]]) {
+        const [old, fresh] = [one.slice(x, i).join(""), two.slice(y, j).join("")];
+        const shorter = Math.min(old.length, fresh.length);
+        let [head, tail] = [0, 0];
+        while (head < shorter && old[head] === fresh[head]) head += 1;
+        if (splitsPair(old, head)) head -= 1;
+        while (head + tail < shorter && old.at(-1 - tail) === fresh.at(-1 - tail)) tail += 1;
+        if (splitsPair(old, old.length - tail)) tail -= 1;
+        const insert = fresh.slice(head, fresh.length - tail);
+        if (old !== fresh) changes.push({from: offset + head, to: offset + old.length - tail, insert});
+        [x, y, offset] = [i + 1, j + 1, offset + old.length + (one[i]?.length ?? 0)];
+    }
+    return changes.reverse();
+}
+
+/**
+ * Returns our changes as they apply after theirs, or null if one of each overlap. Both lists have the positions of the
+ * same text, last change first.
+ *
+ * @param {Change[]} ours
+ * @param {Change[]} theirs
+ */
+export function rebase(ours, theirs) {
+    const growth = (/** @type {Change} */ {from, to, insert}) => insert.length - (to - from);
+    let [next, shift] = [0, theirs.reduce((sum, change) => sum + growth(change), 0)];
+    /** @type {Change[]} */
+    const moved = [];
+    for (const {from, to, insert} of ours) {
+        // Where both sides insert at one place, ours comes first: it usually continues the word before it.
+        for (; theirs[next]?.from >= to; next += 1) shift -= growth(theirs[next]);
+        if (theirs[next]?.to > from) return null;
+        moved.push({from: from + shift, to: to + shift, insert});
+    }
+    return moved;
+}

@@ -1,0 +1,33 @@
+// Editing as the visitor of an edit link.
+
+import {openSession, requestMilliseconds, requestOf, socketAt, versionOf} from "./browser.js";
+
+/**
+ * @param {string} url the file's page, `/s/SECRET/PATH`
+ * @param {string} name
+ */
+export function editLink(url, name) {
+    const {origin, pathname} = new URL(url, location.href);
+    const request = async (query, options = {}) => {
+        const response = await fetch(`${origin}${pathname}?${query}`, {
+            ...options, cache: "no-store", headers: {...options.headers, Accept: "application/json"},
+            signal: AbortSignal.timeout(requestMilliseconds),
+        });
+        if (response.ok) return response.json();
+        const {status} = response;
+        const problem = await response.json().catch(() => null);
+        throw Object.assign(new Error(problem?.detail ?? `Something went wrong (error ${status})`),
+            {status, isTransient: [408, 429, 500, 502, 503, 504].includes(status)});
+    };
+    return openSession({
+        id: pathname, name, user: "", file: null,
+        read: async () => versionOf(await request("text")),
+        async save(save) {
+            const {query, options} = requestOf(save);
+            return (await request(`text&${query}`, options)).etag;
+        },
+        // A link may be to this file alone, so the editor offers a download instead.
+        create: () => Promise.reject(Object.assign(new Error("Visitors can’t save a copy"), {isTransient: false})),
+        connect: () => socketAt(`${origin}${pathname}?relay`),
+    });
+}

@@ -1,0 +1,142 @@
+// What editors say to each other: updates, cursors and saves. Any message may be lost or hostile, and the saved state
+// makes up for it. ops/design/editing.md has the formats.
+
+import {Room, concatenate} from "./room.js";
+
+const types = {hello: 0, welcome: 1, update: 2, cursor: 3, saved: 4};
+export const lineageBytes = 16;
+/** Answers and cursors wait this long, which bounds the work that a peer can cause. */
+const batchMilliseconds = 50;
+/** How often we ask again while updates can't be applied. */
+const resyncMilliseconds = 1_000;
+const maxCursorBytes = 512;
+const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
+
+/** The other editors, for the duration of one connection. */
+export class Peers {
+    #room;
+    #clock;
+    #session;
+    /** The latest `hello` or `welcome` of each member that isn't answered yet. */
+    #requests = new Map();
+    #cursors = new Map();
+    /** Cancels each task that is waiting. */
+    #timers = new Map();
+
+    /**
+     * @param {WebSocket} socket
+     * @param {Editing.Clock} clock
+     * @param {{shared(): import("./shared-text.js").SharedText, cursor(): object | null, onJoined(): void, onChanged(): void,
+     *     onSaved(save: any, update: Uint8Array): void, onOtherLineage(): void, onLost(): void}} session
+     */
+    constructor(socket, clock, session) {
+        [this.#clock, this.#session] = [clock, session];
+        this.#room = new Room(socket, clock, {
+            onMembers: isFirst => {
+                for (const id of this.#cursors.keys()) if (!this.#isMember(id)) this.#cursors.delete(id);
+                if (isFirst) this.greet();
+                if (isFirst) session.onJoined();
+                session.onChanged();
+            },
+            onMessage: (sender, message) => {
+                try {
+                    this.#receive(sender, message);
+                } catch (error) {
+                    if (!(error instanceof SyntaxError)) throw error;
+                }
+            },
+            onLost: session.onLost,
+        });
+    }
+
+    /** How many members joined before us. */
+    get rank() {
+        return Math.max(0, this.#room.members.findIndex(({id}) => id === this.#room.you));
+    }
+
+    /** @returns {Editing.Peer[]} */
+    get list() {
+        return this.#room.members.filter(({id}) => id !== this.#room.you).map(({id, name, user}) => {
+            const [anchor, head] = ["anchor", "head"].map(end => this.#session.shared().indexOf(this.#cursors.get(id)?.[end]));
+            return {id: String(id), name, user: user ?? null, selection: anchor === null || head === null ? null : {anchor, head}};
+        });
+    }
+
+    close() {
+        for (const cancel of this.#timers.values()) cancel();
+        this.#room.close();
+    }
+
+    /** Starts an exchange with everyone, after which both sides have each other's changes. */
+    greet() {
+        this.#cursors.clear();
+        this.#send(types.hello, this.#session.shared().stateVector);
+    }
+
+    sendUpdate(update) {
+        this.#send(types.update, update);
+    }
+
+    sendCursor() {
+        this.#later("cursor", batchMilliseconds, () => this.#send(types.cursor, encoder.encode(JSON.stringify(this.#session.cursor()))));
+    }
+
+    sendSaved(save, update) {
+        this.#send(types.saved, concatenate([encoder.encode(`${JSON.stringify(save)}\n`), update]));
+    }
+
+    #send(type, body, recipient) {
+        this.#room.send(concatenate([[type], encoder.encode(this.#session.shared().lineage), body]), recipient);
+    }
+
+    #isMember(id) {
+        return this.#room.members.some(member => member.id === id);
+    }
+
+    #later(name, milliseconds, task) {
+        if (this.#timers.has(name)) return;
+        this.#timers.set(name, this.#clock.after(milliseconds, () => {
+            this.#timers.delete(name);
+            task();
+        }));
+    }
+
+    /** @param {number} sender @param {Uint8Array} message */
+    #receive(sender, message) {
+        const shared = this.#session.shared();
+        const [type, body] = [message[0], message.subarray(1 + lineageBytes)];
+        if (decoder.decode(message.subarray(1, 1 + lineageBytes)) !== shared.lineage) {
+            // One of us has missed a write from outside. The answer makes the sender check too.
+            if (type === types.hello) this.#send(types.welcome, [0], sender);
+            if (type === types.hello || type === types.welcome || type === types.saved) this.#session.onOtherLineage();
+            return;
+        }
+        if (type === types.hello || type === types.welcome) {
+            this.#requests.set(sender, {body, isHello: type === types.hello || this.#requests.get(sender)?.isHello});
+            this.#later("answer", batchMilliseconds, () => this.#answer());
+        } else if (type === types.update && !shared.receive(body)) {
+            this.#later("resync", resyncMilliseconds, () => this.greet());
+        } else if (type === types.cursor && body.length <= maxCursorBytes && this.#isMember(sender)) {
+            this.#cursors.set(sender, JSON.parse(decoder.decode(body)));
+        } else if (type === types.saved) {
+            const end = body.indexOf(0x0a);
+            this.#session.onSaved(JSON.parse(decoder.decode(body.subarray(0, end))), body.subarray(end + 1));
+        }
+        this.#session.onChanged();
+    }
+
+    #answer() {
+        const shared = this.#session.shared();
+        for (const [member, {body, isHello}] of this.#requests) {
+            try {
+                this.#send(types.update, shared.encode(body), member);
+            } catch {
+                // The state vector is malformed.
+                continue;
+            }
+            if (isHello) this.#send(types.welcome, shared.stateVector, member);
+        }
+        this.#requests.clear();
+        this.sendCursor();
+    }
+}

@@ -1,0 +1,497 @@
+// Edits one file together with others, so that no typed character is lost or doubled. types.d.ts has the interface,
+// and ops/design/editing.md the protocol.
+//
+// Yjs merges edits in any order and any number of times, but only among documents that descend from the same seed: a
+// *lineage*. A write from outside, such as by sync, has no Yjs state, so it ends the lineage, and the next reader seeds
+// a new one. The hard part is the text that was unsaved at that moment.
+//
+// Say Ada types "x", and Ben has received it when sync replaces the file. If both carried their unsaved text over, the
+// file would get "xx". And if Ben had saved the "x" while Ada was offline, sync's version already has it. So:
+// 1. An editor carries over only what it typed itself. No one else does that for it.
+// 2. It does so only if it knows the last save of the old lineage, and with it which of its changes the file never had.
+// 3. Otherwise, or if both sides changed the same place, its text becomes a conflict copy.
+// 4. Every save is conditional on the version that the document contains, so nothing is overwritten, and a lineage
+//    that has ended is never saved again.
+// 5. An editor keeps a draft until the file has its changes, whoever else has received them.
+
+import {splitName} from "../files/names.js";
+import {convertToUTF8, encodeDocument, parseDocument} from "../files/text-document.js";
+import {maxTextBytes, utf8} from "../files/text-encoding.js";
+import {applyChanges, changesBetween, rebase} from "./changes.js";
+import {Drafts, fromBase64, toBase64} from "./drafts.js";
+import {Peers, lineageBytes} from "./peers.js";
+import {concatenate} from "./room.js";
+import {SharedText, documentOf, seed, textOf} from "./shared-text.js";
+
+/**
+ * @typedef {import("../files/text-document.js").TextDocument} TextDocument
+ * @typedef {{etag: string, content: TextDocument, lastSave: string | null, time: number}} Base a version of the file
+ */
+
+/** The member that joined first saves this long after a change. Each other one gives those before it time to. */
+const [saveMilliseconds, takeoverMilliseconds, maxTakeoverRank] = [2_000, 3_000, 5];
+const [readMilliseconds, draftMilliseconds] = [200, 300];
+const [minRetryMilliseconds, maxRetryMilliseconds] = [500, 15_000];
+/** The server forgets saves after 30 days, so their absence proves nothing about a base that is much older than this. */
+const maxBaseMilliseconds = 86_400_000;
+const [maxStateBytes, maxSaveIDs] = [4 << 20, 64];
+/** A save's ID begins with this many digits of its lineage. */
+const lineageDigits = 4;
+/** Bounds the requests of one turn while others keep writing. */
+const maxRounds = 3;
+
+/** @implements {Editing.Session} */
+export class EditingSession extends EventTarget {
+    /** What the editor shows, once it has applied all `text` events. */
+    text = "";
+    #Y;
+    #server;
+    #clock;
+    #drafts;
+    #draftKey;
+    /** @type {SharedText} */
+    #shared;
+    /** The latest version that `#shared` contains. @type {Base} */
+    #base;
+    /** The save whose response never came. @type {{id: string, doc: any, content: TextDocument} | null} */
+    #attempt = null;
+    /** Texts that have yet to become conflict copies. @type {{key: string, text: string}[]} */
+    #conflicts = [];
+    /** @type {Peers | null} */
+    #peers = null;
+    #cursor = null;
+    /** Why the last turn failed. @type {{state: Editing.State, message: string} | null} */
+    #problem = null;
+    #failures = {turn: 0, connect: 0};
+    #is = {
+        /** The file may have changed, so it must be read before the next save. */
+        stale: false,
+        /** `#base` is what a peer has announced, which is not enough to say "Saved". */
+        hearsay: false,
+        /** The cluster's upgrade isn't confirmed, so there are no peers and no stored state. */
+        alone: false,
+        /** No one has saved since we opened the file, so its version must be kept. */
+        firstSave: true,
+        kept: true, composing: false, closed: false,
+    };
+    /** @type {Map<string, {time: number, cancel: () => void}>} */
+    #timers = new Map();
+    /** Reads and saves take turns, so that the base never goes back. */
+    #turns = Promise.resolve();
+    #waitingTurns = 0;
+    #lastStatus = "";
+
+    /** @param {{Y: any, server: Editing.Server, storage: Storage, clock: Editing.Clock}} environment */
+    static async open(environment) {
+        return new EditingSession(environment, await environment.server.read());
+    }
+
+    /** @param {Editing.Version} version */
+    constructor({Y, server, storage, clock}, version) {
+        super();
+        [this.#Y, this.#server, this.#clock, this.#drafts] = [Y, server, clock, new Drafts(storage, server)];
+        this.#draftKey = this.#drafts.keyOf(this.#randomDigits(16));
+        const saved = this.#parse(version);
+        this.#is.alone = version.saveIDs === null;
+        this.#begin(saved);
+        this.#show([]);
+        for (const draft of this.#drafts.list()) this.#restore(draft);
+        this.#connect();
+        this.#update();
+    }
+
+    get file() {
+        return this.#server.file;
+    }
+
+    get content() {
+        return this.#base.content;
+    }
+
+    get peers() {
+        return this.#peers?.list ?? [];
+    }
+
+    /** @returns {Editing.Status} */
+    get status() {
+        const hasUnsaved = this.#shared.isDirty || this.#conflicts.length > 0;
+        const state = hasUnsaved || this.#is.hearsay || this.#attempt ? "saving" : "saved";
+        return {state, message: "", ...this.#problem, hasUnsaved, isKept: this.#is.kept};
+    }
+
+    /** @param {Editing.Change[]} changes */
+    edit(changes) {
+        this.text = applyChanges(this.text, changes);
+        this.#shared.edit(changes);
+        this.#show([]);
+    }
+
+    /** @param {Editing.Selection | null} selection */
+    select(selection) {
+        this.#cursor = selection && {anchor: this.#shared.anchorAt(selection.anchor), head: this.#shared.anchorAt(selection.head)};
+        this.#peers?.sendCursor();
+    }
+
+    undo() {
+        this.#shared.undo();
+    }
+
+    redo() {
+        this.#shared.redo();
+    }
+
+    setComposing(isComposing) {
+        this.#is.composing = isComposing;
+        this.#shared.hold(isComposing);
+        this.#update();
+    }
+
+    save() {
+        return this.#takeTurn({saves: true});
+    }
+
+    convertToUTF8() {
+        return this.#takeTurn({saves: true, converts: true});
+    }
+
+    refresh() {
+        this.#is.stale = true;
+        return this.#takeTurn({});
+    }
+
+    saveCopy() {
+        return this.#copy(this.#shared.text);
+    }
+
+    /** Writes or removes the draft now. Call it before the page is unloaded. */
+    keepDraft() {
+        if (this.#is.closed) return;
+        const [shared, key] = [this.#shared, this.#draftKey];
+        if (!shared.hasOwnChanges) this.#drafts.remove({key});
+        this.#is.kept = !shared.hasOwnChanges || this.#drafts.write(
+            {key, text: shared.text, lineage: shared.lineage, etag: this.#base.etag, state: toBase64(shared.encode())});
+    }
+
+    close({discards = false} = {}) {
+        if (discards) this.#drafts.remove({key: this.#draftKey});
+        else this.keepDraft();
+        this.#is.closed = true;
+        for (const {cancel} of this.#timers.values()) cancel();
+        this.#peers?.close();
+        this.dispatchEvent(new Event("close"));
+    }
+
+    // Lineages
+
+    /** Returns a version with its document: the stored one if that renders exactly its text, or else a new seed. */
+    #parse(/** @type {Editing.Version} */ {etag, id, bytes, encoding, state, saveIDs}) {
+        if (!encoding || bytes.length > maxTextBytes) {
+            throw Object.assign(new Error("It is too large, or isn’t valid text"), {status: 422});
+        }
+        const [content, lastSave] = [parseDocument(bytes, encoding), saveIDs?.[0] ?? null];
+        let lineage = String.fromCharCode(...state.subarray(0, lineageBytes));
+        let doc = /^[0-9a-f]{16}$/.test(lineage) && documentOf(this.#Y, state.subarray(lineageBytes));
+        if (!doc || textOf(doc) !== content.text) {
+            lineage = hash(`${id} ${lastSave ?? ""} ${encoding.name} ${content.text.length}`);
+            doc = documentOf(this.#Y, seed(this.#Y, content.text));
+        }
+        return {lineage, doc, base: {etag, content, lastSave, time: this.#clock.now()}};
+    }
+
+    #begin({lineage, doc, base}) {
+        [this.#base, this.#cursor] = [base, null];
+        this.#shared = new SharedText(this.#Y, {lineage, doc}, {
+            clientID: 2 + Math.floor(this.#clock.random() * (2 ** 32 - 2)),
+            onChanges: changes => this.#show(changes),
+            onUpdate: update => {
+                this.#peers?.sendUpdate(update);
+                this.#after("draft", draftMilliseconds, () => this.keepDraft());
+                this.#update();
+            },
+        });
+    }
+
+    /** Continues with a draft, which may also be that of a tab that is still open. @param {Editing.Draft} draft */
+    #restore(draft) {
+        let isRestored = draft.lineage === this.#shared.lineage && this.#shared.inherit(fromBase64(draft.state));
+        if (!isRestored && this.#is.alone && draft.etag === this.#base.etag && !this.#shared.isDirty) {
+            this.edit(changesBetween(this.text, draft.text));
+            isRestored = this.#shared.hasInherited = true;
+        }
+        if (!isRestored && draft.text !== this.content.text) return void this.#conflicts.push(draft);
+        this.keepDraft();
+        if (this.#is.kept) this.#drafts.remove(draft);
+    }
+
+    async #read() {
+        this.#is.stale = false;
+        const version = await this.#server.read();
+        if (this.#is.closed) return;
+        const [saved, old, attempt] = [this.#parse(version), this.#shared, this.#attempt];
+        const {text} = saved.base.content;
+        this.#is.alone = version.saveIDs === null;
+        const newest = version.saveIDs?.find(id => id.startsWith(old.lineage.slice(0, lineageDigits)));
+        if (attempt && (this.#is.alone ? attempt.content.text === text : attempt.id === newest)) {
+            this.#markSaved(attempt.doc, {...this.#base, content: attempt.content, lastSave: attempt.id});
+        }
+        const continues = saved.lineage === old.lineage && !this.#is.alone;
+        if (continues) this.#markSaved(saved.doc, saved.base);
+        // A hostile peer can send different text under the same item IDs to different members. The file decides.
+        if (continues ? !old.isDirty && old.text !== text : !this.#is.alone || text !== this.content.text) {
+            // Replacing the text would interrupt the input method.
+            if (this.#is.composing) return void (this.#is.stale = true);
+            this.#switchTo(saved, version.saveIDs);
+        }
+        [this.#base, this.#attempt, this.#is.hearsay] = [saved.base, null, false];
+        this.#emit("file");
+    }
+
+    /** Moves to another lineage, by rules 1 to 3. @param {string[] | null} saveIDs */
+    #switchTo(saved, saveIDs) {
+        const [old, {content, lastSave, time}, theirs] = [this.#shared, this.#base, saved.base.content];
+        const count = lastSave === null ? saveIDs?.length ?? -1 : saveIDs?.indexOf(lastSave) ?? -1;
+        const knowsLastSave = count >= 0 && count < maxSaveIDs
+            && this.#clock.now() - time < maxBaseMilliseconds
+            && !saveIDs?.slice(0, count).some(id => id.startsWith(old.lineage.slice(0, lineageDigits)));
+        // Choosing the former encoding again would revive the old lineage, in which a peer may still hold our changes.
+        const canMerge = !old.hasInherited && theirs.encoding.name === content.encoding.name
+            && (knowsLastSave || theirs.text === content.text);
+        const changes = !old.hasOwnChanges || old.text === theirs.text ? []
+            : canMerge ? rebase(old.ownChanges(), changesBetween(content.text, theirs.text)) : null;
+        if (!changes) {
+            const conflict = {key: this.#draftKey, text: old.text};
+            this.#drafts.write(conflict);
+            this.#conflicts.push(conflict);
+            this.#draftKey = this.#drafts.keyOf(this.#randomDigits(16));
+        }
+        this.#begin(saved);
+        this.#peers?.greet();
+        this.#shared.edit(changes ?? []);
+        this.keepDraft();
+        this.#show([]);
+    }
+
+    /** @param {Base} base */
+    #markSaved(doc, base) {
+        this.#is.firstSave &&= base.lastSave === this.#base.lastSave;
+        // The wait for those before us begins again, since one of them is evidently saving.
+        if (base.etag !== this.#base.etag) this.#cancel("save");
+        this.#base = base;
+        this.#shared.markSaved(doc);
+        this.keepDraft();
+    }
+
+    // Saving
+
+    /** @param {{saves?: boolean, converts?: boolean}} options */
+    #takeTurn({saves = false, converts = false}) {
+        this.#waitingTurns += 1;
+        return this.#turns = this.#turns.then(async () => {
+            try {
+                for (let round = 0; round < maxRounds && !this.#is.closed; round += 1) {
+                    if (this.#is.stale || (this.#is.hearsay && !this.#shared.isDirty)) await this.#read();
+                    if (this.#is.stale || !saves || await this.#write(converts)) break;
+                }
+                await this.#copyConflicts();
+                if (saves || !this.#shared.isDirty || this.#problem?.state === "offline") this.#problem = null;
+                this.#failures.turn = 0;
+            } catch (error) {
+                this.#fail(error);
+            }
+            this.#waitingTurns -= 1;
+            this.#update();
+        });
+    }
+
+    /** Saves, and returns false if the file must be read first. */
+    async #write(converts) {
+        const [shared, base] = [this.#shared, this.#base];
+        if (this.#is.closed || (!shared.isDirty && !converts)) return true;
+        // In the file, this would be a byte order mark, and the state would no longer render its text.
+        if (!base.content.text.startsWith("\ufeff") && !this.#is.composing) {
+            while (this.text.startsWith("\ufeff")) {
+                shared.edit([{from: 0, to: 1, insert: ""}]);
+                this.#show([]);
+            }
+        }
+        const [text, source] = [shared.text, converts ? convertToUTF8(base.content) : base.content];
+        const bytes = text.length > maxTextBytes ? undefined : encodeDocument(source, text);
+        if (bytes === null) throw {state: "unencodable"};
+        if (!bytes || bytes.length > maxTextBytes) throw {state: "too-large"};
+        const [state, update, content] = [shared.encode(), shared.encodeUnsaved(), {bytes, encoding: source.encoding, text}];
+        const id = shared.lineage.slice(0, lineageDigits) + this.#randomDigits(16 - lineageDigits);
+        // A state that is too large is left out. That ends the lineage, and the next one has no deleted items.
+        const hasState = lineageBytes + state.length <= maxStateBytes;
+        const attempt = this.#attempt = {id, doc: documentOf(this.#Y, state), content};
+        try {
+            const etag = await this.#server.save({
+                etag: base.etag, id, bytes, keeps: this.#is.firstSave || converts, encoding: nameToRemember(content),
+                state: concatenate(hasState ? [new TextEncoder().encode(shared.lineage), state] : []),
+            });
+            [this.#attempt, this.#is.hearsay] = [null, false];
+            this.#markSaved(attempt.doc, {etag, content, lastSave: id, time: this.#clock.now()});
+            this.#peers?.sendSaved({id, etag, previous: hasState && !converts ? base.etag : null}, update);
+            this.#is.stale ||= !hasState;
+            this.#emit("file");
+            return true;
+        } catch (error) {
+            this.#is.stale = true;
+            if (error.status === 412) return false;
+            throw error.isTransient === false ? {state: "refused", message: error.message} : error;
+        }
+    }
+
+    /** Takes a peer's word for its save, which spares each member a download of the file every two seconds. */
+    #peerSaved(save, update) {
+        const follows = this.#waitingTurns === 0 && save?.previous === this.#base.etag && typeof save.etag === "string";
+        const doc = follows && this.#shared.savedWith(update);
+        const bytes = doc && encodeDocument(this.content, textOf(doc));
+        if (!bytes) return void (this.#is.stale = true);
+        this.#is.hearsay = true;
+        const content = {...this.content, bytes, text: textOf(doc)};
+        this.#markSaved(doc, {etag: save.etag, content, lastSave: String(save.id), time: this.#clock.now()});
+        this.#problem = null;
+    }
+
+    async #copyConflicts() {
+        while (this.#conflicts.length > 0 && !this.#is.closed) {
+            const [conflict] = this.#conflicts;
+            const discard = () => this.#drafts.remove(conflict);
+            const name = await this.#copy(conflict.text).catch(error => {
+                if (error.isTransient !== false) throw error;
+                return null;
+            });
+            if (name) discard();
+            this.#conflicts.shift();
+            this.#emit("conflict", {name, text: conflict.text, discard});
+        }
+    }
+
+    /** The name follows from the text, so a retry, or another editor with the same text, creates no second copy. */
+    async #copy(text) {
+        const [stem, suffix] = splitName(this.#server.name);
+        const name = `${stem} (conflicted copy ${hash(text).slice(-10)})${suffix}`;
+        const bytes = encodeDocument(this.content, text);
+        await this.#server.create(name, bytes ?? new TextEncoder().encode(text), bytes && nameToRemember({...this.content, text}));
+        return name;
+    }
+
+    #fail(error) {
+        const isFinal = error.isTransient === false || error.status === 422;
+        const state = error.state ?? (error.status === 401 ? "refused" : isFinal ? "ended" : "offline");
+        this.#problem = {state, message: error.message ?? ""};
+        this.#is.stale ||= !error.state;
+        this.#failures.turn += 1;
+    }
+
+    // Peers and timers
+
+    #connect() {
+        if (this.#is.alone || this.#is.closed) return;
+        const readSoon = () => {
+            this.#is.stale = true;
+            this.#update();
+        };
+        this.#peers = new Peers(this.#server.connect(), this.#clock, {
+            shared: () => this.#shared,
+            cursor: () => this.#cursor,
+            onSaved: (save, update) => this.#peerSaved(save, update),
+            onOtherLineage: readSoon,
+            onJoined: () => {
+                this.#failures = {turn: 0, connect: 0};
+                // A save between our last read and now was announced without us.
+                readSoon();
+            },
+            onChanged: () => {
+                this.#update();
+                this.#emit("peers");
+            },
+            onLost: () => {
+                this.#peers?.close();
+                this.#peers = null;
+                this.#after("connect", this.#backoff(this.#failures.connect++), () => this.#connect());
+                // A socket doesn't say why it was refused, but a read does.
+                readSoon();
+                this.#emit("peers");
+            },
+        });
+    }
+
+    /** Schedules the next turn, and reports the status. */
+    #update() {
+        if (this.#is.closed) return;
+        const {stale, hearsay, composing} = this.#is;
+        const {isDirty} = this.#shared;
+        if (this.#waitingTurns > 0) {
+            // The turn ends with another call.
+        } else if (this.#failures.turn > 0 && (stale || this.#conflicts.length > 0)) {
+            if (!this.#timers.has("read")) this.#after("read", this.#backoff(this.#failures.turn), () => this.save());
+        } else if ((stale && !composing) || (hearsay && !isDirty && !composing) || this.#conflicts.length > 0) {
+            this.#after("read", readMilliseconds, () => this.#takeTurn({}));
+        } else if (isDirty || this.#problem) {
+            const rank = Math.min(this.#peers?.rank ?? 0, maxTakeoverRank);
+            this.#after("save", saveMilliseconds + rank * takeoverMilliseconds, () => this.save());
+        } else {
+            this.#cancel("save");
+        }
+        if (!this.#peers && !this.#is.alone && !this.#timers.has("connect")) this.#connect();
+        const status = JSON.stringify(this.status);
+        if (status === this.#lastStatus) return;
+        this.#lastStatus = status;
+        this.#emit("status");
+    }
+
+    #backoff(failures) {
+        return Math.min(minRetryMilliseconds * 2 ** failures, maxRetryMilliseconds) * (0.5 + this.#clock.random() / 2);
+    }
+
+    /** Starts a timer, unless the one with this name ends sooner. */
+    #after(name, milliseconds, task) {
+        const time = this.#clock.now() + milliseconds;
+        if (this.#is.closed || (this.#timers.get(name)?.time ?? Infinity) <= time) return;
+        this.#cancel(name);
+        this.#timers.set(name, {time, cancel: this.#clock.after(milliseconds, () => {
+            this.#timers.delete(name);
+            task();
+            this.#update();
+        })});
+    }
+
+    #cancel(name) {
+        this.#timers.get(name)?.cancel();
+        this.#timers.delete(name);
+    }
+
+    /** Passes changes on to the editor, plus whatever else it takes to show the document. @param {Editing.Change[]} changes */
+    #show(changes) {
+        const text = this.#shared.visibleText;
+        const all = [...changes, ...changesBetween(applyChanges(this.text, changes), text)];
+        this.text = text;
+        if (all.length > 0) this.#emit("text", all);
+    }
+
+    #emit(type, detail) {
+        this.dispatchEvent(new CustomEvent(type, {detail}));
+    }
+
+    #randomDigits(count) {
+        return Array.from({length: count}, () => Math.floor(this.#clock.random() * 16).toString(16)).join("");
+    }
+}
+
+/**
+ * An edit could change the server's guess, so the file remembers what it was saved in. Valid UTF-8 needs no guess.
+ *
+ * @param {TextDocument} content
+ */
+function nameToRemember({encoding: {name, source}, text}) {
+    const isCertain = name === utf8.name && !text.includes("\ufffd");
+    return source === "chosen" || (source === "guessed" && !isCertain) ? name : null;
+}
+
+/** The 64-bit FNV-1a of the text's UTF-8, in 16 digits. Web Crypto is missing on pages that are served without TLS. */
+function hash(text) {
+    let value = 0xcbf29ce484222325n;
+    for (const byte of new TextEncoder().encode(text)) value = BigInt.asUintN(64, (value ^ BigInt(byte)) * 0x100000001b3n);
+    return value.toString(16).padStart(16, "0");
+}
