@@ -112,7 +112,8 @@ export class Peers {
             return;
         }
         if (type === types.hello || type === types.welcome) {
-            this.#requests.set(sender, {body, isHello: type === types.hello || this.#requests.get(sender)?.isHello});
+            const isHello = type === types.hello || this.#requests.get(sender)?.isHello;
+            this.#requests.set(sender, {body, isHello, lineage: shared.lineage});
             this.#later("answer", batchMilliseconds, () => this.#answer());
         } else if (type === types.update && !shared.receive(body)) {
             this.#later("resync", resyncMilliseconds, () => this.greet());
@@ -127,7 +128,9 @@ export class Peers {
 
     #answer() {
         const shared = this.#session.shared();
-        for (const [member, {body, isHello}] of this.#requests) {
+        for (const [member, {body, isHello, lineage}] of this.#requests) {
+            // All seeds use the same IDs. Another lineage's state vector would cut ours anywhere, even inside a pair.
+            if (lineage !== shared.lineage) continue;
             try {
                 this.#send(types.update, shared.encode(body), member);
             } catch {

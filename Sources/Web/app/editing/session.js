@@ -25,6 +25,7 @@ import {SharedText, documentOf, seed, textOf} from "./shared-text.js";
 
 /**
  * @typedef {import("../files/text-document.js").TextDocument} TextDocument
+ * @typedef {{Y: any, server: Editing.Server, storage: Storage, clock: Editing.Clock}} Environment
  * @typedef {{etag: string, content: TextDocument, lastSave: string | null, time: number}} Base a version of the file
  */
 
@@ -51,16 +52,33 @@ export class EditingSession extends EventTarget {
     #draftKey;
     /** @type {SharedText} */
     #shared;
-    /** The latest version that `#shared` contains. @type {Base} */
+    /**
+     * The latest version that `#shared` contains.
+     *
+     * @type {Base}
+     */
     #base;
-    /** The save whose response never came. @type {{id: string, doc: any, content: TextDocument} | null} */
+    /**
+     * The save whose response never came.
+     *
+     * @type {{id: string, doc: any, content: TextDocument} | null}
+     */
     #attempt = null;
-    /** Texts that have yet to become conflict copies. @type {{key: string, text: string}[]} */
+    /**
+     * Texts that have yet to become conflict copies.
+     *
+     * @type {{key: string, text: string}[]}
+     */
     #conflicts = [];
     /** @type {Peers | null} */
     #peers = null;
+    /** @type {object | null} */
     #cursor = null;
-    /** Why the last turn failed. @type {{state: Editing.State, message: string} | null} */
+    /**
+     * Why the last turn failed.
+     *
+     * @type {{state: Editing.State, message: string} | null}
+     */
     #problem = null;
     #failures = {turn: 0, connect: 0};
     #is = {
@@ -81,14 +99,15 @@ export class EditingSession extends EventTarget {
     #waitingTurns = 0;
     #lastStatus = "";
 
-    /** @param {{Y: any, server: Editing.Server, storage: Storage, clock: Editing.Clock}} environment */
+    /** @param {Environment} environment */
     static async open(environment) {
         return new EditingSession(environment, await environment.server.read());
     }
 
-    /** @param {Editing.Version} version */
-    constructor({Y, server, storage, clock}, version) {
+    /** @param {Environment} environment @param {Editing.Version} version */
+    constructor(environment, version) {
         super();
+        const {Y, server, storage, clock} = environment;
         [this.#Y, this.#server, this.#clock, this.#drafts] = [Y, server, clock, new Drafts(storage, server)];
         this.#draftKey = this.#drafts.keyOf(this.#randomDigits(16));
         const saved = this.#parse(version);
@@ -115,7 +134,7 @@ export class EditingSession extends EventTarget {
     /** @returns {Editing.Status} */
     get status() {
         const hasUnsaved = this.#shared.isDirty || this.#conflicts.length > 0;
-        const state = hasUnsaved || this.#is.hearsay || this.#attempt ? "saving" : "saved";
+        const state = hasUnsaved || this.#is.hearsay || this.#is.composing || this.#attempt ? "saving" : "saved";
         return {state, message: "", ...this.#problem, hasUnsaved, isKept: this.#is.kept};
     }
 
@@ -211,7 +230,11 @@ export class EditingSession extends EventTarget {
         });
     }
 
-    /** Continues with a draft, which may also be that of a tab that is still open. @param {Editing.Draft} draft */
+    /**
+     * Continues with a draft, which may also be that of a tab that is still open.
+     *
+     * @param {Editing.Draft} draft
+     */
     #restore(draft) {
         let isRestored = draft.lineage === this.#shared.lineage && this.#shared.inherit(fromBase64(draft.state));
         if (!isRestored && this.#is.alone && draft.etag === this.#base.etag && !this.#shared.isDirty) {
@@ -230,6 +253,8 @@ export class EditingSession extends EventTarget {
         const [saved, old, attempt] = [this.#parse(version), this.#shared, this.#attempt];
         const {text} = saved.base.content;
         this.#is.alone = version.saveIDs === null;
+        // The peer's word was false, or is too old to check. Changes that we took for saved may be in no draft now.
+        if (this.#is.hearsay && !version.saveIDs?.includes(this.#base.lastSave ?? "")) old.inheritAll();
         const newest = version.saveIDs?.find(id => id.startsWith(old.lineage.slice(0, lineageDigits)));
         if (attempt && (this.#is.alone ? attempt.content.text === text : attempt.id === newest)) {
             this.#markSaved(attempt.doc, {...this.#base, content: attempt.content, lastSave: attempt.id});
@@ -246,7 +271,11 @@ export class EditingSession extends EventTarget {
         this.#emit("file");
     }
 
-    /** Moves to another lineage, by rules 1 to 3. @param {string[] | null} saveIDs */
+    /**
+     * Moves to another lineage, by rules 1 to 3.
+     *
+     * @param {string[] | null} saveIDs
+     */
     #switchTo(saved, saveIDs) {
         const [old, {content, lastSave, time}, theirs] = [this.#shared, this.#base, saved.base.content];
         const count = lastSave === null ? saveIDs?.length ?? -1 : saveIDs?.indexOf(lastSave) ?? -1;
@@ -462,7 +491,11 @@ export class EditingSession extends EventTarget {
         this.#timers.delete(name);
     }
 
-    /** Passes changes on to the editor, plus whatever else it takes to show the document. @param {Editing.Change[]} changes */
+    /**
+     * Passes changes on to the editor, plus whatever else it takes to show the document.
+     *
+     * @param {Editing.Change[]} changes
+     */
     #show(changes) {
         const text = this.#shared.visibleText;
         const all = [...changes, ...changesBetween(applyChanges(this.text, changes), text)];

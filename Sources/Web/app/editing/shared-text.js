@@ -77,7 +77,8 @@ export class SharedText {
      * @param {{clientID: number, onChanges: (changes: Change[]) => void, onUpdate: (update: Uint8Array) => void}} options
      * `onChanges` reports what `edit` didn't do itself, and `onUpdate` what this editor did
      */
-    constructor(Y, {lineage, doc}, {clientID, onChanges, onUpdate}) {
+    constructor(Y, saved, options) {
+        const [{lineage, doc}, {clientID, onChanges, onUpdate}] = [saved, options];
         const state = Y.encodeStateAsUpdate(doc);
         [this.#Y, this.lineage, this.#saved] = [Y, lineage, doc];
         [this.#visible, this.#shared] = [documentOf(Y, state), documentOf(Y, state)];
@@ -178,6 +179,13 @@ export class SharedText {
         this.#shared.off("afterTransaction", own);
         this.hasInherited = this.hasOwnChanges;
         return isComplete;
+    }
+
+    /** Counts every change as inherited, until `markSaved` finds it in the file. */
+    inheritAll() {
+        const {sv, ds} = this.#Y.snapshot(this.#shared);
+        this.#own({beforeState: new Map(), afterState: sv, deleteSet: ds});
+        this.hasInherited = true;
     }
 
     #own({beforeState, afterState, deleteSet}) {
