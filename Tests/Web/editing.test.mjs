@@ -13,7 +13,7 @@ async function open(text, prepare = () => {}) {
     return {world, ada, ben};
 }
 
-/** Joins as a peer that sends whatever it likes, in the lineage of the stored state. */
+/** Joins as a peer that sends whatever it likes, in the epoch of the stored state. */
 async function intrude(world) {
     const socket = new Socket(world, "eve");
     await world.run(100);

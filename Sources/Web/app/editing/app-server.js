@@ -38,7 +38,7 @@ class AppServer {
             return versionOf(reply);
         } catch (error) {
             // An edge of release 0.2.0 doesn't know the path. If the file is gone, the plain read fails too.
-            if (error.kind !== "upgrade-required" && error.status !== 404) throw error;
+            if (error.status !== 501 && error.status !== 404) throw error;
         }
         const {file, bytes, etag = ""} = await readCurrent(this.file);
         const encoding = bytes ? await decidedOrUTF8(readEncoding({id: this.id}), bytes, true) : null;

@@ -2,7 +2,7 @@
 
 import {loadLibraries} from "../vendor/load.js";
 import {fromBase64} from "./drafts.js";
-import {concatenate} from "./room.js";
+import {concatenate} from "./channel.js";
 import {EditingSession} from "./session.js";
 
 /** @type {Editing.Clock} */

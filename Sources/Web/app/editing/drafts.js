@@ -45,7 +45,7 @@ export class Drafts {
     /**
      * Returns false if the storage is full. The text matters most, so it is then tried without its state.
      *
-     * @param {{key: string, text: string, lineage?: string, etag?: string, state?: string}} draft
+     * @param {{key: string, text: string, epoch?: string, etag?: string, state?: string}} draft
      */
     write({key, ...draft}) {
         return [draft, {text: draft.text}].some(fields => {
@@ -60,14 +60,17 @@ export class Drafts {
 
     /** With `text`, a draft that its tab has changed since stays. @param {{key: string, text?: string}} draft */
     remove({key, text}) {
-        if (text === undefined || this.list().some(draft => draft.key === key && draft.text === text)) this.#storage.removeItem(key);
+        if (text !== undefined && !this.list().some(draft => draft.key === key && draft.text === text)) return;
+        this.#storage.removeItem(key);
     }
 }
 
 /** @param {Uint8Array} bytes */
 export function toBase64(bytes) {
     let binary = "";
-    for (let start = 0; start < bytes.length; start += 8_192) binary += String.fromCharCode(...bytes.subarray(start, start + 8_192));
+    for (let start = 0; start < bytes.length; start += 8_192) {
+        binary += String.fromCharCode(...bytes.subarray(start, start + 8_192));
+    }
     return btoa(binary);
 }
 

@@ -1,10 +1,11 @@
 // What editors say to each other: updates, cursors and saves. Any message may be lost or hostile, and the saved state
 // makes up for it. ops/design/editing.md has the formats.
 
-import {Room, concatenate} from "./room.js";
+import {Channel, concatenate} from "./channel.js";
+import {Timers} from "./timers.js";
 
 const types = {hello: 0, welcome: 1, update: 2, cursor: 3, saved: 4};
-export const lineageBytes = 16;
+export const epochBytes = 16;
 /** Answers and cursors wait this long, which bounds the work that a peer can cause. */
 const batchMilliseconds = 50;
 /** How often we ask again while updates can't be applied. */
@@ -14,24 +15,22 @@ const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 
 /** The other editors, for the duration of one connection. */
 export class Peers {
-    #room;
-    #clock;
+    #channel;
+    #timers;
     #session;
     /** The latest `hello` or `welcome` of each member that isn't answered yet. */
     #requests = new Map();
     #cursors = new Map();
-    /** Cancels each task that is waiting. */
-    #timers = new Map();
 
     /**
      * @param {WebSocket} socket
      * @param {Editing.Clock} clock
      * @param {{shared(): import("./shared-text.js").SharedText, cursor(): object | null, onJoined(): void, onChanged(): void,
-     *     onSaved(save: any, update: Uint8Array): void, onOtherLineage(): void, onLost(): void}} session
+     *     onSaved(save: any, update: Uint8Array): void, onOtherEpoch(): void, onLost(): void}} session
      */
     constructor(socket, clock, session) {
-        [this.#clock, this.#session] = [clock, session];
-        this.#room = new Room(socket, clock, {
+        [this.#timers, this.#session] = [new Timers(clock), session];
+        this.#channel = new Channel(socket, clock, {
             onMembers: isFirst => {
                 for (const id of this.#cursors.keys()) if (!this.#isMember(id)) this.#cursors.delete(id);
                 if (isFirst) this.greet();
@@ -51,20 +50,20 @@ export class Peers {
 
     /** How many members joined before us. */
     get rank() {
-        return Math.max(0, this.#room.members.findIndex(({id}) => id === this.#room.you));
+        return Math.max(0, this.#channel.members.findIndex(({id}) => id === this.#channel.you));
     }
 
     /** @returns {Editing.Peer[]} */
     get list() {
-        return this.#room.members.filter(({id}) => id !== this.#room.you).map(({id, name, user}) => {
+        return this.#channel.members.filter(({id}) => id !== this.#channel.you).map(({id, name, user}) => {
             const [anchor, head] = ["anchor", "head"].map(end => this.#session.shared().indexOf(this.#cursors.get(id)?.[end]));
             return {id: String(id), name, user: user ?? null, selection: anchor === null || head === null ? null : {anchor, head}};
         });
     }
 
     close() {
-        for (const cancel of this.#timers.values()) cancel();
-        this.#room.close();
+        this.#timers.close();
+        this.#channel.close();
     }
 
     /** Starts an exchange with everyone, after which both sides have each other's changes. */
@@ -78,7 +77,8 @@ export class Peers {
     }
 
     sendCursor() {
-        this.#later("cursor", batchMilliseconds, () => this.#send(types.cursor, encoder.encode(JSON.stringify(this.#session.cursor()))));
+        this.#timers.start("cursor", batchMilliseconds,
+            () => this.#send(types.cursor, encoder.encode(JSON.stringify(this.#session.cursor()))));
     }
 
     sendSaved(save, update) {
@@ -86,37 +86,29 @@ export class Peers {
     }
 
     #send(type, body, recipient) {
-        this.#room.send(concatenate([[type], encoder.encode(this.#session.shared().lineage), body]), recipient);
+        this.#channel.send(concatenate([[type], encoder.encode(this.#session.shared().epoch), body]), recipient);
     }
 
     #isMember(id) {
-        return this.#room.members.some(member => member.id === id);
-    }
-
-    #later(name, milliseconds, task) {
-        if (this.#timers.has(name)) return;
-        this.#timers.set(name, this.#clock.after(milliseconds, () => {
-            this.#timers.delete(name);
-            task();
-        }));
+        return this.#channel.members.some(member => member.id === id);
     }
 
     /** @param {number} sender @param {Uint8Array} message */
     #receive(sender, message) {
         const shared = this.#session.shared();
-        const [type, body] = [message[0], message.subarray(1 + lineageBytes)];
-        if (decoder.decode(message.subarray(1, 1 + lineageBytes)) !== shared.lineage) {
+        const [type, body] = [message[0], message.subarray(1 + epochBytes)];
+        if (decoder.decode(message.subarray(1, 1 + epochBytes)) !== shared.epoch) {
             // One of us has missed a write from outside. The answer makes the sender check too.
             if (type === types.hello) this.#send(types.welcome, [0], sender);
-            if (type === types.hello || type === types.welcome || type === types.saved) this.#session.onOtherLineage();
+            if (type === types.hello || type === types.welcome || type === types.saved) this.#session.onOtherEpoch();
             return;
         }
         if (type === types.hello || type === types.welcome) {
             const isHello = type === types.hello || this.#requests.get(sender)?.isHello;
-            this.#requests.set(sender, {body, isHello, lineage: shared.lineage});
-            this.#later("answer", batchMilliseconds, () => this.#answer());
+            this.#requests.set(sender, {body, isHello, epoch: shared.epoch});
+            this.#timers.start("answer", batchMilliseconds, () => this.#answer());
         } else if (type === types.update && !shared.receive(body)) {
-            this.#later("resync", resyncMilliseconds, () => this.greet());
+            this.#timers.start("resync", resyncMilliseconds, () => this.greet());
         } else if (type === types.cursor && body.length <= maxCursorBytes && this.#isMember(sender)) {
             this.#cursors.set(sender, JSON.parse(decoder.decode(body)));
         } else if (type === types.saved) {
@@ -128,9 +120,9 @@ export class Peers {
 
     #answer() {
         const shared = this.#session.shared();
-        for (const [member, {body, isHello, lineage}] of this.#requests) {
-            // All seeds use the same IDs. Another lineage's state vector would cut ours anywhere, even inside a pair.
-            if (lineage !== shared.lineage) continue;
+        for (const [member, {body, isHello, epoch}] of this.#requests) {
+            // All seeds use the same IDs. Another epoch's state vector would cut ours anywhere, even inside a pair.
+            if (epoch !== shared.epoch) continue;
             try {
                 this.#send(types.update, shared.encode(body), member);
             } catch {

@@ -1,27 +1,29 @@
 // Edits one file together with others, so that no typed character is lost or doubled. types.d.ts has the interface,
 // and ops/design/editing.md the protocol.
 //
-// Yjs merges edits in any order and any number of times, but only among documents that descend from the same seed: a
-// *lineage*. A write from outside, such as by sync, has no Yjs state, so it ends the lineage, and the next reader seeds
+// Yjs merges edits in any order and any number of times, but only among documents that descend from the same seed: an
+// *epoch*. A write from outside, such as by sync, has no Yjs state, so it ends the epoch, and the next reader seeds
 // a new one. The hard part is the text that was unsaved at that moment.
 //
 // Say Ada types "x", and Ben has received it when sync replaces the file. If both carried their unsaved text over, the
 // file would get "xx". And if Ben had saved the "x" while Ada was offline, sync's version already has it. So:
 // 1. An editor carries over only what it typed itself. No one else does that for it.
-// 2. It does so only if it knows the last save of the old lineage, and with it which of its changes the file never had.
+// 2. It does so only if it knows the last save of the old epoch, and with it which of its changes the file never had.
 // 3. Otherwise, or if both sides changed the same place, its text becomes a conflict copy.
-// 4. Every save is conditional on the version that the document contains, so nothing is overwritten, and a lineage
+// 4. Every save is conditional on the version that the document contains, so nothing is overwritten, and an epoch
 //    that has ended is never saved again.
 // 5. An editor keeps a draft until the file has its changes, whoever else has received them.
 
 import {splitName} from "../files/names.js";
-import {convertToUTF8, encodeDocument, parseDocument} from "../files/text-document.js";
-import {maxTextBytes, utf8} from "../files/text-encoding.js";
+import {convertToUTF8, encodeDocument} from "../files/text-document.js";
+import {maxTextBytes} from "../files/text-encoding.js";
 import {applyChanges, changesBetween, rebase} from "./changes.js";
 import {Drafts, fromBase64, toBase64} from "./drafts.js";
-import {Peers, lineageBytes} from "./peers.js";
-import {concatenate} from "./room.js";
-import {SharedText, documentOf, seed, textOf} from "./shared-text.js";
+import {Peers, epochBytes} from "./peers.js";
+import {concatenate} from "./channel.js";
+import {SharedText, documentOf, textOf} from "./shared-text.js";
+import {Timers} from "./timers.js";
+import {hash, nameToRemember, parseVersion} from "./version.js";
 
 /**
  * @typedef {import("../files/text-document.js").TextDocument} TextDocument
@@ -36,8 +38,8 @@ const [minRetryMilliseconds, maxRetryMilliseconds] = [500, 15_000];
 /** The server forgets saves after 30 days, so their absence proves nothing about a base that is much older than this. */
 const maxBaseMilliseconds = 86_400_000;
 const [maxStateBytes, maxSaveIDs] = [4 << 20, 64];
-/** A save's ID begins with this many digits of its lineage. */
-const lineageDigits = 4;
+/** A save's ID begins with this many digits of its epoch. */
+const epochDigits = 4;
 /** Bounds the requests of one turn while others keep writing. */
 const maxRounds = 3;
 
@@ -92,8 +94,7 @@ export class EditingSession extends EventTarget {
         firstSave: true,
         kept: true, composing: false, closed: false,
     };
-    /** @type {Map<string, {time: number, cancel: () => void}>} */
-    #timers = new Map();
+    #timers;
     /** Reads and saves take turns, so that the base never goes back. */
     #turns = Promise.resolve();
     #waitingTurns = 0;
@@ -109,8 +110,9 @@ export class EditingSession extends EventTarget {
         super();
         const {Y, server, storage, clock} = environment;
         [this.#Y, this.#server, this.#clock, this.#drafts] = [Y, server, clock, new Drafts(storage, server)];
+        this.#timers = new Timers(clock);
         this.#draftKey = this.#drafts.keyOf(this.#randomDigits(16));
-        const saved = this.#parse(version);
+        const saved = parseVersion(this.#Y, version, this.#clock.now());
         this.#is.alone = version.saveIDs === null;
         this.#begin(saved);
         this.#show([]);
@@ -147,7 +149,8 @@ export class EditingSession extends EventTarget {
 
     /** @param {Editing.Selection | null} selection */
     select(selection) {
-        this.#cursor = selection && {anchor: this.#shared.anchorAt(selection.anchor), head: this.#shared.anchorAt(selection.head)};
+        const shared = this.#shared;
+        this.#cursor = selection && {anchor: shared.anchorAt(selection.anchor), head: shared.anchorAt(selection.head)};
         this.#peers?.sendCursor();
     }
 
@@ -188,43 +191,31 @@ export class EditingSession extends EventTarget {
         const [shared, key] = [this.#shared, this.#draftKey];
         if (!shared.hasOwnChanges) this.#drafts.remove({key});
         this.#is.kept = !shared.hasOwnChanges || this.#drafts.write(
-            {key, text: shared.text, lineage: shared.lineage, etag: this.#base.etag, state: toBase64(shared.encode())});
+            {key, text: shared.text, epoch: shared.epoch, etag: this.#base.etag, state: toBase64(shared.encode())});
     }
 
     close({discards = false} = {}) {
         if (discards) this.#drafts.remove({key: this.#draftKey});
         else this.keepDraft();
         this.#is.closed = true;
-        for (const {cancel} of this.#timers.values()) cancel();
+        this.#timers.close();
         this.#peers?.close();
         this.dispatchEvent(new Event("close"));
     }
 
-    // Lineages
+    // Epochs
 
-    /** Returns a version with its document: the stored one if that renders exactly its text, or else a new seed. */
-    #parse(/** @type {Editing.Version} */ {etag, id, bytes, encoding, state, saveIDs}) {
-        if (!encoding || bytes.length > maxTextBytes) {
-            throw Object.assign(new Error("It is too large, or isn’t valid text"), {status: 422});
-        }
-        const [content, lastSave] = [parseDocument(bytes, encoding), saveIDs?.[0] ?? null];
-        let lineage = String.fromCharCode(...state.subarray(0, lineageBytes));
-        let doc = /^[0-9a-f]{16}$/.test(lineage) && documentOf(this.#Y, state.subarray(lineageBytes));
-        if (!doc || textOf(doc) !== content.text) {
-            lineage = hash(`${id} ${lastSave ?? ""} ${encoding.name} ${content.text.length}`);
-            doc = documentOf(this.#Y, seed(this.#Y, content.text));
-        }
-        return {lineage, doc, base: {etag, content, lastSave, time: this.#clock.now()}};
-    }
-
-    #begin({lineage, doc, base}) {
+    #begin({epoch, doc, base}) {
         [this.#base, this.#cursor] = [base, null];
-        this.#shared = new SharedText(this.#Y, {lineage, doc}, {
+        this.#shared = new SharedText(this.#Y, {epoch, doc}, {
             clientID: 2 + Math.floor(this.#clock.random() * (2 ** 32 - 2)),
             onChanges: changes => this.#show(changes),
             onUpdate: update => {
                 this.#peers?.sendUpdate(update);
-                this.#after("draft", draftMilliseconds, () => this.keepDraft());
+                this.#timers.start("draft", draftMilliseconds, () => {
+                    this.keepDraft();
+                    this.#update();
+                });
                 this.#update();
             },
         });
@@ -236,7 +227,7 @@ export class EditingSession extends EventTarget {
      * @param {Editing.Draft} draft
      */
     #restore(draft) {
-        let isRestored = draft.lineage === this.#shared.lineage && this.#shared.inherit(fromBase64(draft.state));
+        let isRestored = draft.epoch === this.#shared.epoch && this.#shared.inherit(fromBase64(draft.state));
         if (!isRestored && this.#is.alone && draft.etag === this.#base.etag && !this.#shared.isDirty) {
             this.edit(changesBetween(this.text, draft.text));
             isRestored = this.#shared.hasInherited = true;
@@ -250,16 +241,16 @@ export class EditingSession extends EventTarget {
         this.#is.stale = false;
         const version = await this.#server.read();
         if (this.#is.closed) return;
-        const [saved, old, attempt] = [this.#parse(version), this.#shared, this.#attempt];
+        const [saved, old, attempt] = [parseVersion(this.#Y, version, this.#clock.now()), this.#shared, this.#attempt];
         const {text} = saved.base.content;
         this.#is.alone = version.saveIDs === null;
         // The peer's word was false, or is too old to check. Changes that we took for saved may be in no draft now.
         if (this.#is.hearsay && !version.saveIDs?.includes(this.#base.lastSave ?? "")) old.inheritAll();
-        const newest = version.saveIDs?.find(id => id.startsWith(old.lineage.slice(0, lineageDigits)));
+        const newest = version.saveIDs?.find(id => id.startsWith(old.epoch.slice(0, epochDigits)));
         if (attempt && (this.#is.alone ? attempt.content.text === text : attempt.id === newest)) {
             this.#markSaved(attempt.doc, {...this.#base, content: attempt.content, lastSave: attempt.id});
         }
-        const continues = saved.lineage === old.lineage && !this.#is.alone;
+        const continues = saved.epoch === old.epoch && !this.#is.alone;
         if (continues) this.#markSaved(saved.doc, saved.base);
         // A hostile peer can send different text under the same item IDs to different members. The file decides.
         if (continues ? !old.isDirty && old.text !== text : !this.#is.alone || text !== this.content.text) {
@@ -272,7 +263,7 @@ export class EditingSession extends EventTarget {
     }
 
     /**
-     * Moves to another lineage, by rules 1 to 3.
+     * Moves to another epoch, by rules 1 to 3.
      *
      * @param {string[] | null} saveIDs
      */
@@ -281,8 +272,8 @@ export class EditingSession extends EventTarget {
         const count = lastSave === null ? saveIDs?.length ?? -1 : saveIDs?.indexOf(lastSave) ?? -1;
         const knowsLastSave = count >= 0 && count < maxSaveIDs
             && this.#clock.now() - time < maxBaseMilliseconds
-            && !saveIDs?.slice(0, count).some(id => id.startsWith(old.lineage.slice(0, lineageDigits)));
-        // Choosing the former encoding again would revive the old lineage, in which a peer may still hold our changes.
+            && !saveIDs?.slice(0, count).some(id => id.startsWith(old.epoch.slice(0, epochDigits)));
+        // Choosing the former encoding again would revive the old epoch, in which a peer may still hold our changes.
         const canMerge = !old.hasInherited && theirs.encoding.name === content.encoding.name
             && (knowsLastSave || theirs.text === content.text);
         const changes = !old.hasOwnChanges || old.text === theirs.text ? []
@@ -304,7 +295,7 @@ export class EditingSession extends EventTarget {
     #markSaved(doc, base) {
         this.#is.firstSave &&= base.lastSave === this.#base.lastSave;
         // The wait for those before us begins again, since one of them is evidently saving.
-        if (base.etag !== this.#base.etag) this.#cancel("save");
+        if (base.etag !== this.#base.etag) this.#timers.cancel("save");
         this.#base = base;
         this.#shared.markSaved(doc);
         this.keepDraft();
@@ -348,14 +339,14 @@ export class EditingSession extends EventTarget {
         if (bytes === null) throw {state: "unencodable"};
         if (!bytes || bytes.length > maxTextBytes) throw {state: "too-large"};
         const [state, update, content] = [shared.encode(), shared.encodeUnsaved(), {bytes, encoding: source.encoding, text}];
-        const id = shared.lineage.slice(0, lineageDigits) + this.#randomDigits(16 - lineageDigits);
-        // A state that is too large is left out. That ends the lineage, and the next one has no deleted items.
-        const hasState = lineageBytes + state.length <= maxStateBytes;
+        const id = shared.epoch.slice(0, epochDigits) + this.#randomDigits(16 - epochDigits);
+        // A state that is too large is left out. That ends the epoch, and the next one has no deleted items.
+        const hasState = epochBytes + state.length <= maxStateBytes;
         const attempt = this.#attempt = {id, doc: documentOf(this.#Y, state), content};
         try {
             const etag = await this.#server.save({
                 etag: base.etag, id, bytes, keeps: this.#is.firstSave || converts, encoding: nameToRemember(content),
-                state: concatenate(hasState ? [new TextEncoder().encode(shared.lineage), state] : []),
+                state: concatenate(hasState ? [new TextEncoder().encode(shared.epoch), state] : []),
             });
             [this.#attempt, this.#is.hearsay] = [null, false];
             this.#markSaved(attempt.doc, {etag, content, lastSave: id, time: this.#clock.now()});
@@ -401,7 +392,8 @@ export class EditingSession extends EventTarget {
         const [stem, suffix] = splitName(this.#server.name);
         const name = `${stem} (conflicted copy ${hash(text).slice(-10)})${suffix}`;
         const bytes = encodeDocument(this.content, text);
-        await this.#server.create(name, bytes ?? new TextEncoder().encode(text), bytes && nameToRemember({...this.content, text}));
+        const encoding = bytes && nameToRemember({...this.content, text});
+        await this.#server.create(name, bytes ?? new TextEncoder().encode(text), encoding);
         return name;
     }
 
@@ -425,7 +417,7 @@ export class EditingSession extends EventTarget {
             shared: () => this.#shared,
             cursor: () => this.#cursor,
             onSaved: (save, update) => this.#peerSaved(save, update),
-            onOtherLineage: readSoon,
+            onOtherEpoch: readSoon,
             onJoined: () => {
                 this.#failures = {turn: 0, connect: 0};
                 // A save between our last read and now was announced without us.
@@ -438,7 +430,7 @@ export class EditingSession extends EventTarget {
             onLost: () => {
                 this.#peers?.close();
                 this.#peers = null;
-                this.#after("connect", this.#backoff(this.#failures.connect++), () => this.#connect());
+                this.#timers.start("connect", this.#backoff(this.#failures.connect++), () => this.#connect());
                 // A socket doesn't say why it was refused, but a read does.
                 readSoon();
                 this.#emit("peers");
@@ -452,16 +444,16 @@ export class EditingSession extends EventTarget {
         const {stale, hearsay, composing} = this.#is;
         const {isDirty} = this.#shared;
         if (this.#waitingTurns > 0) {
-            // The turn ends with another call.
+            // The turn schedules the next one when it ends.
         } else if (this.#failures.turn > 0 && (stale || this.#conflicts.length > 0)) {
-            if (!this.#timers.has("read")) this.#after("read", this.#backoff(this.#failures.turn), () => this.save());
+            if (!this.#timers.has("read")) this.#timers.start("read", this.#backoff(this.#failures.turn), () => this.save());
         } else if ((stale && !composing) || (hearsay && !isDirty && !composing) || this.#conflicts.length > 0) {
-            this.#after("read", readMilliseconds, () => this.#takeTurn({}));
+            this.#timers.start("read", readMilliseconds, () => this.#takeTurn({}));
         } else if (isDirty || this.#problem) {
             const rank = Math.min(this.#peers?.rank ?? 0, maxTakeoverRank);
-            this.#after("save", saveMilliseconds + rank * takeoverMilliseconds, () => this.save());
+            this.#timers.start("save", saveMilliseconds + rank * takeoverMilliseconds, () => this.save());
         } else {
-            this.#cancel("save");
+            this.#timers.cancel("save");
         }
         if (!this.#peers && !this.#is.alone && !this.#timers.has("connect")) this.#connect();
         const status = JSON.stringify(this.status);
@@ -472,23 +464,6 @@ export class EditingSession extends EventTarget {
 
     #backoff(failures) {
         return Math.min(minRetryMilliseconds * 2 ** failures, maxRetryMilliseconds) * (0.5 + this.#clock.random() / 2);
-    }
-
-    /** Starts a timer, unless the one with this name ends sooner. */
-    #after(name, milliseconds, task) {
-        const time = this.#clock.now() + milliseconds;
-        if (this.#is.closed || (this.#timers.get(name)?.time ?? Infinity) <= time) return;
-        this.#cancel(name);
-        this.#timers.set(name, {time, cancel: this.#clock.after(milliseconds, () => {
-            this.#timers.delete(name);
-            task();
-            this.#update();
-        })});
-    }
-
-    #cancel(name) {
-        this.#timers.get(name)?.cancel();
-        this.#timers.delete(name);
     }
 
     /**
@@ -510,21 +485,4 @@ export class EditingSession extends EventTarget {
     #randomDigits(count) {
         return Array.from({length: count}, () => Math.floor(this.#clock.random() * 16).toString(16)).join("");
     }
-}
-
-/**
- * An edit could change the server's guess, so the file remembers what it was saved in. Valid UTF-8 needs no guess.
- *
- * @param {TextDocument} content
- */
-function nameToRemember({encoding: {name, source}, text}) {
-    const isCertain = name === utf8.name && !text.includes("\ufffd");
-    return source === "chosen" || (source === "guessed" && !isCertain) ? name : null;
-}
-
-/** The 64-bit FNV-1a of the text's UTF-8, in 16 digits. Web Crypto is missing on pages that are served without TLS. */
-function hash(text) {
-    let value = 0xcbf29ce484222325n;
-    for (const byte of new TextEncoder().encode(text)) value = BigInt.asUintN(64, (value ^ BigInt(byte)) * 0x100000001b3n);
-    return value.toString(16).padStart(16, "0");
 }

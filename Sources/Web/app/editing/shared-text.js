@@ -1,4 +1,4 @@
-// One lineage of a text in Yjs, and what this editor has contributed that isn't saved yet.
+// One epoch of a text in Yjs, and what this editor has contributed that isn't saved yet.
 //
 // It takes three Yjs documents:
 // - `#visible` is what the user edits. Its undo history keeps deleted text alive, so it is never sent or stored.
@@ -17,7 +17,7 @@ const maxUndoSteps = 1_000;
 const maxLength = 4_000_000;
 const [local, remote] = [Symbol("local"), Symbol("remote")];
 
-/** Returns the state with which a lineage begins. */
+/** Returns the state with which an epoch begins. */
 export function seed(Y, text) {
     const doc = new Y.Doc();
     doc.clientID = seedClient;
@@ -57,7 +57,7 @@ function integrate(Y, doc, update) {
 }
 
 export class SharedText {
-    lineage;
+    epoch;
     /** Whether this has anyone's change that `#saved` lacks. */
     isDirty = false;
     /** Whether some of the unsaved changes come from a draft, whose author may still be open in another tab. */
@@ -73,14 +73,14 @@ export class SharedText {
     #ownDeletions = [];
 
     /**
-     * @param {{lineage: string, doc: any}} saved
+     * @param {{epoch: string, doc: any}} saved
      * @param {{clientID: number, onChanges: (changes: Change[]) => void, onUpdate: (update: Uint8Array) => void}} options
      * `onChanges` reports what `edit` didn't do itself, and `onUpdate` what this editor did
      */
     constructor(Y, saved, options) {
-        const [{lineage, doc}, {clientID, onChanges, onUpdate}] = [saved, options];
+        const [{epoch, doc}, {clientID, onChanges, onUpdate}] = [saved, options];
         const state = Y.encodeStateAsUpdate(doc);
-        [this.#Y, this.lineage, this.#saved] = [Y, lineage, doc];
+        [this.#Y, this.epoch, this.#saved] = [Y, epoch, doc];
         [this.#visible, this.#shared] = [documentOf(Y, state), documentOf(Y, state)];
         this.#visible.clientID = clientID;
         const text = this.#visible.getText("text");
@@ -195,7 +195,7 @@ export class SharedText {
         }
     }
 
-    /** Records that the file has this document of the same lineage. */
+    /** Records that the file has this document of the same epoch. */
     markSaved(doc) {
         const Y = this.#Y;
         this.receive(Y.encodeStateAsUpdate(doc));

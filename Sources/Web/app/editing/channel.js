@@ -1,4 +1,4 @@
-// One connection to a file's room at the relay: its members, and messages of any size. See ops/design/editing.md.
+// One connection to a file's channel at the relay: its members, and messages of any size. See ops/design/editing.md.
 
 /** @typedef {{id: number, name: string, user?: string}} Member */
 
@@ -15,7 +15,7 @@ export function concatenate(parts) {
     return result;
 }
 
-export class Room {
+export class Channel {
     /** Null until the relay has accepted us. @type {number | null} */
     you = null;
     /** Everyone, in the order of joining. @type {Member[]} */
