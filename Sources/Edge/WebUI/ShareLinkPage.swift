@@ -23,6 +23,8 @@ struct ShareLinkPage {
     var cacheOrigin: String?
     /// The absolute URL of an image for previews in chats.
     var image: String?
+    /// Whether `link.js` offers to edit text files.
+    var isEditable = false
 
     private var origin: String? { self.sender.map { "\(self.verb) by \($0)" } }
 
@@ -128,7 +130,7 @@ struct ShareLinkPage {
         let cache = self.cacheOrigin.map { " data-cache-node=\"\(Self.escape($0))\"" } ?? ""
         return self.document(
             """
-            <div class="link-page"\(cache)>
+            <div class="link-page"\(cache)\(self.isEditable ? " data-editable" : "")>
             <header>\(self.brand.heading("b"))<a class="button quiet" href="/ui/">Sign in</a>
             </header>
             \(main)

@@ -199,6 +199,7 @@ extension WebUI {
         var page = await self.page(self.name(of: item, opened), of: opened)
         page.folders = try await self.folders(above: request.names ?? [], urls, opened)
         page.cacheOrigin = self.cacheOrigin(for: link, exchange)
+        page.isEditable = link.options.role == .editor
         guard item.isFolder else {
             if link.hasChatImage {
                 page.image = ShareLinkPage.thumbnailURL(of: item, at: url, .medium).map(

@@ -6,6 +6,7 @@ import PackagePlugin
 struct BundleWebApp: BuildToolPlugin {
     /// The script reports those that are missing.
     private static let packageFiles = [
+        "/usr/share/javascript/codemirror/lib/codemirror.js",
         "/usr/bin/esbuild", "/usr/share/nodejs/markdown-it/index.js",
         "/usr/share/nodejs/qrcode-generator/qrcode.js", "/usr/share/nodejs/d3-dsv/dist/d3-dsv.js",
         "/usr/share/nodejs/prismjs/components/prism-core.js",

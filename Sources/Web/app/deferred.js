@@ -29,7 +29,7 @@ export {PasswordResetView} from "./views/password-reset.js";
 
 export {ActivityView} from "./views/activity.js";
 
-export {createTextFile, editFile} from "./files/editor.js";
+export {createTextFile, editFile, signOutAfterDrafts} from "./editing/drive-editor.js";
 
 export {ClusterView} from "./views/cluster.js";
 

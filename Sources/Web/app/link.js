@@ -1,6 +1,7 @@
 // Enhances share link pages (ShareLinkPage.swift): the web app's list and viewer for folders, local times, previews,
 // the cache node, and upload progress.
 
+import {button} from "./core/dom.js";
 import * as format from "./core/format.js";
 import {createDocument} from "./files/document.js";
 import {createEncodingBar} from "./files/encoding-menu.js";
@@ -9,7 +10,7 @@ import {noPreview, reasonOf, showAllPages} from "./files/pdf.js";
 import {createMailView, createTextView} from "./files/text-view.js";
 import {requireVideoTrack, unplayableVideo} from "./files/video.js";
 import {retryAtEdge, useCacheNode} from "./sharing/link-cache.js";
-import {LinkFolder, markdownURLs, pathOf, source} from "./sharing/link-folder.js";
+import {LinkFolder, edit, markdownURLs, pathOf, source} from "./sharing/link-folder.js";
 import {FileRequestForm} from "./uploads/file-request-form.js";
 
 function showTimes(node) {
@@ -79,6 +80,10 @@ function checkVideo(player) {
 }
 
 showTimes(document);
+if (document.querySelector("[data-editable] [data-encoding]")) {
+    document.querySelector(".title .button")?.after(" ",
+        button("Edit", () => edit(location.pathname, () => location.reload()), {icon: "rename"}));
+}
 handleLoadErrors();
 for (const page of document.querySelectorAll("[data-cache-node]")) useCacheNode(page.dataset.cacheNode, page);
 for (const text of document.querySelectorAll("[data-markdown]")) showMarkdown(text);

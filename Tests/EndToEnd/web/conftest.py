@@ -2,6 +2,7 @@
 
 import pytest
 
+from web.editing import SharedFile
 from web.visitor import TRIP, Visitor
 
 
@@ -41,3 +42,9 @@ def ada(user, sign_in):
     for path, content in TRIP.items():
         user.send("PUT", f"content/{user.name}/{path}?parents=true", content, status=201)
     return sign_in(user)
+
+
+@pytest.fixture
+def shared_file(cluster, sign_in):
+    """Creates a file to edit together."""
+    return lambda content, name="plan.txt": SharedFile(cluster, sign_in, content, name)

@@ -16,7 +16,7 @@ PREFERENCES = 'user_pref("marionette.port", 0); user_pref("network.proxy.type", 
 # Finds a visible control in the topmost dialog, or else in the page, by its label or text.
 FIND = """
     const scope = [...document.querySelectorAll("dialog[open]")].at(-1) ?? document;
-    return [...scope.querySelectorAll("a, button, input, textarea")].find(node => node.checkVisibility()
+    return [...scope.querySelectorAll("a, button, input, [role=textbox]")].find(node => node.checkVisibility()
         && (node.getAttribute("aria-label") ?? (node.labels?.[0] ?? node).textContent).trim().startsWith(arguments[0]));
 """
 COLLECT_ERRORS = """
@@ -111,9 +111,8 @@ def test_the_main_screens_work(firefox, user):
 
     firefox.click("trip", "plan.txt", "Edit")
     firefox.control("Text").send_keys("new ")
-    firefox.click("Save")
+    wait_for("the save", lambda: b"new " in user.send("GET", f"content/{user.name}/trip/plan.txt"))
     firefox.expect("Saved")
-    assert b"new " in user.send("GET", f"content/{user.name}/trip/plan.txt")
     firefox.click("Close", "Share")
     firefox.expect("Share “plan.txt”")
     firefox.click("Close", "Close", "Photos")

@@ -43,7 +43,7 @@ def test_code_and_tables_load_their_libraries_on_demand(user, sign_in):
     ada.press("Next")
     expect_table(ada)
     ada.press("Edit")
-    expect(ada.field("Text")).to_have_value(TABLE)
+    ada.expect_text(TABLE)
 
 
 @pytest.mark.long

@@ -9,26 +9,21 @@ pytestmark = pytest.mark.ci
 def edit(ada, text):
     ada.open("trip", "plan.txt")
     ada.press("Edit")
-    ada.field("Text").fill(text)
+    ada.replace_text(text)
 
 
 def save(ada):
     ada.key("Control+s")
-    expect(ada.text("Saved", exact=True)).to_be_visible()
+    ada.expect_saved()
 
 
-def test_saving_over_another_change_keeps_both_texts(ada, user):
-    ada.allow.append("412")
+def test_closing_the_editor_saves_the_text(ada, user):
     edit(ada, "mine\n")
-    user.send("PUT", f"content/{user.name}/trip/plan.txt", b"theirs\n")
     ada.expect_accessible()
     ada.key("Escape")
-    ada.page.get_by_role("dialog", name="Save your changes?").get_by_role("button", name="Save", exact=True).click()
-    ada.press("Keep both")
-    ada.field("Name").press("Enter")
     expect(ada.field("Text")).to_have_count(0)
-    assert [user.send("GET", f"content/{user.name}/trip/{name}") for name in ("plan.txt", "plan (conflicted copy).txt")] \
-        == [b"theirs\n", b"mine\n"]
+    assert user.send("GET", f"content/{user.name}/trip/plan.txt") == b"mine\n"
+    expect(ada.text("mine", exact=True)).to_be_visible()
 
 
 @pytest.mark.long
@@ -40,13 +35,14 @@ def test_saving_keeps_the_encoding_and_follows_a_rename_and_survives_a_deletion(
     save(ada)
     assert user.send("GET", f"content/{file['id']}") == b"\x80\r\n\xe9\r\n"
     assert user.send("GET", f"files/{file['id']}")["executable"]
+    ada.allow += ["net::ERR_", "WebSocket"]
+    ada.context.set_offline(True)
+    ada.replace_text("last")
     user.send("DELETE", f"files/{file['id']}", status=None)
-    ada.field("Text").fill("last")
-    ada.key("Control+s")
+    ada.context.set_offline(False)
     ada.press("Save a copy")
-    ada.field("Name").press("Enter")
-    expect(ada.text("Saved", exact=True)).to_be_visible()
-    assert user.send("GET", f"content/{user.name}/renamed (conflicted copy).txt") == b"last"
+    name = ada.text("Saved as “").inner_text().split("“")[1].rstrip("”")
+    assert user.send("GET", f"files?path={user.name}/{name}")["size"] == 4
 
 
 @pytest.mark.long
@@ -59,16 +55,17 @@ def test_a_corrected_encoding_is_kept_until_the_file_is_converted(ada, user):
     expect(ada.text("мир")).to_be_visible()
     ada.expect_accessible()
     ada.press("Edit")
-    ada.field("Text").fill("мир\nдома\n")
+    ada.replace_text("мир\nдома\n")
     save(ada)
     assert user.send("GET", path) == "мир\r\nдома\n".encode("koi8-r")
     ada.press("Convert to UTF-8")
     ada.press("Cancel")
-    expect(ada.page.locator(".editor .status")).to_have_text("")
-    ada.field("Text").fill("мир\nдома →\n")
+    assert user.send("GET", path) == "мир\r\nдома\n".encode("koi8-r")
+    ada.replace_text("мир\nдома →\n")
     ada.key("Control+s")
     ada.press("Save as UTF-8")
-    expect(ada.text("Saved", exact=True)).to_be_visible()
+    ada.press("Convert")
+    ada.expect_saved()
     assert user.send("GET", path) == "мир\r\nдома →\n".encode()
 
 
@@ -78,18 +75,19 @@ def test_nothing_is_typed_or_saved_while_the_editor_changes_the_encoding(ada, us
     user.send("PUT", f"{path}?encoding=windows-1252", "мир".encode("koi8-r"))
     ada.open("trip", "plan.txt")
     ada.press("Edit")
-    expect(ada.field("Text")).to_have_value("ÍÉÒ")
+    ada.expect_text("ÍÉÒ")
     held = []
-    ada.page.route("**/encoding?encoding=koi8-r", lambda route: held.append(route))
+    ada.page.route("**/v1/batch", lambda route: held.append(route))
     editor = ada.page.get_by_role("dialog", name="Editor")
-    with ada.page.expect_request("**/encoding?encoding=koi8-r"):
+    with ada.page.expect_request("**/v1/batch"):
         editor.get_by_role("combobox", name="Encoding").select_option("koi8-r")
-    expect(ada.field("Text")).not_to_be_editable()
+    expect(ada.field("Text")).to_have_attribute("aria-readonly", "true")
+    ada.field("Text").press("x")
     ada.press("Convert to UTF-8")
     expect(ada.text("Save as UTF-8?")).to_be_hidden()
     held[0].continue_()
-    expect(ada.field("Text")).to_have_value("мир")
-    expect(ada.field("Text")).to_be_editable()
+    ada.expect_text("мир")
+    expect(ada.field("Text")).to_have_attribute("aria-readonly", "false")
 
 
 @pytest.mark.long
@@ -97,9 +95,8 @@ def test_a_markdown_file_is_created_and_text_opens_whatever_its_name(ada, user):
     ada.use_menu("More", "New Markdown file")
     ada.press("Create")
     for text in ("draft", "# Hello"):
-        ada.field("Text").fill(text)
+        ada.replace_text(text)
         save(ada)
-    ada.press("Preview")
     expect(ada.heading("Hello")).to_be_visible()
     ada.expect_accessible()
     ada.press("Close")

@@ -1,5 +1,6 @@
 """A page object for the web app, and sample files."""
 
+import contextlib
 import struct
 import zlib
 
@@ -207,6 +208,23 @@ class Visitor:
         self.press("Copy link")
         expect(self.text("Link copied")).to_be_visible()
         return self.page.evaluate("navigator.clipboard.readText()")
+
+    @property
+    def edited_text(self):
+        """The whole text in the editor, which renders only the lines near the view."""
+        return self.page.locator(".editor .CodeMirror").evaluate("node => node.CodeMirror.getValue()")
+
+    def replace_text(self, text):
+        self.field("Text").press("Control+a")
+        self.page.keyboard.insert_text(text)
+
+    def expect_text(self, text, seconds=20):
+        with contextlib.suppress(AssertionError):
+            wait_for("the text", lambda: self.edited_text == text, seconds)
+        assert self.edited_text == text
+
+    def expect_saved(self, seconds=20):
+        expect(self.page.locator(".editor .status")).to_have_text("Saved", timeout=seconds * 1000)
 
     def expect_accessible(self):
         """Checks that the page fits the window and has no serious or critical axe violations."""

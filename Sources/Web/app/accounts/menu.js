@@ -1,9 +1,9 @@
 // The account menu.
 
-import {signOut} from "../api/session.js";
 import {avatar} from "../components/avatar.js";
 import {openMenu} from "../components/menu.js";
 import {showError} from "../components/toasts.js";
+import {loadDeferred} from "../core/deferred.js";
 import {element} from "../core/dom.js";
 import {linkTo, navigate} from "../core/route.js";
 import {showConnectDialog} from "./connect-device.js";
@@ -24,6 +24,7 @@ export function openAccountMenu(user, usage, anchor) {
         {text: "Connect a device", icon: "device", run: () => showConnectDialog(user).catch(showError)},
         ...administrator ? [{text: "Admin console", icon: "shield", run: () => navigate(linkTo("users"))}] : [],
         null,
-        {text: "Sign out", icon: "sign-out", run: () => signOut().catch(error => showError(error, "Couldn’t sign out"))},
+        {text: "Sign out", icon: "sign-out", run: () => loadDeferred()
+            .then(({signOutAfterDrafts}) => signOutAfterDrafts(username)).catch(error => showError(error, "Couldn’t sign out"))},
     ], anchor, "Account");
 }

@@ -10,9 +10,6 @@ import {queryString} from "./queries.js";
 
 /** @typedef {import("../files/text-encoding.js").Encoding} Encoding */
 
-/** Bounds the retries while others keep renaming or moving the file. */
-const maxAttempts = 3;
-
 /**
  * Returns the file with its current content, unless that is too large.
  *
@@ -52,29 +49,6 @@ export function chooseEncoding(file, encoding) {
 }
 
 /**
- * Replaces the content that `base` had.
- *
- * @param base the result of `readCurrent`, or of an earlier save
- * @param encoding the name of the encoding to remember for the file, or null
- * @returns `{saved}`, the next base; or `{conflict}`, the file as someone else has changed it
- */
-export async function saveIfUnchanged(base, bytes, encoding) {
-    for (let attempts = 1; ; attempts += 1) {
-        try {
-            return {saved: await overwrite(base.file, bytes, encoding, base.etag)};
-        } catch (error) {
-            if (error.status !== 412 || attempts === maxAttempts) throw error;
-        }
-        const current = await readCurrent(base.file);
-        // An earlier attempt has succeeded, but its response was lost.
-        if (areEqual(current.bytes, bytes)) return {saved: current};
-        // A rename changes the ETag too.
-        if (!areEqual(current.bytes, base.bytes)) return {conflict: current};
-        base = current;
-    }
-}
-
-/**
  * Writes a new version, and returns the next base. Without `etag` it replaces any version.
  *
  * @param {Item} file
@@ -107,8 +81,4 @@ async function put(path, bytes, encoding, headers) {
         if (encoding && error.status === 501) return put(path, bytes, null, headers);
         throw error;
     }
-}
-
-function areEqual(one, two) {
-    return one?.length === two.length && one.every((byte, index) => byte === two[index]);
 }

@@ -9,6 +9,11 @@ export function initials(name) {
     return characters.length > 0 ? characters.map(letter => letter.toUpperCase()) : ["?"];
 }
 
+/** Returns the class that sets `--hue`. */
+export function colorOf(id) {
+    return `c${[...id].reduce((sum, letter) => (sum * 31 + letter.codePointAt(0)) % 1009, 0) % 6 + 1}`;
+}
+
 /**
  * Screen readers skip an avatar, so put the name beside it.
  *
@@ -16,10 +21,9 @@ export function initials(name) {
  * @param kind any of "team", "small" and "large"
  */
 export function avatar(id, displayName, kind = "") {
-    const hash = [...id].reduce((sum, letter) => (sum * 31 + letter.codePointAt(0)) % 1009, 0);
     const characters = initials(displayName || id);
     return element("span", {
-        class: `avatar c${hash % 6 + 1} ${kind}`, "aria-hidden": "true",
+        class: `avatar ${colorOf(id)} ${kind}`, "aria-hidden": "true",
         "data-initials": kind.includes("team") ? characters[0] : characters.join(""),
     });
 }

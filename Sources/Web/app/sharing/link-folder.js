@@ -7,6 +7,7 @@ import * as format from "../core/format.js";
 import {iconOf, prefersIcon, thumbnailClass, viewerOf} from "../files/file-types.js";
 import {pageOf, urlOf} from "../files/pdf.js";
 import {Viewer} from "../files/viewer.js";
+import {loadLibraries} from "../vendor/load.js";
 import {loadThroughCache} from "./link-cache.js";
 
 /** Sorting takes a while, so a huge folder is shown again only after this many pages. */
@@ -39,6 +40,12 @@ export const source = {
     locatePDF: async (file, name, options) => urlOf(await get(`${file.url}/${name}?thumbnail&page=named`, options)),
 };
 
+/** Opens the editor, which is a separate bundle, and calls back once it is closed. */
+export async function edit(url, onClose) {
+    const {editAtLink} = await loadLibraries("link-editor.js");
+    if (await editAtLink(url, pathOf(url), markdownURLs)) onClose();
+}
+
 async function get(url, options) {
     const response = await fetch(url, options);
     if (response.ok) return response;
@@ -57,7 +64,12 @@ export class LinkFolder {
     /** @type {SearchableList<ReturnType<typeof filesIn>[number]>} */
     #list;
     #grid;
-    #viewer = new Viewer({source, onShow: file => location.replace(`#${file.id}`), onClose: () => this.#close()});
+    #viewer = new Viewer({
+        source, onShow: file => location.replace(`#${file.id}`), onClose: () => this.#close(),
+        actions: (file, {isEditable}) => isEditable && document.querySelector("[data-editable]")
+            ? [iconButton("rename", "Edit",
+                () => edit(file.url, () => this.#viewer.show(file, undefined, {reloads: true})))] : [],
+    });
     /** Counts the loads, so that a later one ends an earlier one. */
     #loads = 0;
     #isOpenedHere = false;

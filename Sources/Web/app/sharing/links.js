@@ -25,7 +25,7 @@ const cacheTimes = new Map([[0, "Off"], [300, "5 minutes"], [3_600, "1 hour"], [
 /** @param {Pick<Link, "role"> & Partial<Link>} link */
 export function titleOfLink({role, detail}) {
     if (detail) return "Inactive link";
-    return `Anyone with the link can ${{viewer: "view", uploader: "upload", editor: "view and upload"}[role]}`;
+    return `Anyone with the link can ${{viewer: "view", uploader: "upload", editor: "view, upload and edit text"}[role]}`;
 }
 
 /** @param {Link} link */

@@ -12,7 +12,7 @@ import {faceAndName, nameOf} from "../core/display-names.js";
 import {linkToPath, navigate} from "../core/route.js";
 import {summaryOf} from "../sharing/links.js";
 
-const kinds = {viewer: "Can view", uploader: "File request", editor: "Can view and upload"};
+const kinds = {viewer: "Can view", uploader: "File request", editor: "Can upload and edit"};
 
 class LinksView {
     element;
