@@ -73,7 +73,7 @@ function ownErrors(program, file) {
 function untypedReceivers(checker, call) {
     const isDocument = type => type.isUnionOrIntersection() ? type.types.some(isDocument)
         : checker.isArrayType(type) ? isDocument(checker.getTypeArguments(type)[0])
-        : type.symbol?.declarations?.[0].getSourceFile().fileName === generated;
+        : type.symbol?.declarations?.[0]?.getSourceFile().fileName === generated;
     const declaration = checker.getResolvedSignature(call)?.declaration;
     if (!declaration?.getSourceFile().fileName.endsWith(".js")) return [];
     return declaration.parameters.filter((parameter, index) => call.arguments?.[index] && !ts.getJSDocType(parameter)
