@@ -22,13 +22,13 @@ class Peer:
         self.user, self.path, self.socket = user, f"files/{file.id}/text", socket
         self.members = json.loads(socket.recv(20))["members"]
         state = base64.b64decode(user.send("GET", self.path)["state"])
-        self.lineage, self.doc = state[:16], pycrdt.Doc()
+        self.epoch, self.doc = state[:16], pycrdt.Doc()
         self.text = self.doc.get("text", type=pycrdt.Text)
         self.doc.apply_update(state[16:])
         self.send(HELLO, self.doc.get_state())
 
     def send(self, kind, body):
-        message = bytes([kind]) + self.lineage + body
+        message = bytes([kind]) + self.epoch + body
         newest = max(member["id"] for member in self.members).to_bytes(4, "big")
         for start in range(0, len(message), MAX_PIECE_BYTES):
             end = start + MAX_PIECE_BYTES
@@ -44,7 +44,7 @@ class Peer:
                 continue
             message += frame[6:]
             if not frame[5]:
-                assert message[1:17] == self.lineage
+                assert message[1:17] == self.epoch
                 if message[0] == UPDATE:
                     self.doc.apply_update(message[17:])
                 message = b""
@@ -56,9 +56,9 @@ class Peer:
 
     def save(self):
         content, etag = str(self.text).encode(), self.user.send("GET", self.path)["etag"]
-        save_id = self.lineage[:4].decode() + secrets.token_hex(6)
+        save_id = self.epoch[:4].decode() + secrets.token_hex(6)
         self.user.send("PUT", f"{self.path}?size={len(content)}&save_id={save_id}",
-                       content + self.lineage + self.doc.get_update(), If_Match=etag, Content_Type="application/octet-stream")
+                       content + self.epoch + self.doc.get_update(), If_Match=etag, Content_Type="application/octet-stream")
 
 
 def test_pycrdt_exchanges_edits_with_a_browser_and_saves_for_the_next_one(own_cluster, sign_in):
