@@ -75,7 +75,7 @@ async function runHistory(seed) {
 }
 
 test("each typed character ends up once in the file, or else in a conflict copy", async () => {
-    for (let seed = Number(process.env.SEED ?? 1), left = Number(process.env.SEEDS ?? 15); left > 0; seed += 1, left -= 1) {
+    for (let seed = Number(process.env.SEED ?? 1), left = Number(process.env.SEEDS ?? 50); left > 0; seed += 1, left -= 1) {
         await runHistory(seed).catch(cause => { throw new Error(`SEED=${seed} fails`, {cause}); });
     }
 });
