@@ -159,6 +159,42 @@ extension DriveWorld {
         try expectEqual(self.space().history.days.first?.traffic.uploaded, UInt64.max)
     }
 
+    @Test func `only the user sees their traffic and active days among a drive's managers`() throws
+    {
+        let bob = user("bob")
+        try self.world.change(SetGrant(.manager, to: bob, on: ItemPath(), in: ada.drive, by: ada))
+        try self.world.send(RecordTraffic([.user(ada, Self.bytes, isActive: true)]))
+        try expectEqual(self.space().history.days.map(\.activeUsers), [1])
+        let space = try self.world.query(SpaceQuery(of: ada.drive, for: bob, days: 1)).found
+        expectEqual(unwrap(space).history.days.map(\.activeUsers), [0])
+        expectEqual(unwrap(space).history.days.map(\.traffic), [TransferredBytes()])
+    }
+
+    @Test func `a team has the storage of a drive that it inherits from a user`() throws {
+        let crew = user("crew")
+        try self.put("a", 10)
+        try self.world.sampleUsage()
+        try self.world.send(TransferDrive(ada.drive, from: ada, to: crew))
+        try self.world.sampleUsage()
+        let query = UsageHistoryQuery(of: .team(crew), days: 1, at: self.world.group.time)
+        try expectEqual(self.world.query(query).found?.current.files, 10)
+        try expectEqual(self.cluster().current.files, 10)
+    }
+
+    @Test func `users in many teams shorten a page, which sampling leaves as it is`() throws {
+        for number in 0..<8 {
+            let world = try DriveWorld(self.world.group, owner: user("member\(number)"))
+            for team in 0..<CatalogLimits.teamsPerUser {
+                try world.send(SetMembership(of: world.owner, in: user("team\(team)"), as: .editor))
+            }
+        }
+        let first = try SampleDrives.due(after: nil, in: self.world.group.view)
+        try self.world.send(SampleDrives(first.stale))
+        let second = try SampleDrives.due(after: nil, in: self.world.group.view)
+        expectEqual(second.undelivered.map(\.sample.drive), first.stale)
+        expectEqual(second.undelivered.flatMap(\.teams).count, 600)
+    }
+
     @Test func `a month begins on its first day`() {
         // 1970-01-01, 2024-02-29, 2024-03-01 and 2026-12-31.
         let days: [UInt16] = [0, 19_782, 19_783, 20_818]

@@ -59,7 +59,9 @@ import Wire
         // Edges add to the cluster's traffic themselves, since some of it is no user's.
         let teams = new.teams.map { UsageSeries.team($0) }
         let traffic = sample.traffic.since(old?.traffic ?? TransferredBytes())
-        for team in teams where traffic != TransferredBytes() {
+        var charged = teams
+        if sample.isTeam, let owner = sample.team { charged.append(owner) }
+        for team in charged where traffic != TransferredBytes() {
             try team.updateDay(in: entry) { $0.traffic.add(traffic) }
         }
         guard let day = sample.activeDay, day != old?.activeDay else { return }
@@ -72,8 +74,11 @@ import Wire
 }
 
 extension UsageSample {
+    /// The series of the owner, unless this is a user's own drive. The drive's group can't tell
+    /// whether an heir is a team, so a user who inherits gets a series too, which nobody reads.
     fileprivate var team: UsageSeries? {
-        self.isTeam ? UserName(self.owner.text).map { UsageSeries.team($0) } : nil
+        guard self.isTeam || self.owner.text != self.drive.text else { return nil }
+        return UserName(self.owner.text).map { UsageSeries.team($0) }
     }
 
     /// Returns the sample's keys in the lists of `AccountUsageQuery`.

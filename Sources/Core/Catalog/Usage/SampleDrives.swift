@@ -76,6 +76,9 @@ import Wire
     public typealias Outcome = AdvanceWork.Outcome
     public static let maxDrives = 128
     private static let maxDrivesRead = 1_000
+    /// A page ends once its users are in so many teams. Delivery writes rows for each membership,
+    /// in the one group that has the configuration.
+    private static let maxMemberships = 512
     /// The items and versions that one command counts.
     private static let maxCounted = 1_000
 
@@ -97,8 +100,10 @@ import Wire
     {
         let cursor = view.scan(Tables.drives.all.after(last))
         var (due, count) = (Due(), 0)
-        while count < Self.maxDrivesRead,
-            max(due.stale.count, due.undelivered.count) < Self.maxDrives
+        // Stale drives count like undelivered ones, so that sampling doesn't shorten the page.
+        var (dueCount, memberships) = (0, 0)
+        while count < Self.maxDrivesRead, dueCount < Self.maxDrives,
+            memberships < Self.maxMemberships
         {
             let row = try cursor.next()
             due.last = try row?.fields()
@@ -111,12 +116,16 @@ import Wire
             }
             let isCounting = try row.value().census?.isComplete != true
             due.isCounting = due.isCounting || isCounting
-            if isCounting || sample != old { due.stale.append(name) }
-            guard let old, !old.isDelivered else { continue }
+            let isStale = isCounting || sample != old
+            if isStale { due.stale.append(name) }
+            guard isStale || !sample.isDelivered else { continue }
             var teams: [UserName] = []
             if let user = UserName(name.text) {
                 teams = try view.users.user(user)?.teams.map(\.team) ?? []
             }
+            dueCount += 1
+            memberships += teams.count
+            guard let old, !old.isDelivered else { continue }
             due.undelivered.append(RecordUsageSamples.Entry(old, teams: teams))
         }
         return due

@@ -83,7 +83,7 @@ import Wire
 /// Whose history a row belongs to.
 @Wire public enum UsageSeries: WireMessage, Equatable {
     @Tag(0) case cluster
-    /// The drives of a team, and the traffic of its members.
+    /// The drives of a team, and the traffic of its members and visitors.
     @Tag(1) case team(UserName)
     /// A drive, and the traffic of the user with its name.
     @Tag(2) case drive(BucketName)

@@ -23,9 +23,16 @@ import Wire
             throw DriveRefusal.noSuchDrive
         }
         let census = try drive.row()?.census
-        let history = try UsageSeries.drive(self.drive).history(
+        var history = try UsageSeries.drive(self.drive).history(
             days: self.days, endingWith: sample.stored, isComplete: census?.isComplete == true,
             in: view)
+        // A user's traffic and active days cover all drives, so other managers don't get them.
+        if !sample.isTeam, self.subject.user.drive != self.drive {
+            history = UsageHistory(
+                current: history.current,
+                days: history.days.map { UsageDay(number: $0.number, opening: $0.opening) },
+                isComplete: history.isComplete)
+        }
         return Answer(history: history, quotaBytes: sample.quotaBytes, census: census)
     }
 }

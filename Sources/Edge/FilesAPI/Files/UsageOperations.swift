@@ -103,7 +103,10 @@ enum UsageOperations {
             guard let name = UserName(account) else {
                 throw Refusal.invalid("account", "account must be the name of a user or team")
             }
-            candidates = [.team(name), .drive(name.drive)]
+            // A user who has inherited a drive has a team's series too.
+            let user = try await request.drives.objects.metadata.cluster.user(
+                name.owner, deadline: request.deadline)
+            candidates = user == nil ? [.team(name), .drive(name.drive)] : [.drive(name.drive)]
         }
         try await self.requireReports(request)
         var history: UsageHistory?
