@@ -19,6 +19,8 @@ import Wire
     /// Whether every file gets a fingerprint and a `HashState`. It is never turned off, and needs
     /// `ClusterVersion.thirdRelease`.
     public var checksHashes = false
+    /// `nil` if scanning was never on. It needs `ClusterVersion.thirdRelease`.
+    public var scan: ScanPolicy?
 
     /// Returns the revision for drives and new results. Until `ClusterVersion.thirdRelease` is
     /// confirmed, it is that of release 0.2.0.
@@ -35,7 +37,8 @@ import Wire
     fileprivate func updated(to wanted: Coverage) -> Coverage {
         Coverage(
             revision: max(self.revision, wanted.revision), indexesText: wanted.indexesText,
-            checksHashes: self.checksHashes || wanted.checksHashes)
+            checksHashes: self.checksHashes || wanted.checksHashes,
+            scan: wanted.scan ?? self.scan)
     }
 }
 

@@ -97,9 +97,11 @@ extension Manifests {
             attributes: ObjectAttributes(contentType: type))
     }
 
-    /// Deletes a manifest's thumbnails and other derived results, if it has any.
+    /// Deletes a manifest's verdict, thumbnails and other derived results, if it has any.
     func deleteDerived(from id: ManifestID, in bucket: BucketName) throws(StoreError) {
         guard try self.entry.anyBucket(bucket)?.isDrive == true else { return }
+        let scan = Tables.scans[bucket, id]
+        if try self.entry.view.get(scan) != nil { try self.entry.set(scan, to: nil) }
         for kind in DerivedKind.allCases {
             let key = Tables.derived[bucket, id, kind]
             guard let row = try self.entry.view.get(key) else { continue }

@@ -23,7 +23,9 @@ import Wire
         if self.withManifest, let file {
             object = try FoundObject(file.head, in: self.drive, withManifest: true, view)
         }
-        return FoundItem(located: target.located, object: object)
+        var found = FoundItem(located: target.located, object: object)
+        if let file { found.scan = try drive.scanStatus(of: file) }
+        return found
     }
 }
 
@@ -32,6 +34,8 @@ import Wire
     public let located: LocatedItem
     /// The file's content, if `withManifest` was set.
     public let object: FoundObject?
+    /// The status of the requested version's content, or `nil` if scanning doesn't concern it.
+    public var scan: ScanStatus?
 
     public var item: Item { self.located.item }
     public var role: DriveRole { self.located.role }

@@ -41,6 +41,7 @@ public enum RowSchema {
         Tables.linksByCreator.kind, Tables.filesByFingerprint.kind,
         Tables.uploadsByFingerprint.kind, Tables.chunkIDs.kind, Tables.derived.kind,
         Tables.textsByAge.kind, Tables.announcedChunks.kind,
+        Tables.scans.kind, Tables.findings.kind,
         // Usage.
         Tables.itemsBySize.kind, Tables.usageSamples.kind, Tables.usageDays.kind,
         Tables.usageTotals.kind, Tables.accountUsages.kind, Tables.accountsByUsage.kind,
