@@ -41,6 +41,7 @@ tests:
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="backup_too_old"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="mail_failing"}', values: 0 1x40}
       - {series: 'holdfast_health_check{job="holdfast", instance="a", check="events_failing"}', values: 0 1x40}
+      - {series: 'holdfast_health_check{job="holdfast", instance="a", check="scanner_failing"}', values: 0 1x40}
     alert_rule_test:
       - {alertname: HoldfastNoQuorum, eval_time: 1m}
       - alertname: HoldfastNoQuorum
@@ -282,6 +283,14 @@ tests:
             exp_annotations:
               summary: Bucket events aren't being delivered
               runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#events_failing
+      - {alertname: HoldfastScannerFailing, eval_time: 5m30s}
+      - alertname: HoldfastScannerFailing
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations:
+              summary: The virus scanner is down or misconfigured
+              runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#scanner_failing
       - {alertname: HoldfastBackupForeign, eval_time: 5m30s}
       - alertname: HoldfastBackupForeign
         eval_time: 6m

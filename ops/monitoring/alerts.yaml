@@ -260,6 +260,14 @@ groups:
           summary: Bucket events aren't being delivered
           runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#events_failing
 
+      - alert: HoldfastScannerFailing
+        expr: max by (job) (holdfast_health_check{check="scanner_failing"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The virus scanner is down or misconfigured
+          runbook_url: file:///usr/share/doc/holdfast/ops/guide/runbooks.md#scanner_failing
+
   # What the nodes can't report themselves.
   - name: holdfast-availability
     rules:

@@ -2511,6 +2511,50 @@ paths:
       responses:
         "204": {description: "The link is revoked, which is recorded in its drive's audit log"}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/scanning/findings:
+    get:
+      summary: List the content that virus scanning blocks, without file names. Administrators only
+      parameters:
+        - {name: verdict, in: query, schema: {type: string, enum: [infected, not_scanned], default: infected}}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}}
+        - {$ref: "#/components/parameters/cursor"}
+      responses:
+        "200":
+          description: One page, which may be empty. Continue while there is a `next_cursor`
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [findings, next_cursor]
+                properties:
+                  next_cursor: {type: string, nullable: true}
+                  findings:
+                    type: array
+                    items:
+                      type: object
+                      required: [id, file_id, size, from_link, found_at, scan]
+                      properties:
+                        id: {type: string, description: Changes with the verdict}
+                        file_id: {type: string, description: "One of the files that have, or had, the content"}
+                        size: {type: integer}
+                        from_link: {type: boolean, description: Whether it came through a link or file request}
+                        found_at: {type: string, format: date-time, nullable: true}
+                        scan: {$ref: "#/components/schemas/Scan"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/scanning/findings/{finding}/release:
+    post:
+      summary: Release blocked content, with its copies in the same drive. Administrators only. Sensitive
+      parameters:
+        - {name: finding, in: path, required: true, schema: {type: string}}
+      responses:
+        "204": {description: "It can be read again, which is recorded in the audit logs of its drive and the administrator"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/scanning/rescan:
+    post:
+      summary: Scan all files again, behind new ones. Administrators only. Sensitive
+      responses:
+        "204": {description: The scans begin within seconds. Verdicts hold until they are replaced}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/nested-links:
     get:
       summary: List the links to an item and its descendants, which a move to another drive revokes. Editors only
@@ -2735,7 +2779,7 @@ paths:
                           type: string
                           enum: [shared, filesReceived, addedToTeam, teamJoined, passwordReset, twoFactorReset, massChange,
                                  identityLinked, identityUnlinked, signInDue, suspended,
-                                 webhookDisabled, webhookDeleted, memberAdded, fileDamaged,
+                                 webhookDisabled, webhookDeleted, memberAdded, fileDamaged, fileQuarantined, virusFound,
                                  emailChanged, passwordRecovered, configChanged]
                         file_id: {type: string, description: The item or drive that it concerns}
                         name: {type: string, description: "The item's name at the time. For memberAdded, the member's"}
@@ -3414,7 +3458,7 @@ paths:
                           type: string
                           enum:
                             [read, created, changed, moved, deleted, permanentlyDeleted, shared, unshared, linkCreated,
-                             linksListed,
+                             linksListed, released,
                              linkDeleted, linkChanged, linkCopied, signedIn, passwordChanged, userChanged, userRemoved,
                              identityLinked, identityUnlinked, suspended, resumed, promotedByGroup, demotedByGroup,
                              twoFactorChanged, passwordReset, accessKeyCreated, accessKeyDeleted, memberAdded,
@@ -4508,6 +4552,15 @@ components:
         uploaded_bytes: {$ref: "#/components/schemas/Size"}
         downloaded_bytes: {$ref: "#/components/schemas/Size"}
         active_users: {$ref: "#/components/schemas/Size"}
+    Scan:
+      type: object
+      description: What virus scanning knows about a file's content
+      required: [verdict, readable, signature, reason]
+      properties:
+        verdict: {type: string, enum: [pending, clean, infected, not_scanned, released]}
+        readable: {type: boolean, description: "Whether it can be downloaded, previewed or copied"}
+        signature: {type: string, nullable: true, description: What the scanner has found}
+        reason: {type: string, nullable: true, description: "For not_scanned: too_large, encrypted, scanner_failed or alerts_off"}
     LinkPage:
       type: object
       required: [links, next_cursor]

@@ -109,6 +109,16 @@ package struct ClusterIndex: Sendable {
         return NamedShareLink.merge(pages, limit: query.limit)
     }
 
+    /// Returns one page of the findings in all drives. The query's limit must be positive.
+    package func findings(_ query: FindingsQuery) async throws(ClusterError)
+        -> Page<ScanFinding, KeySuffix>
+    {
+        let pages = try await self.cluster.gatherPages(deadline: self.deadline, onlyFirst: true) {
+            _ in query
+        }
+        return Page.merge(pages, limit: query.limit) { $0.position }
+    }
+
     // MARK: Users and teams
 
     /// Returns a page of the users who weren't removed, by name. It may be short.

@@ -18,7 +18,7 @@ import Primitives
     public let nextCursor: String?
 
     @Memberwise public struct Entry: APIDocument {
-        /// The drive and the content, as `DRIVE/CONTENT`.
+        /// It changes with the verdict.
         public let id: String
         /// One of the files that have, or had, the content.
         public let fileID: String

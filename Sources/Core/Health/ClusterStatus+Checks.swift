@@ -65,6 +65,8 @@ extension ClusterStatus {
             }
         case .mailFailing: self.onEachNode { $0.groups.compactMap(Self.unsentMail) }
         case .eventsFailing: self.onEachNode { $0.groups.compactMap(Self.unsentEvents) }
+        case .scannerFailing:
+            self.onEachNode { report in [report.activity?.scannerProblem].compactMap { $0 } }
         case .signOnFailing: Set(self.reports.compactMap(\.signOnProblem)).sorted()
         case .noBackup: self.absentBackup
         case .backupIncomplete:

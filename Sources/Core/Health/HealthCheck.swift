@@ -40,6 +40,7 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
     case backupTooOld = "backup_too_old"
     case mailFailing = "mail_failing"
     case eventsFailing = "events_failing"
+    case scannerFailing = "scanner_failing"
 
     public enum Severity: String, Codable, Sendable {
         /// The cluster has lost some of its margin.
@@ -88,6 +89,7 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
         case .backupTooOld: "The last backup failed or is too old"
         case .mailFailing: "Email isn't being sent"
         case .eventsFailing: "Bucket events aren't being delivered"
+        case .scannerFailing: "The virus scanner is down or misconfigured"
         }
     }
 
@@ -131,6 +133,7 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
             "Run holdfast backup create --to PLACE, and fix any error that it reports."
         case .mailFailing: "Run holdfast config test mail ADDRESS, and fix what it reports."
         case .eventsFailing: "Run holdfast config test bucket_events, and fix what it reports."
+        case .scannerFailing: "Start clamd, or fix clamd.conf. Files from links are blocked."
         }
     }
 

@@ -35,6 +35,10 @@ import Wire
     @Limit(Self.maxCount, Self.maxTextBytes) public var ignoredSettings: [String]?
     /// The names of the replicas that the node has set aside. Since release 0.3.0.
     @Limit(Self.maxCount, Self.maxTextBytes) public var setAside: [String]?
+    /// The files that await a virus scan in the groups that the node leads. Since release 0.3.0.
+    public var pendingScans: UInt64?
+    /// What is wrong with this edge's virus scanner. Since release 0.3.0.
+    @Limit(Self.maxTextBytes) public var scannerProblem: String?
 
     @Wire public struct Scrub: WireMessage, Codable, Equatable {
         public var percent: UInt8 = 0
@@ -64,5 +68,6 @@ import Wire
             && (self.stalls + (self.setAside ?? []) + (self.ignoredSettings ?? [])).allSatisfy(
                 NodeReport.isPrintable)
             && NodeReport.isPrintable(self.geoIPProblem ?? "")
+            && NodeReport.isPrintable(self.scannerProblem ?? "")
     }
 }

@@ -4,6 +4,7 @@ import IORuntime
 import ObjectAccess
 import Primitives
 import Synchronization
+import Telemetry
 
 /// Attempts the tasks that leaders assign to this edge, on behalf of their drives' owners.
 /// See ops/design/background-work.md.
@@ -14,17 +15,20 @@ package final class BackgroundWork: Sendable {
     private static let maxSmallTexts = 8
 
     private let drives: DriveAccess
+    package let scanner: VirusScanner
     /// A file can outlast its turn. The reserve lets other tenants work meanwhile. Work that needs
     /// a decoder has only two turns, which leaves the other decoders to requests.
     private let turns = Dictionary(
         uniqueKeysWithValues: WorkKind.allCases.map {
-            ($0, FairBudget(capacity: 1, reserve: $0 == .fingerprints ? 3 : 1))
+            ($0, FairBudget(capacity: 1, reserve: $0 == .fingerprints || $0 == .scan ? 3 : 1))
         })
     /// Small texts mostly wait for their commits, so more tenants have a turn at once.
     private let smallTextTurns = FairBudget(capacity: 1, reserve: 7)
     private let accepted = Mutex<Set<DriveWork>>([])
 
-    package init(_ drives: DriveAccess) { self.drives = drives }
+    package init(_ drives: DriveAccess, _ registry: MetricsRegistry) {
+        (self.drives, self.scanner) = (drives, VirusScanner(drives, registry: registry))
+    }
 
     package func perform(_ assignment: WorkAssignment, on loop: any EventLoop) async {
         let (work, deadline) = (assignment.work, self.drives.stepDeadline)
@@ -48,6 +52,7 @@ package final class BackgroundWork: Sendable {
                     do {
                         let verdict = try await self.attempt(
                             task, work, owner, until: end, on: loop)
+                        guard let verdict else { break }
                         attempts.append(WorkAttempt(task, verdict))
                     } catch {
                         let reason = error as? DecodeError
@@ -92,10 +97,11 @@ package final class BackgroundWork: Sendable {
         return done.compactMap { $0 }
     }
 
+    /// Returns `nil` if no task of this kind can be attempted now.
     private func attempt(
         _ task: WorkTask, _ work: DriveWork, _ owner: UserName, until end: Instant,
         on loop: any EventLoop
-    ) async throws -> WorkVerdict {
+    ) async throws -> WorkVerdict? {
         if let awaited = task.awaits, self.drives.thumbnails.lacks(awaited) {
             throw DecodeError.missing(awaited)
         }
@@ -105,6 +111,8 @@ package final class BackgroundWork: Sendable {
             let isDone = try await FileHashing(self.drives, for: owner.subject, isBackground: true)
                 .advance(item, until: end, on: loop)
             return isDone ? .done : .advanced
+        case .scan:
+            return try await self.scanner.attempt(task, in: work.drive, until: end, on: loop)
         case .thumbnails:
             try await self.drives.generateThumbnailsAhead(
                 ThumbnailQuery(of: ItemPath(from: task.item), in: work.drive, for: owner), on: loop)

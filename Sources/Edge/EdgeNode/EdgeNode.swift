@@ -62,7 +62,7 @@ package final class EdgeNode: Sendable {
     ) {
         (self.logger, self.meter, self.health) = (logger, meter, HealthEndpoints(cluster))
         let drives = DriveAccess(access, registry: registry, logger: logger)
-        (self.drives, self.cluster, self.work) = (drives, cluster, BackgroundWork(drives))
+        (self.drives, self.cluster, self.work) = (drives, cluster, BackgroundWork(drives, registry))
         self.failures = FailedSignIns(
             environment: environment, audit: drives.reads, registry: registry, logger: logger)
         self.denials = DenialLog(
@@ -124,6 +124,12 @@ package final class EdgeNode: Sendable {
 
     /// Whether `start` has bound the plain HTTP listener.
     package var isListening: Bool { self.isBound.load(ordering: .relaxed) }
+
+    /// What is wrong with the virus scanner, if anything.
+    package var scannerProblem: String? { self.work.scanner.problem }
+
+    /// Updates `scannerProblem`, which otherwise changes only while files are scanned.
+    package func checkScanner() async { await self.work.scanner.refresh(on: self.cluster.loop) }
 
     /// Binds the listeners and starts serving.
     ///

@@ -224,6 +224,11 @@ extension FilesRoute {
             .get, "links", for: .administrators, query: "user limit cursor",
             LinkListOperations.listAll),
         .init(.delete, "links/{}/{}", for: .administrators, LinkListOperations.revokeAny),
+        .init(
+            .get, "scanning/findings", for: .administrators, query: "verdict limit cursor",
+            ScanOperations.listFindings),
+        .init(.post, "scanning/findings/{}/release", for: .administrators, ScanOperations.release),
+        .init(.post, "scanning/rescan", for: .administrators, ScanOperations.rescan),
         .init(.get, "mounts", for: .allFiles, query: "folder", MountOperations.list),
         .init(.get, "shares/with-me", query: "limit cursor", ShareOperations.withMe),
         .init(.patch, "shares/with-me/{}", for: .allFiles, ShareOperations.answer),

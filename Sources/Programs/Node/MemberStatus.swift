@@ -24,6 +24,7 @@ final class MemberStatus: AdminSource {
     private let cluster: ClusterClient
     private let peers: PeerConnections
     private let meta: MetaNode?
+    private let edge: EdgeNode?
     private let store: DiskSet?
     private let maintenance: StoreMaintenance?
     private let certificate: PublicCertificate?
@@ -46,8 +47,10 @@ final class MemberStatus: AdminSource {
     init(
         _ startup: NodeStartup, cluster: ClusterClient, peers: PeerConnections, meta: MetaNode?,
         store: DiskSet?, maintenance: StoreMaintenance?, certificate: PublicCertificate?,
-        readiness: HealthEndpoints
+        edge: EdgeNode?
     ) {
+        let readiness = edge?.health ?? HealthEndpoints(cluster)
+        self.edge = edge
         self.startup = startup
         self.cluster = cluster
         self.peers = peers
@@ -69,6 +72,9 @@ final class MemberStatus: AdminSource {
         let loop = self.startup.loop
         if let store = self.store {
             loop.spawn { repeat { await self.measure(store) } while await self.pause() }
+        }
+        if let edge = self.edge {
+            loop.spawn { while await self.pause() { await edge.checkScanner() } }
         }
         if self.meta != nil {
             loop.spawn { await self.growth.follow(self.cluster) { await self.pause() } }
@@ -247,6 +253,7 @@ final class MemberStatus: AdminSource {
         activity.backupStall = backup.stall.map(NodeReport.text)
         let geoIPProblem = self.cluster.locator.problem(at: self.startup.loop.now)
         activity.geoIPProblem = geoIPProblem.map(NodeReport.text)
+        activity.scannerProblem = self.edge?.scannerProblem.map(NodeReport.text)
         let ignored = self.ignoredSettings.withLock { $0 }
         if !ignored.isEmpty, self.cluster.isKnownToHaveReached(.thirdRelease) {
             activity.ignoredSettings = ignored.map(NodeReport.text)

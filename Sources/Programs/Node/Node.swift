@@ -115,7 +115,7 @@ package final class Node: Sendable {
         let status = MemberStatus(
             startup, cluster: cluster, peers: peers, meta: meta, store: store,
             maintenance: maintenance, certificate: started?.certificate,
-            readiness: edge?.health ?? HealthEndpoints(cluster))
+            edge: edge)
         router.serve(status: status)
         self.admin = try await startup.startAdmin(status, on: admin) { await access.blocks.purge() }
         (self.maintenance, self.status) = (maintenance, status)

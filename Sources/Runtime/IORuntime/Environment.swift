@@ -64,6 +64,13 @@ public protocol Environment: AnyObject, Sendable {
         to address: SocketAddress, on loop: any EventLoop, deadline: Instant
     ) async throws(StreamError) -> any ByteStream
 
+    /// Connects to the Unix socket at an absolute path, without waiting.
+    ///
+    /// - Throws: `StreamError` if no process listens, or the environment has no such sockets.
+    func connect(
+        toSocket path: String, on loop: any EventLoop
+    ) async throws(StreamError) -> any ByteStream
+
     /// Returns the IP addresses of a host name, or an address in its canonical form.
     ///
     /// - Throws: `StreamError.unknownHost` or `.deadlineExceeded` if that fails.
@@ -202,6 +209,12 @@ extension Environment {
     public var usesWeakPasswordHashes: Bool { false }
     public func releaseFreeMemory() {}
     public func prepareForHungExit() {}
+
+    public func connect(
+        toSocket path: String, on loop: any EventLoop
+    ) async throws(StreamError) -> any ByteStream {
+        throw .refused(SocketAddress(host: path, port: 0))
+    }
 
     public func resolveConfigured(
         _ host: String, on loop: any EventLoop, deadline: Instant

@@ -129,6 +129,12 @@ extension RealEnvironment {
         }
     }
 
+    public func connect(
+        toSocket path: String, on loop: any EventLoop
+    ) async throws(StreamError) -> any ByteStream {
+        try await UnixSocket(at: path, self).connect(on: loop)
+    }
+
     public func resolve(
         _ host: String, on loop: any EventLoop, deadline: Instant
     ) async throws(StreamError) -> [String] {

@@ -1,18 +1,24 @@
 import CLinux
+import Primitives
 
 /// A Unix domain socket, through which the processes of one user talk to each other (unix(7)).
 public struct UnixSocket: Sendable {
-    private static let name = "socket"
-
     private let directory: String
+    private let name: String
     private let environment: RealEnvironment
     private var address: SocketAddress { SocketAddress(host: self.directory, port: 0) }
 
     /// Refers to the file `socket` in a directory, whose path may have any length. Its streams run
     /// on the environment's first loop.
     public init(in directory: String, _ environment: RealEnvironment) {
-        self.directory = directory
-        self.environment = environment
+        (self.directory, self.name, self.environment) = (directory, "socket", environment)
+    }
+
+    /// Refers to another program's socket, by its absolute path.
+    init(at path: String, _ environment: RealEnvironment) {
+        let name = Array(path.utf8.reversed().prefix { $0 != UInt8(ascii: "/") }.reversed())
+        self.directory = String(repairing: Array(path.utf8.dropLast(name.count)))
+        (self.name, self.environment) = (String(repairing: name), environment)
     }
 
     /// Replaces the file and listens on it. The caller ensures that no other process does.
@@ -25,9 +31,11 @@ public struct UnixSocket: Sendable {
     /// Connects without waiting.
     ///
     /// - Throws: `StreamError` if no process listens.
-    public func connect() async throws(StreamError) -> any ByteStream {
+    public func connect(on other: (any EventLoop)? = nil) async throws(StreamError)
+        -> any ByteStream
+    {
         let number = try await self.open(listens: false)
-        let loop = self.environment.ours(self.environment.loops[0])
+        let loop = self.environment.ours(other ?? self.environment.loops[0])
         return try await loop.run { () async throws(StreamError) -> TCPStream in
             TCPStream(
                 try Descriptor(adopting: number, on: loop, isWritable: true), to: self.address)
@@ -36,7 +44,7 @@ public struct UnixSocket: Sendable {
 
     private func open(listens: Bool) async throws(StreamError) -> Int32 {
         let number = await self.environment.blocking(.metadata) {
-            holdfast_unix_socket(self.directory, Self.name, listens)
+            holdfast_unix_socket(self.directory, self.name, listens)
         }
         guard number >= 0 else {
             throw StreamError(

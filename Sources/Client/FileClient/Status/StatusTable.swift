@@ -11,7 +11,8 @@ package struct StatusTable: Sendable {
         let caches = CacheTable([self.status])
         let sections = [
             self.nodeLines, self.diskLines, self.groupLines, caches.isInUse ? caches.lines : [],
-            self.tenantLines, self.operationLines, self.packageLines, self.summaryLines,
+            self.tenantLines, self.operationLines, self.packageLines, self.scanLines,
+            self.summaryLines,
             self.problemLines,
         ]
         return sections.filter { !$0.isEmpty }.joined(separator: [""]).map {
@@ -104,6 +105,11 @@ package struct StatusTable: Sendable {
     private var packageLines: [String] {
         let rows = (self.status.missingPackages ?? []).map { [$0.name, "\($0.files)"] }
         return rows.isEmpty ? [] : TextTable.lines([["MISSING FOR PREVIEWS", "FILES"]] + rows)
+    }
+
+    private var scanLines: [String] {
+        let count = self.status.reports.compactMap { $0.activity?.pendingScans }.reduce(0, &+)
+        return count == 0 ? [] : ["Files waiting for a virus scan: \(count)"]
     }
 
     private var tenantLines: [String] {

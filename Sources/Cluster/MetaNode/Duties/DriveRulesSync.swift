@@ -45,7 +45,7 @@ struct DriveRulesSync: LeaderDuty {
         let isConfirmed = self.lead.cluster.isKnownToHaveReached(.thirdRelease)
         let coverage = Coverage(
             revision: Coverage.usableRevision(isConfirmed: isConfirmed),
-            indexesText: rules.searchesContents, checksHashes: isConfirmed)
+            indexesText: rules.searchesContents, checksHashes: isConfirmed, scan: rules.scan)
         return try await self.coverDrives(with: coverage) ? Self.busyPause : nil
     }
 

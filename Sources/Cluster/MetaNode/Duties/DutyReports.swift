@@ -21,7 +21,8 @@ package final class DutyReports: Sendable {
     private let deletionBacklogs = Mutex<[GroupID: UInt64]>([:])
     private let pendingWork: Gauge
     private let blockedWork: Gauge
-    private let work = Mutex<[GroupID: [WorkBacklog]]>([:])
+    private let pendingScans: Gauge
+    private let work = Mutex<[GroupID: [(kind: WorkKind, backlog: WorkBacklog)]]>([:])
     private let repairs = Mutex<[GroupID: RepairProgress]>([:])
     let mailSent: Counter
     let mailFailures: Counter
@@ -66,6 +67,9 @@ package final class DutyReports: Sendable {
         self.blockedWork = registry.gauge(
             "holdfast_work_blocked_files",
             help: "Files whose background work waits for a tool, space or readable content.")
+        self.pendingScans = registry.gauge(
+            "holdfast_scan_pending_files",
+            help: "Files that await a virus scan, in the groups that this node leads.")
     }
 
     /// The repair progress of each group that this node leads, sorted by group.
@@ -87,10 +91,14 @@ package final class DutyReports: Sendable {
     }
 
     /// Updates a group's share of the gauges of background work.
-    func noteWork(_ backlogs: [WorkBacklog], of group: GroupID) {
+    func noteWork(_ backlogs: [(kind: WorkKind, backlog: WorkBacklog)], of group: GroupID) {
         self.work.withLock { work in
             work[group] = backlogs
-            let all = work.values.joined()
+            let scans = work.values.joined().filter { $0.kind == .scan }
+                .reduce(UInt64(0)) { $0 &+ $1.backlog.pending &+ $1.backlog.blocked }
+            self.pendingScans.set(Int64(clamping: scans))
+            self.activity.withLock { $0.pendingScans = scans == 0 ? nil : scans }
+            let all = work.values.joined().filter { $0.kind != .scan }.map { $0.backlog }
             self.pendingWork.set(Int64(clamping: all.map(\.pending).reduce(0, &+)))
             self.blockedWork.set(Int64(clamping: all.map(\.blocked).reduce(0, &+)))
         }

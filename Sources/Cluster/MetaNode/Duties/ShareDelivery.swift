@@ -100,6 +100,9 @@ struct NotificationDelivery: DeliveryQueue {
         -> [UserName]
     {
         let cluster = self.lead.cluster
+        if notification.kind == .virusFound {
+            return try await cluster.index(deadline: self.deadline).administrators().map(\.name)
+        }
         guard notification.kind != .configChanged else {
             // An edge of the previous release doesn't show announcements.
             guard cluster.isKnownToHaveReached(.thirdRelease) else {

@@ -14,6 +14,8 @@ struct WorkDispatch: LeaderDuty {
     /// The assignments of one kind that an edge has at a time. They wait there for their turns, so
     /// that the edge has work until the next step.
     private static let assignmentsPerEdge = 16
+    /// How many of them may be scans of existing files. New files wait behind no more than these.
+    private static let oldScansPerEdge = 2
     private static let resendInterval: Duration = .seconds(2)
     /// How long an edge has its tasks to itself. A later report still counts.
     private static let assignmentLifetime: Duration = .seconds(30)
@@ -106,6 +108,7 @@ struct WorkDispatch: LeaderDuty {
             let tasks = try work.readyTasks(limit: taken.count + ReportWork.maxTasks, in: view)
                 .filter { !taken.contains($0.item) }.prefix(ReportWork.maxTasks)
             guard !tasks.isEmpty else { continue }
+            if tasks.first?.isBehind == true, lowest >= Self.oldScansPerEdge { continue }
             // At random, since one edge may have a tool that another lacks.
             let idlest = free.filter { loads[$0, default: 0] == lowest }
             let edge = idlest[Int(self.lead.environment.randomBytes(1)[0]) % idlest.count]

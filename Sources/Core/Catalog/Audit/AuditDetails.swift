@@ -31,7 +31,7 @@ import Wire
         case twoFactor = 13
         /// A quota in bytes, or `none`.
         case quota = 14
-        /// Why a sign-in failed.
+        /// Why a sign-in failed, or why released content was blocked.
         case reason = 15
         /// The number of earlier events that the entry has replaced in a full log.
         case omitted = 16

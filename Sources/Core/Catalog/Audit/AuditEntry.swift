@@ -64,6 +64,8 @@ public enum AuditAction: UInt8, CaseIterable, WireMessage {
     case versionsDeleted = 21
     /// A manager released another user's lock.
     case lockBroken = 22
+    /// An administrator released content that virus scanning had blocked.
+    case released = 84
     case signedIn = 32
     case passwordChanged = 33
     case userChanged = 34

@@ -45,6 +45,10 @@ extension ConfigSection {
     public var links = LinkRules()
     public var retentionDays: UInt16 = CatalogLimits.defaultRetentionDays
     public var searchesContents = true
+    /// `nil` if scanning was never configured. It needs `ClusterVersion.thirdRelease`.
+    public var scan: ScanPolicy?
+    /// The scanner's address, while scanning is on.
+    @Limit(ConfigField.maxTextBytes) public var clamd: String?
 }
 
 /// Returns the `DriveRules`. The result is never absent.
@@ -64,6 +68,13 @@ extension ConfigSection {
             maxLifetimeDays: links.number("max_lifetime").map { UInt16(clamping: $0) })
         rules.retentionDays = days.map { UInt16(clamping: $0) } ?? rules.retentionDays
         rules.searchesContents = try values(.search).flag("contents")
+        let scanning = try values(.scanning)
+        if scanning.row.revision > 0 {
+            rules.clamd = scanning["clamd"].isEmpty ? nil : scanning["clamd"]
+            rules.scan = ScanPolicy(
+                isOn: rules.clamd != nil, isStrict: scanning.flag("strict"),
+                generation: try view.get(RequestRescan.key)?.revision ?? 0)
+        }
         return .found(rules)
     }
 }

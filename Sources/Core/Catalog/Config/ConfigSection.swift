@@ -14,6 +14,7 @@ import Wire
         .webhooks, .bucketEvents,
         .acme,
         .network,
+        .scanning,
     ]
 
     public static let maxNameBytes = 40

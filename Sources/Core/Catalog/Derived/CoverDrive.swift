@@ -85,6 +85,7 @@ import Wire
         let isNewer = self.coverage.revision > old.revision
         tree.drive.derived.coverage = old.updated(to: self.coverage)
         if self.coverage.checksHashes { entry.put(Tables.coverage.key, self.coverage) }
+        try tree.scans.policyChanged(from: old.scan)
         var kinds: [WorkKind] = isNewer ? [.thumbnails] : []
         if self.coverage.indexesText, isNewer || !old.indexesText { kinds.append(.text) }
         if self.coverage.checksHashes, !old.checksHashes { kinds.append(.fingerprints) }

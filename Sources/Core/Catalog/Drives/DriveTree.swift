@@ -214,6 +214,9 @@ public final class DriveTree {
         }
         self.newChange = self.entry.version
         self.replace(before, with: item)
+        if let file = item.file, file.head.manifest != before?.file?.head.manifest {
+            try self.scans.admit(file, to: item.number)
+        }
         let bringsFiles = item.arrivedChange != before?.arrivedChange && item.sums?.files ?? 0 > 0
         let coverage = self.drive.derived.coverage
         for kind in WorkKind.allCases where item.isPresent && !self.newWork.contains(kind) {

@@ -47,6 +47,7 @@ import Wire
             readers: readers.isEmpty ? [subject.user] : readers,
             retentionDays: min(self.original.retentionDays, CatalogLimits.maxRetentionDays))
         try tree.allowance.add(version, of: item.number)
+        try tree.scans.admit(version.file, to: item.number)
         return try tree.report(item, in: found.folders, for: subject, as: nil)
     }
 }

@@ -1,3 +1,4 @@
+import OrderedStorage
 import Primitives
 import Wire
 
@@ -29,6 +30,18 @@ extension Page: WireMessage where Element: WireMessage, Cursor: WireMessage {
     public init(from reader: inout ByteReader) throws(FormatError) {
         self.items = try reader.readMessages(field: "page", limit: CatalogLimits.itemPage)
         self.next = try reader.readOptionalMessage()
+    }
+}
+
+extension Page where Cursor == KeySuffix {
+    /// Merges each group's page after one position. The result ends where the first of them does.
+    public static func merge(_ pages: [Self], limit: Int, position: (Element) -> [UInt8]) -> Self {
+        let end = pages.compactMap { $0.next?.bytes }.min(by: KeyOrder.precedes)
+        let rows = pages.flatMap(\.items).map { (position: position($0), item: $0) }
+            .filter { row in end.map { !KeyOrder.precedes($0, row.position) } ?? true }
+            .sorted { KeyOrder.precedes($0.position, $1.position) }
+        let next = rows.count > limit ? rows[limit - 1].position : end
+        return Page(rows.prefix(limit).map(\.item), next: next.map { KeySuffix($0) })
     }
 }
 

@@ -70,6 +70,8 @@ public enum QueryTable {
         ThumbnailQuery.self,
         DerivedQuery.self,
         AwaitedPackagesQuery.self,
+        DueContentQuery.self,
+        FindingsQuery.self,
         WebhookQuery.self,
         WebhooksQuery.self,
         MediaDetailsQuery.self,

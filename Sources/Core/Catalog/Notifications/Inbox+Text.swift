@@ -22,6 +22,8 @@ extension Inbox.Entry {
         case .twoFactorReset: "\(who) reset your two-factor authentication"
         case .massChange: "\(who) changed or deleted many files in \(item). Rewind can undo that"
         case .fileDamaged: "\(item) doesn't have the content that was uploaded. Upload it again"
+        case .fileQuarantined: "A virus was found in a version of \(item), which is now blocked"
+        case .virusFound: "\(item) was found in the drive “\(event.item.drive)”, and is blocked"
         case .emailChanged: "\(who) changed your email address"
         case .passwordRecovered: "Your password was reset with a link from an email"
         case .configChanged: "The server's settings for \(item) were changed"

@@ -40,11 +40,16 @@ import Wire
         case webhookDeleted = 29
         /// The file is `HashState.damaged`. It needs `ClusterVersion.thirdRelease`.
         case fileDamaged = 19
+        /// The file, or an old version of it, is infected. It needs `ClusterVersion.thirdRelease`.
+        case fileQuarantined = 34
+        /// The drive has an infected file. It goes to the administrators, and the name is the
+        /// signature. It needs `ClusterVersion.thirdRelease`.
+        case virusFound = 35
 
         /// Whether only those with access to the item may learn of the event.
         public var concernsItem: Bool {
             [.shared, .filesReceived, .addedToTeam, .teamJoined, .memberAdded, .massChange]
-                .contains(self) || self == .fileDamaged
+                .contains(self) || self == .fileDamaged || self == .fileQuarantined
         }
     }
 

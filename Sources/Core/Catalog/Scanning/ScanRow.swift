@@ -7,7 +7,7 @@ import Wire
 @Wire struct ScanRow: WireMessage, Equatable {
     var verdict: ScanVerdict = .pending
     /// Whether the content came through a share link or a file request.
-    let isFromStranger: Bool
+    var isFromStranger: Bool
     /// The `ScanPolicy.generation` of the last scan.
     var generation: UInt64 = 0
     /// The file through which the content was last scanned. It may be gone by now.

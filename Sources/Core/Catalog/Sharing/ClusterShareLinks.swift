@@ -76,12 +76,7 @@ extension NamedShareLink {
     /// Merges each group's page after one position. The result ends where the first of them does.
     public static func merge(_ pages: [Page<Self, KeySuffix>], limit: Int) -> Page<Self, KeySuffix>
     {
-        let end = pages.compactMap { $0.next?.bytes }.min(by: KeyOrder.precedes)
-        let links = pages.joined().map { (position: $0.position, link: $0) }
-            .filter { link in end.map { !KeyOrder.precedes($0, link.position) } ?? true }
-            .sorted { KeyOrder.precedes($0.position, $1.position) }
-        let next = links.count > limit ? links[limit - 1].position : end
-        return Page(links.prefix(limit).map(\.link), next: next.map { KeySuffix($0) })
+        Page.merge(pages, limit: limit) { $0.position }
     }
 }
 

@@ -57,6 +57,7 @@ import Wire
             let end = WorkPosition(since: since)
             return AdvanceWork(work: work, start: cursor, end: end, tasks: [])
         }
+        if work.kind == .scan { return try Self.nextScans(of: work, from: cursor, in: drive) }
         var walk = try ChangeWalk(
             below: root, since: since, from: cursor.position.folders, drive,
             includesArrivedContents: true)
@@ -77,18 +78,43 @@ import Wire
         return AdvanceWork(work: work, start: cursor, end: end, tasks: tasks)
     }
 
+    /// Reads the next items by number, since the change index has neither the trash nor a stable
+    /// order. The tasks have the revision at which the pass began.
+    private static func nextScans(
+        of work: DriveWork, from cursor: WorkCursor, in drive: DriveView
+    ) throws(StoreError) -> AdvanceWork {
+        var (end, tasks) = (WorkPosition(since: cursor.position.since), [WorkTask]())
+        let last = cursor.position.lastItem.map { (work.drive, $0) }
+        let rows = drive.view.scan(Tables.itemLocations.prefix(work.drive).after(last))
+        let count = try drive.scanPolicy()?.isOn == true ? Self.maxTasks : 0
+        for _ in 0..<count {
+            end.lastItem = try rows.next()?.fields().1
+            guard let number = end.lastItem else { break }
+            guard try drive.item(number)?.file != nil else { continue }
+            var task = WorkTask(item: number, revision: cursor.woken)
+            task.isBehind = true
+            tasks.append(task)
+        }
+        return AdvanceWork(work: work, start: cursor, end: end, tasks: tasks)
+    }
+
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let tree = self.work.kind == .fingerprints ? try entry.tree(of: self.work.drive) : nil
         try self.work.update(in: entry) { (cursor) throws(StoreError) in
             guard cursor.backlog.isScanning, cursor.position == self.start.position else { return }
-            for task in self.tasks
-            where try entry.view.get(self.work.key(of: task.item))?.revision != task.revision {
+            // A pass that has started over must replace the tasks of the previous one.
+            if self.work.kind == .scan, cursor.woken != self.start.woken { return }
+            for var task in self.tasks {
+                let old = try entry.view.get(self.work.key(of: task.item))
+                guard old?.revision != task.revision else { continue }
+                if old?.isBehind == false { task.isBehind = false }
                 if try tree?.adoptHashes(of: task.item) == true { continue }
                 try self.work.setTask(of: task.item, to: task, &cursor, in: entry)
             }
             cursor.position = self.end
             cursor.backlog.isScanning =
-                !self.end.folders.isEmpty || cursor.woken != self.start.woken
+                !self.end.folders.isEmpty || self.end.lastItem != nil
+                || cursor.woken != self.start.woken
         }
         return .workRecorded
     }

@@ -30,9 +30,14 @@ import Wire
 
     /// Returns the backlogs of up to `limit` of the group's cursors.
     public static func backlogs(limit: Int, in view: CatalogView) throws(StoreError)
-        -> [WorkBacklog]
+        -> [(kind: WorkKind, backlog: WorkBacklog)]
     {
-        try view.ownedValues(Tables.workCursors.all, limit: limit).map(\.backlog)
+        try view.collect(Tables.workCursors.all, limit: limit) {
+            (row) throws(StoreError) -> (kind: WorkKind, backlog: WorkBacklog)? in
+            let (drive, kind) = try row.fields()
+            guard try view.owns(drive.slot) else { return nil }
+            return (kind, try row.value().backlog)
+        }
     }
 
     /// Returns the first tasks that can run now: those with the fewest retries, oldest first.
@@ -47,7 +52,8 @@ import Wire
     /// but hardly for a fingerprint: a download computes a declared one itself.
     public func mustYield(in view: CatalogView) throws(StoreError) -> Bool {
         guard self.kind == .fingerprints else { return false }
-        for other in WorkKind.allCases where other != self.kind {
+        // A scanner may be down for days.
+        for other in WorkKind.allCases where other != self.kind && other != .scan {
             if try view.contains(Tables.readyTasks.prefix(self.drive, other)) { return true }
         }
         return false
@@ -102,6 +108,8 @@ import Wire
     var since: VersionID
     /// Empty between passes.
     @Limit(CatalogLimits.itemDepth) var folders: [ChangePosition] = []
+    /// The last item of a pass of `WorkKind.scan`, which goes by their numbers.
+    var lastItem: ItemNumber?
 }
 
 /// The remaining work of one kind in a drive.
@@ -146,10 +154,14 @@ import Wire
     var lastTurn: VersionID?
     /// What the last attempt lacked.
     public internal(set) var awaits: DecoderPackage?
+    /// Whether a scan is for a pass over existing files, and so waits behind those of new ones.
+    public internal(set) var isBehind = false
 
     static let maxFailures: UInt8 = 3
 
     var isBlocked: Bool { self.retries >= Self.maxFailures }
+    /// Whether another failure is one too many.
+    public var isLastAttempt: Bool { self.failures >= Self.maxFailures - 1 }
 
     /// The pause doubles from 4 seconds to a little over an hour.
     var pause: Lifespan? {
@@ -160,7 +172,9 @@ import Wire
     func indexKeys(in drive: BucketName, _ kind: WorkKind) -> [RowKey<Void>] {
         guard self.postponed == nil else { return [] }
         let queued = self.lastTurn ?? self.revision
-        return [Tables.readyTasks[drive, kind, (self.retries, queued, self.item)]]
+        // A new file whose scan was interrupted must not fall behind all existing files.
+        let rank: UInt8 = kind != .scan ? self.retries : self.isBehind ? 1 : 0
+        return [Tables.readyTasks[drive, kind, (rank, queued, self.item)]]
     }
 
     static func resume(_ task: Self, at key: RowKey<Self>, in entry: OpenEntry) throws(StoreError) {

@@ -30,6 +30,7 @@ import Wire
         after attempt: WorkAttempt, in drive: DriveView, _ entry: OpenEntry
     ) throws(StoreError) -> WorkTask? {
         var task = attempt.task
+        if self.work.kind == .scan { return self.scan(after: attempt, entry) }
         let found = try drive.find(ItemPath(from: task.item))
         // The cursor finds a file again that has changed, or is restored later.
         guard let item = found.item, found.isPresent, item.revision == task.revision,
@@ -47,6 +48,20 @@ import Wire
         if task.failures < WorkTask.maxFailures { return task }
         try self.work.kind.giveUp(on: item, in: drive.name, entry)
         return nil
+    }
+
+    /// Only the edge ends a scan, since checking would mean reading all of the file's versions. New
+    /// content replaces the task, so the edge's report can't hide any.
+    private func scan(after attempt: WorkAttempt, _ entry: OpenEntry) -> WorkTask? {
+        var task = attempt.task
+        switch attempt.verdict {
+        case .done: return nil
+        case .advanced: (task.retries, task.failures, task.lastTurn) = (0, 0, entry.version)
+        case .interrupted, .blocked, .failed, .impossible:
+            (task.retries, task.postponed) = (UInt8(clamping: Int(task.retries) + 1), entry.now)
+            if attempt.verdict == .failed, !task.isLastAttempt { task.failures += 1 }
+        }
+        return task
     }
 }
 

@@ -11,6 +11,9 @@ public enum WorkKind: UInt8, CaseIterable, WireMessage, KeyNumber {
     case fingerprints = 2
     /// Indexing a file's words for search. It needs `Coverage.indexesText`.
     case text = 3
+    /// Sending a file's current and old content to the virus scanner. Its tasks come from
+    /// `DriveScans`, not from the change index. It needs `Coverage.scan`.
+    case scan = 4
 
     /// Returns whether a file may need this work. Every write asks, so it reads no rows.
     ///
@@ -30,6 +33,7 @@ public enum WorkKind: UInt8, CaseIterable, WireMessage, KeyNumber {
             return head.size > 0
                 && (item.format.decoder != nil || item.mayBeSidecar(revision: coverage.revision))
         case .text: return head.size > 0 && item.fileFormat(revision: coverage.revision).text != nil
+        case .scan: return false
         }
     }
 
@@ -41,6 +45,7 @@ public enum WorkKind: UInt8, CaseIterable, WireMessage, KeyNumber {
             if try drive.coverage().checksHashes { return true }
             return try drive.view.contains(Tables.filesByFingerprint.prefix(drive.name))
         case .thumbnails, .text: return true
+        case .scan: return false
         }
     }
 
@@ -51,6 +56,7 @@ public enum WorkKind: UInt8, CaseIterable, WireMessage, KeyNumber {
         guard self.applies(to: item, under: coverage) else { return false }
         switch self {
         case .fingerprints: return true
+        case .scan: return false
         case .thumbnails:
             guard let row = try drive.view.thumbnails(of: content, in: drive.name) else {
                 return true
@@ -71,6 +77,8 @@ public enum WorkKind: UInt8, CaseIterable, WireMessage, KeyNumber {
         switch self {
         // Any content can be hashed, so no attempt is held against the file.
         case .fingerprints: break
+        // The edge records that as a verdict.
+        case .scan: break
         case .thumbnails:
             _ = try StoreThumbnail(nil, of: content, in: drive, derivation: failed).apply(to: entry)
             // Otherwise each view of a document that never converts would occupy a process.

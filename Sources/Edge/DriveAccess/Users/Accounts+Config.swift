@@ -22,6 +22,11 @@ extension Accounts {
         {
             throw ConfigProblem("contents", "This can be changed once the upgrade is confirmed")
         }
+        if section.name == ConfigSection.scanning.name,
+            try await !self.cluster.hasReached(.thirdRelease, by: self.deadline)
+        {
+            throw ConfigProblem("clamd", "This can be changed once the upgrade is confirmed")
+        }
         let field = section.secretField?.name
         let secret = field.flatMap { changes[$0] } ?? ""
         var change = ChangeConfig(
@@ -44,6 +49,26 @@ extension Accounts {
             }
         }
         throw AccountError.masterKeyRotating
+    }
+
+    /// Has all files scanned again.
+    ///
+    /// - Throws: `ConfigProblem` if scanning is off.
+    package func requestRescan() async throws {
+        guard try await self.cluster.driveRules(deadline: self.deadline).clamd != nil else {
+            throw ConfigProblem("clamd", "Virus scanning is off")
+        }
+        let events = self.events(
+            .configChanged, name: ConfigSection.scanning.name, [.changed: "rescan"])
+        _ = try await self.submit(RequestRescan(), recording: events, on: .workRecorded)
+    }
+
+    /// Releases blocked content, and records that in the administrator's audit log too. Returns
+    /// `false` if there is no such finding.
+    package func release(_ command: ReleaseFinding) async throws -> Bool {
+        let events = self.events(.released, name: command.id.drive.text, [:])
+        let outcome = try await self.submit(command, recording: events, on: .findingReleased)
+        return outcome == .findingReleased
     }
 
     /// Tests a section as it is saved. This takes up to `ConfigTestRequest.timeout` longer than the

@@ -68,6 +68,7 @@ struct AuditDescription {
         case .linksListed: "Listed the links of \(self.name)"
         case .versionsDeleted: "Deleted versions of \(name)"
         case .lockBroken: "Unlocked \(name)" + self[.user, ", locked by "]
+        case .released: "Released blocked content of \(name)" + self[.reason, " despite "]
         case .signedIn: "Signed in"
         case .signInFailed: "Failed to sign in" + self[.reason, ": "]
         case .passwordChanged: "Changed the password"

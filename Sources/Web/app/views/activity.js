@@ -21,7 +21,7 @@ const icons = {
     signedIn: "user", signInFailed: "lock", userChanged: "user", userRemoved: "user", memberAdded: "user",
     memberRemoved: "user", passwordChanged: "key", passwordReset: "key", twoFactorChanged: "key",
     accessKeyCreated: "key", accessKeyDeleted: "key", driveTransferred: "move", configChanged: "settings",
-    linksListed: "link",
+    linksListed: "link", released: "lock",
     bucketChanged: "settings", objectChanged: "lock", bucketTransferred: "move", bucketDeleted: "trash",
     webhookCreated: "link", webhookDeleted: "link",
     emailChanged: "user", passwordRecovered: "key", linkMailed: "link",

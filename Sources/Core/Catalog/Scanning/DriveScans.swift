@@ -1,0 +1,81 @@
+import OrderedStorage
+import Primitives
+
+// A verdict belongs to content, but background work goes by files. So a file's task stands for all
+// of its content that is due: the current one and its old versions, also while it is in the trash.
+//
+// Invariant: while scanning is on, whatever is due belongs to a file that has a task, or that the
+// drive's pass has yet to reach. If Ada uploads a virus and overwrites it at once, the second write
+// replaces the task with one of a newer revision. A report on the old task then has no effect, and
+// the edge that gets the new one finds both versions.
+
+/// Keeps a drive's verdicts and their tasks while a log entry is evaluated.
+struct DriveScans {
+    let tree: DriveTree
+
+    private var entry: OpenEntry { self.tree.entry }
+    private var work: DriveWork { DriveWork(.scan, in: self.tree.name) }
+    var policy: ScanPolicy? { self.tree.drive.derived.coverage.scan }
+
+    /// Notes that a file gets some content, as its current or an old version. In a drive that was
+    /// never scanned, it reads no row.
+    func admit(_ file: StoredFile, to item: ItemNumber) throws(StoreError) {
+        guard let policy = self.policy else { return }
+        let key = Tables.scans[self.tree.name, file.head.manifest]
+        let known = try self.entry.view.get(key)
+        var row = known ?? ScanRow.assumed(for: file, of: item)
+        // A visitor who copies or moves a file hasn't supplied its content.
+        let isReuse = self.entry.command is CopyFile || self.entry.command is MoveItem
+        if known == nil, self.tree.subject?.link != nil, !isReuse { row.isFromStranger = true }
+        if known == nil, row.isFromStranger { try self.entry.set(key, to: row) }
+        guard row.isDue(under: policy) else { return }
+        let (work, task) = (self.work, WorkTask(item: item, revision: self.entry.version))
+        try work.update(in: self.entry) { (cursor) throws(StoreError) in
+            try work.setTask(of: item, to: task, &cursor, in: self.entry)
+        }
+    }
+
+    /// Applies a change of the policy, and starts a pass over all files if any may be due.
+    func policyChanged(from old: ScanPolicy?) throws(StoreError) {
+        guard let policy = self.policy, policy != old else { return }
+        self.tree.invalidate()
+        self.entry.invalidate(.drive(self.tree.name))
+        guard policy.isOn, old?.isOn != true || old?.generation != policy.generation else { return }
+        let version = self.entry.version
+        try self.work.update(in: self.entry) { cursor in
+            cursor.position = WorkPosition(since: VersionID(rawValue: 0))
+            (cursor.woken, cursor.backlog.isScanning) = (version, true)
+        }
+    }
+
+    /// Writes a row. A new verdict drops cached answers, which also has leases checked again.
+    func replace(_ old: ScanRow, with new: ScanRow, of content: ManifestID) throws(StoreError) {
+        var row = new
+        if row.verdict != old.verdict { row.time = self.entry.now }
+        try self.entry.set(Tables.scans[self.tree.name, content], to: row)
+        guard row.verdict != old.verdict, let policy = self.policy else { return }
+        // Nothing lists the files that share a manifest. Most scans change nobody's access, and
+        // those must not empty the caches of the whole drive.
+        let changesAccess = row.mayRead(under: policy) != old.mayRead(under: policy)
+        self.tree.invalidate(only: changesAccess ? nil : row.item)
+        self.entry.invalidate(.drive(self.tree.name))
+    }
+
+    /// Notifies the owner of a finding, and the administrators, who don't get the file's name.
+    func report(_ signature: String, in number: ItemNumber) throws(StoreError) {
+        let (drive, notifications) = (self.tree.name, self.entry.notifications)
+        try notifications.queue(
+            .virusFound, for: .everyone, about: DriveItem(.root, in: drive), named: signature,
+            by: nil, from: drive)
+        guard let owner = UserName(self.tree.owner.text),
+            let item = try self.tree.view.item(number)
+        else { return }
+        try notifications.queue(
+            .fileQuarantined, for: owner, about: DriveItem(number, in: drive),
+            named: item.name.description, by: nil, from: drive)
+    }
+}
+
+extension DriveTree {
+    var scans: DriveScans { DriveScans(tree: self) }
+}

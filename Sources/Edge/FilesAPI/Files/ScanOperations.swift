@@ -1,0 +1,62 @@
+import APIDocuments
+import Catalog
+import ClusterClient
+import DriveAccess
+import Formats
+import Gateway
+import HTTPSyntax
+import ObjectAccess
+import Primitives
+
+/// What administrators do about virus scanning. They never see the names of others' files here.
+enum ScanOperations {
+    private static let noSuchFinding = Refusal(
+        .notFound, code: "no-such-finding", "There is no such finding, or its verdict has changed")
+
+    static func listFindings(_ request: FilesRequest) async throws {
+        try await self.requireUpgrade(request)
+        let verdict = request.parameter("verdict") ?? "infected"
+        guard verdict == "infected" || verdict == "not_scanned" else {
+            throw Refusal.invalid("verdict", "verdict must be infected or not_scanned")
+        }
+        let page = try await RequestedPage<ScanFinding, KeySuffix>(request) { after, limit in
+            try await request.cluster.index(deadline: request.deadline).findings(
+                FindingsQuery(isInfected: verdict == "infected", after: after, limit: limit))
+        }
+        let findings = page.items.map { finding in
+            FindingsDocument.Entry(
+                id: finding.id.cursorText, fileID: "\(finding.id.drive):\(finding.item)",
+                size: finding.sizeBytes, fromLink: finding.isFromStranger,
+                foundAt: finding.id.time.map { ISOTime.text($0) },
+                scan: ScanDocument(ScanStatus(finding.verdict, mayRead: false)))
+        }
+        await request.respond(
+            .ok, FindingsDocument(findings: findings, nextCursor: page.nextCursor))
+    }
+
+    static func release(_ request: FilesRequest) async throws {
+        try await self.requireUpgrade(request)
+        guard let id = try? FindingID(cursor: request.captures[0]),
+            try await request.accounts.release(ReleaseFinding(id, by: try request.subject))
+        else { throw Self.noSuchFinding }
+        await request.respond(.noContent)
+    }
+
+    static func rescan(_ request: FilesRequest) async throws {
+        try await self.requireUpgrade(request)
+        try await request.accounts.requestRescan()
+        await request.respond(.noContent)
+    }
+
+    private static func requireUpgrade(_ request: FilesRequest) async throws {
+        try await request.drives.objects.metadata.require(.thirdRelease, deadline: request.deadline)
+    }
+}
+
+extension ScanDocument {
+    init(_ status: ScanStatus) {
+        self.init(
+            verdict: status.verdict.name, readable: status.mayRead,
+            signature: status.verdict.signature, reason: status.verdict.reason?.name)
+    }
+}
