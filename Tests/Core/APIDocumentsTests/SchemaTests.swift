@@ -67,6 +67,7 @@ import Testing
         "get /v1/files/{id}/grants": DocumentPage<GrantDocument>.self,
         "get /v1/rules": RulesDocument.self,
         "get /v1/links": ShareLinksDocument.self,
+        "get /v1/scanning/findings": FindingsDocument.self,
         "get /v1/me/links": ShareLinksDocument.self,
         "post /v1/user-imports": UserImportDocument.self,
         "get /v1/files/{id}/nested-links": NestedShareLinksDocument.self,

@@ -14,6 +14,7 @@ import Wire
             work.advance, work.report, FingerprintTests.recordHash, FingerprintTests.recordIDs,
             DerivedTests.store, DerivedTests.coverDrive, SaveTextTests.sample,
             UsageTests.sampleDrives, UsageTests.recordSamples, UsageTests.recordTraffic,
+            try ScanTests.record(), RequestRescan(), try ScanTests.release(),
             DeliverAudit([QueuedAuditTests.sample], to: ada.drive),
             ConfirmAudit([QueuedAuditTests.sample], of: photos.slot),
             OpenCommandStream(client),
@@ -190,6 +191,7 @@ import Wire
         ownQueries.map(AnyQuery.init) + RestoreTests.queries + VersionSamples.queries
         + DriveSamples.queries + WebhookTests.queries.map(AnyQuery.init)
         + OutboxTests.queries.map(AnyQuery.init) + GlobalIndexTests.queries + UsageTests.queries
+        + ScanTests.queries
 
     static func answers() throws -> [CatalogAnswer] {
         let bootstrap = try SystemTests.bootstrap()

@@ -29,7 +29,7 @@ import Testing
     /// The pending and blocked files, or nothing without a cursor.
     private func backlog() throws -> [UInt64] {
         try DriveWork.backlogs(limit: 9, in: self.world.group.view)
-            .flatMap { [$0.pending, $0.blocked] }
+            .flatMap { [$0.backlog.pending, $0.backlog.blocked] }
     }
 
     @Test func `other files, and copies of decoded ones, leave no rows`() throws {

@@ -36,6 +36,8 @@ import Wire
             "query 184 ",
             "query 164 ",
             "chosen-encoding ",
+            "command 34 ", "command 35 ", "command 36 ", "query 28 ", "query 29 ", "row 166",
+            "row 167",
         ],
     ]
 

@@ -68,6 +68,13 @@ private final class LargestAnswers {
         #expect(pages.count > 1 && pages.joined().sorted() == self.rows.files.sorted(), "\(Q.self)")
     }
 
+    func queryFindings() throws {
+        try self.rows.world.infect(self.rows.files[0])
+        try self.page(
+            FindingsQuery(isInfected: true, after: nil, limit: CatalogLimits.listPage),
+            hasMore: \.rows.hasMore)
+    }
+
     func queryFolder() throws {
         let (drive, number) = (ada.drive, self.rows.folder)
         let (folder, start) = (ItemPath(from: number), VersionID(rawValue: 0))
@@ -226,7 +233,7 @@ private final class LargestAnswers {
         ItemWatch Editing ReplacedSave
         ItemRole MailToken Fingerprint ChunkIDs Derived AwaitedPackages
         MediaDetails IdentityClaim ChunkSizes AnnouncedChunks EndedSession ItemAccess
-        ListedUser NamedShareLink IndexBuild
+        ListedUser NamedShareLink IndexBuild DueContent
         """.split(whereSeparator: \.isWhitespace).map { "\($0)Query" }
 
     @Test(.ci) func `the largest answer to every query fits the transport`() throws {
@@ -236,6 +243,7 @@ private final class LargestAnswers {
         try answers.queryBuckets()
         try answers.queryCluster()
         try answers.queryUsage()
+        try answers.queryFindings()
         let covered = Set(answers.asked.map { "\($0)" } + Self.lookups)
         expectEqual(QueryTable.queries.map { "\($0)" }.filter { !covered.contains($0) }, [])
     }

@@ -255,6 +255,7 @@ struct SlotMoveGroups {
         try world.declare("\(folder)/declared")
         _ = try world.declareUpload("\(folder)/coming")
         _ = try world.deliverAnnouncedChunk(of: "\(folder)/announced")
+        try world.infect(world.change(world.put(path("\(folder)/infected"))).item.number)
         try self.leaveWebhooks(in: folder, world)
     }
 

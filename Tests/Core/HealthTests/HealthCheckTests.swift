@@ -83,6 +83,9 @@ struct HealthCheckTests {
         case .signOnFailing:
             cluster.reports[2]?.signOnProblem = "id.example.com:443 didn't respond in time"
             return "id.example.com:443 didn't respond in time"
+        case .scannerFailing:
+            cluster.reports[2]?.activity = .init(scannerProblem: "can't use clamd at /a: timed out")
+            return "node 2 can't use clamd at /a: timed out"
         case .geoIPFailing:
             cluster.reports[2]?.activity = .init(geoIPProblem: "/a.mmdb: it is empty")
             return "node 2 can't use its database: /a.mmdb: it is empty"

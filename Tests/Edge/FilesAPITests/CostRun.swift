@@ -69,6 +69,7 @@ final class CostRun {
             try await run.measureSamples()
             try await run.measureFurtherSamples()
             try await run.measureSignOn()
+            try await run.measureScanning()
             try await run.expectStillListening(listeners)
         }
         return outcome.withLock { $0 }
@@ -171,6 +172,20 @@ final class CostRun {
         try await self.measure("POST /v1/sso/logout") {
             expectEqual(try await provider.logOut(["sub": "z"]), 200)
         }
+    }
+
+    private func measureScanning() async throws {
+        _ = try await self.ada.put("ada/infected", "VIRUS")
+        _ = try await SimulatedClamd(in: self.testbed)
+        try await self.ada.eventually {
+            try await self.ada.wait(.seconds(1))
+            return try await !self.ada.get("scanning/findings").list("findings").isEmpty
+        }
+        let finding = try await self.ada.get("scanning/findings").string("findings.0.id")
+        self.set("finding", finding)
+        // The other drives' scans would be charged to the requests.
+        try await self.ada.wait(.seconds(60))
+        try await self.measure(CostSamples.scanning, in: "CostSamples.scanning")
     }
 
     // MARK: Measuring

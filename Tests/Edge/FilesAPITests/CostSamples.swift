@@ -88,6 +88,12 @@ enum CostSamples {
         PROPFIND /dav/ada|Depth: 1
         """
 
+    static let scanning = """
+        GET /v1/scanning/findings
+        POST /v1/scanning/findings/$finding/release
+        POST /v1/scanning/rescan
+        """
+
     static let nextcloud = """
         PROPFIND /remote.php/dav/files/ada|Depth: 0|User-Agent: mirall/3.1
         PROPFIND /remote.php/dav/files/ada|Depth: 1|User-Agent: mirall/3.1

@@ -318,6 +318,11 @@ class Outages:
         logs = list(self.cluster.directory.glob("node-*/*log"))
         wait_for("the check", lambda: any("events_failing" in log.read_text() for log in logs), seconds=180)
 
+    def scanner_failing(self):
+        self.cluster.configure("scanning", clamd="127.0.0.1:1")
+        user = self.cluster.add_user()
+        user.send("PUT", f"content/{user.name}/a", b"a", status=201)
+
     def all_targets_down(self):
         for node in self.cluster.nodes:
             self.cluster.kill(node)
