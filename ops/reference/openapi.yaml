@@ -2127,6 +2127,7 @@ paths:
                         sent_by: {type: string}
                         damaged: {$ref: "#/components/schemas/Damaged"}
                         unchecked: {$ref: "#/components/schemas/Unchecked"}
+                        scan: {$ref: "#/components/schemas/Scan"}
                         uploaded_at: {type: string, format: date-time}
                         replaced_at: {type: string, format: date-time}
         default: {$ref: "#/components/responses/Problem"}
@@ -4467,6 +4468,7 @@ components:
         version_id: {type: string, nullable: true, description: Null for a folder}
         compression: {$ref: "#/components/schemas/Compression"}
         damaged: {$ref: "#/components/schemas/Damaged"}
+        scan: {$ref: "#/components/schemas/Scan"}
         fingerprint: {type: string, description: "The file's SHA-256, unless a declared one proved false"}
         fingerprint_status: {$ref: "#/components/schemas/FingerprintStatus"}
         sha256: {type: string, description: The SHA-256 that the server computed}
@@ -4903,6 +4905,7 @@ components:
         compression: {$ref: "#/components/schemas/Compression"}
         unchecked: {$ref: "#/components/schemas/Unchecked"}
         damaged: {$ref: "#/components/schemas/Damaged"}
+        scan: {$ref: "#/components/schemas/Scan"}
         fingerprint: {type: string, description: "The file's SHA-256, unless a declared one proved false"}
         fingerprint_status: {$ref: "#/components/schemas/FingerprintStatus"}
         sha256: {type: string, description: The SHA-256 that the server computed}

@@ -10,7 +10,7 @@ public struct FileDocument: CustomJSON, Equatable {
         case id, kind, name, path, size, owner, status, change, role
         case executable, files, folders, shared, children
         case width, height, color, camera, included, companions, snippet
-        case fingerprint, sha256, chunks, compression, damaged, unchecked
+        case fingerprint, sha256, chunks, compression, damaged, unchecked, scan
         case fingerprintStatus = "fingerprint_status"
         case uploadID = "upload_id"
         case chunkSize = "chunk_size"
@@ -93,8 +93,12 @@ public struct FileDocument: CustomJSON, Equatable {
     public var modified: Timestamp? { Self.time(self[.modifiedAt]) }
     /// Whether the server has found that the content doesn't have its hash.
     public var isDamaged: Bool { self.value(.damaged) == .bool(true) }
-    /// Whether the server is known to have the content that `contentHash` names.
-    public var hasTrustedHash: Bool { !self.isDamaged && self.value(.unchecked) != .bool(true) }
+    /// Whether virus scanning keeps the content from being downloaded.
+    public var isWithheld: Bool { self.value(.scan)?["readable"] == .bool(false) }
+    /// Whether the server is known to have the content that `contentHash` names, and would send it.
+    public var hasTrustedHash: Bool {
+        !self.isDamaged && !self.isWithheld && self.value(.unchecked) != .bool(true)
+    }
     public var isExecutable: Bool { self.value(.executable) == .bool(true) }
     public var isOwnerOnly: Bool { self.value(.ownerOnly) == .bool(true) }
     /// The text around the words, if a search found the file by its contents.

@@ -12,6 +12,7 @@ import Primitives
     @Omittable public var sentBy: String?
     @Omittable public var damaged: Bool?
     @Omittable public var unchecked: Bool?
+    @Omittable public var scan: ScanDocument?
 }
 
 /// A page of deleted items, newest first.

@@ -60,7 +60,8 @@ extension DriveAccess {
     }
 
     /// Copies the old versions that the user may read to a file's copy in another drive, newest
-    /// first, until that drive's allowance is full. The source keeps all of them.
+    /// first, until that drive's allowance is full. The source keeps all of them, and is alone in
+    /// keeping those that virus scanning withholds.
     func copyVersions(
         of source: DriveItem, to target: DriveItem, by mover: LiveSubject, on loop: any EventLoop
     ) async throws {
@@ -80,6 +81,8 @@ extension DriveAccess {
                     .find(path, version: version.file.head.version, withBytes: true)
             } catch DriveRefusal.noSuchItem {
                 // The version has expired since it was listed.
+                continue
+            } catch Denial.quarantined {
                 continue
             }
             guard let object = found.object else { continue }

@@ -157,14 +157,17 @@ package final class DriveAccess: Sendable {
     /// Looks up a file or folder that the subject can see. It may be in the trash.
     ///
     /// - Parameter withBytes: Whether to include the manifest, which is needed to read the content.
+    /// - Throws: With `withBytes`, `Denial.quarantined` if virus scanning withholds the content.
     package func find(
         _ path: ItemPath, version: VersionID? = nil, in drive: BucketName,
         for subject: some SubjectConvertible,
         withBytes: Bool = false, deadline: Instant
     ) async throws -> FoundItem {
-        try await self.query(
+        let found = try await self.query(
             ItemQuery(path, version: version, in: drive, for: subject, withManifest: withBytes),
             deadline: deadline)
+        if withBytes { try found.scan?.requireReadable() }
+        return found
     }
 
     /// Reports whether an item exists, and which role a subject has on it through what.
@@ -360,10 +363,25 @@ package final class DriveAccess: Sendable {
     // MARK: Revoking transfers in progress (see `Authorization`)
 
     /// Requires that the subject can see an item for as long as the request runs.
-    package func requireReadPermission(to item: DriveItem, for subject: Subject) {
+    ///
+    /// - Parameter version: The version that is being read, whose quarantine ends the request too.
+    ///   It is `nil` for a folder.
+    package func requireReadPermission(
+        to item: DriveItem, version: VersionID?, for subject: Subject
+    ) {
         self.require(of: subject) { drives, subject, deadline in
-            _ = try await drives.find(
-                ItemPath(from: item.number), in: item.drive, for: subject, deadline: deadline)
+            let drive = drives.drive(item.drive, for: subject, deadline: deadline)
+            let path = ItemPath(from: item.number)
+            var found = try await drive.find(path)
+            if let version, version != found.item.file?.head.version {
+                do {
+                    found = try await drive.find(path, version: version)
+                } catch DriveRefusal.noSuchItem {
+                    // A download continues if its file is replaced, even if its version is gone.
+                    return
+                }
+            }
+            try found.scan?.requireReadable()
         }
     }
 

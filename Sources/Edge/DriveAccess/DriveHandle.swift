@@ -26,6 +26,12 @@ package struct DriveHandle {
             deadline: self.deadline())
     }
 
+    /// Like `find` with the bytes, but succeeds if virus scanning withholds them. Reading them
+    /// still fails, except through `FoundObject.ignoringVerdict`.
+    package func findEvenIfWithheld(_ path: ItemPath) async throws -> FoundItem {
+        try await self.query(ItemQuery(path, in: self.name, for: self.subject, withManifest: true))
+    }
+
     /// Returns the user's resumable uploads.
     package func uploads() async throws -> [FileUpload] {
         try await self.all(FileUploadsQuery(of: self.subject.user, in: self.name))

@@ -268,7 +268,7 @@ package struct DriveJobs: Sendable {
     private func copy(_ job: inout DriveJob, _ record: JobRecord) async throws -> ItemNumber {
         let place = ItemPath(from: job.target.number, [job.name])
         let source = try await self.drives.drive(job.source.drive, for: self.current())
-            .find(ItemPath(from: job.source.number), withBytes: true)
+            .find(ItemPath(from: job.source.number))
         // A repeated request may have finished the move, so its folders must not be created again.
         guard source.located.isPresent else { throw DriveRefusal.noSuchItem }
         guard source.item.isFolder else {

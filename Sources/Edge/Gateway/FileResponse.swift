@@ -84,7 +84,8 @@ package enum FileResponse {
             response.overrides.append(
                 ObjectHeader(name: "cache-control", value: "private, no-cache"))
         }
-        drives.requireReadPermission(to: DriveItem(found.item.number, in: drive), for: subject)
+        drives.requireReadPermission(
+            to: DriveItem(found.item.number, in: drive), version: head.version, for: subject)
         try await response.serve(
             FoundObject(head.with(tag, modified: modified).named(found.item.name), object.manifest),
             in: drive,

@@ -18,7 +18,8 @@ package enum FolderResponse {
         for subject: Subject, _ drives: DriveAccess, to exchange: APIExchange
     ) async throws {
         drives.reads.note(folder.item, in: drive, by: subject, on: exchange.loop)
-        drives.requireReadPermission(to: DriveItem(folder.item.number, in: drive), for: subject)
+        drives.requireReadPermission(
+            to: DriveItem(folder.item.number, in: drive), version: nil, for: subject)
         let name = folder.item.displayName(in: drive)
         let prepared = try await ZipDownload.prepare(
             folder, only: only, named: name, in: drive, for: subject, drives, exchange.memory,
@@ -31,7 +32,8 @@ package enum FolderResponse {
             )
         }
         let size = archive.sizeBytes
-        let tag = "\"\(folder.item.number)-\(folder.item.change)-zip\(ZipLayout.version)\""
+        let notes = archive.notesChecksum == 0 ? "" : "-\(archive.notesChecksum)"
+        let tag = "\"\(folder.item.etag)-zip\(ZipLayout.version)\(notes)\""
         var headers = self.headers("application/zip", "\(name).zip", exchange)
         headers.addChecked("ETag", tag)
         headers.addChecked("Accept-Ranges", "bytes")
@@ -79,7 +81,8 @@ package enum FolderResponse {
         to exchange: APIExchange
     ) async throws {
         drives.reads.note(folder.item, in: drive, by: subject, on: exchange.loop)
-        drives.requireReadPermission(to: DriveItem(folder.item.number, in: drive), for: subject)
+        drives.requireReadPermission(
+            to: DriveItem(folder.item.number, in: drive), version: nil, for: subject)
         let name = folder.item.displayName(in: drive)
         var headers = self.headers("application/x-tar", "\(name).tar", exchange)
         headers.addChecked("Vary", "Accept-Encoding")

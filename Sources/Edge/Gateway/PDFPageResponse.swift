@@ -25,6 +25,7 @@ package enum PDFPageResponse {
     ) async throws {
         guard found.located.isPresent, var file = found.object, let etag = ETag(file.head.etag.text)
         else { throw DriveRefusal.noSuchItem }
+        try found.scan?.requireReadable()
         let (format, number) = (found.item.format, UInt32(page) ?? 0)
         let isOffice = format.decoder == .office
         let isWhole =
@@ -34,7 +35,8 @@ package enum PDFPageResponse {
         guard number > 0 || isWhole || isGrid || isMail || page == "count" else { throw noSuchPage }
         guard file.head.size > 0 else { throw missing("This file is empty") }
         drives.reads.note(found.item, in: drive, by: subject, on: exchange.loop)
-        drives.requireReadPermission(to: DriveItem(found.item.number, in: drive), for: subject)
+        drives.requireReadPermission(
+            to: DriveItem(found.item.number, in: drive), version: file.head.version, for: subject)
         var headers = exchange.makeHeaders()
         headers.add(etag: etag)
         headers.addChecked("Cache-Control", "private, no-cache")

@@ -43,8 +43,9 @@ extension ShareLinkPage {
                 "<img class=\"thumbnail\" src=\"\(Self.escape($0))\" alt=\"\" loading=\"lazy\">"
             }
             let type = child.isFolder ? "" : " data-type=\"\(Self.escape(child.mediaType ?? ""))\""
+            let blocked = child.file?.scan?.blockingVerdict.map { " data-blocked=\"\($0.name)\"" }
             return """
-                <li data-size="\(child.bytes)"\(type)>\
+                <li data-size="\(child.bytes)"\(type)\(blocked ?? "")>\
                 <span class="thumbnail">\(Self.icon(of: child))\(image ?? "")</span>\
                 <a href="\(childURL)">\(Self.visible(child.name.description))</a>\
                 \(Self.date(child.modified))<span>\(Self.size(child.bytes))</span></li>
@@ -126,6 +127,16 @@ extension ShareLinkPage {
             action: Self.button("Download", "\(url)?download"))
     }
 
+    /// Renders the page of a file that virus scanning withholds.
+    func file(_ item: Item, withheldFor verdict: ScanVerdict) -> [UInt8] {
+        self.page(
+            """
+            <div class="preview"><div class="message">\(Self.icon(of: item))\
+            <p>\(Self.escape(verdict.explanation)).</p></div></div>
+            """,
+            details: [Self.size(item.bytes), Self.date(item.modified)], action: "")
+    }
+
     private static func icon(of item: Item) -> String {
         self.icon(item.isFolder ? "type-folder" : "type-\(item.format.icon)")
     }
@@ -152,7 +163,9 @@ extension ShareLinkPage {
 
     /// Returns the URL of an item's thumbnail, or `nil` if it can't have one.
     static func thumbnailURL(of item: Item, at url: String, _ size: ThumbnailSize) -> String? {
-        guard item.mayHaveThumbnail, item.bytes > 0 else { return nil }
+        guard item.mayHaveThumbnail, item.bytes > 0, item.file?.scan?.mayRead != false else {
+            return nil
+        }
         // The ETag in the URL changes with the content, so browsers may cache the thumbnail.
         return "\(url)?thumbnail=\(item.etag)&size=\(size.name)"
     }

@@ -84,7 +84,7 @@ extension WebUI {
         let found: FoundItem
         do {
             let path = ItemPath(from: link.item.number, names)
-            found = try await opened.drive.find(path, withBytes: true)
+            found = try await opened.drive.findEvenIfWithheld(path)
         } catch is DriveRefusal {
             guard let path = request.pathWithoutPunctuation else { throw Self.fileNotFound }
             return await Self.redirect(to: path, exchange)
@@ -92,6 +92,12 @@ extension WebUI {
         guard found.located.isPresent else {
             exchange.denial = .link(.itemDeleted)
             throw Self.linkNotFound
+        }
+        // The file's page explains it. Nothing else may begin, or count as a download.
+        if request.action != nil || request["detect"] != nil
+            || (request.client != .browser && request.client != .robot)
+        {
+            try found.scan?.requireReadable()
         }
         if request.action == .thumbnail, link.hasPreviews, let page = request["page"] {
             return try await PDFPageResponse.serve(
@@ -200,6 +206,9 @@ extension WebUI {
         page.folders = try await self.folders(above: request.names ?? [], urls, opened)
         page.cacheOrigin = self.cacheOrigin(for: link, exchange)
         page.isEditable = link.options.role == .editor
+        if let verdict = found.scan?.blockingVerdict {
+            return await Self.respond(page.file(item, withheldFor: verdict), exchange)
+        }
         guard item.isFolder else {
             if link.hasChatImage {
                 page.image = ShareLinkPage.thumbnailURL(of: item, at: url, .medium).map(

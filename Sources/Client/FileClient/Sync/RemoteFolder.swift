@@ -138,15 +138,18 @@ import Primitives
 
     /// Returns a file's current version and up to 1,000 older ones, newest first, each with its
     /// content hash if the server has it. It computes a few missing ones in search of `wanted`.
-    /// Damaged and unchecked versions are left out, since their hashes may be false.
+    /// Damaged and unchecked versions are left out, since their hashes may be false, and so are
+    /// those that virus scanning withholds.
     package func contentHashes(
         ofVersionsOf file: UInt64, wanted: [UInt8]? = nil
     ) async throws(FileClientError) -> [(version: String, hash: [UInt8]?)] {
         let id = self.id(file)
         let current: FileDocument = try await self.get(["files", id])
         let older: DocumentList<VersionDocument> = try await self.get(["files", id, "versions"])
-        var versions = older.elements.filter { $0.damaged != true && $0.unchecked != true }
-            .map { (id: $0.versionID, hash: $0.contentHash) }
+        var versions = older.elements.filter {
+            $0.damaged != true && $0.unchecked != true && $0.scan?.readable != false
+        }
+        .map { (id: $0.versionID, hash: $0.contentHash) }
         // It may have been replaced between the two requests.
         if let version = current.version, current.hasTrustedHash,
             !versions.contains(where: { $0.id == version })

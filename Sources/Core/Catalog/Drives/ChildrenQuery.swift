@@ -32,8 +32,12 @@ import Wire
         budget.extraBytesPerElement = page.folder.folders.reduce(folder.name.utf8.count) {
             $0 + $1.name.utf8.count
         }
-        page.children = try budget.page(at: prefix, after: self.after, isVerbatim: true) {
-            (row) throws(StoreError) in try row.value()
+        let policy = try drive.scanPolicy()
+        page.children = try budget.page(at: prefix, after: self.after, isVerbatim: policy == nil) {
+            (row) throws(StoreError) in
+            var item = try row.value()
+            try drive.addVerdict(to: &item, under: policy)
+            return item
         }
         if access.role < .manager {
             page.roles = try drive.roles(of: self.subject, on: page.children.items)

@@ -41,7 +41,7 @@ import Wire
                 lookups += (folders.count + 1) * (self.subject.teams.count + 1)
                 content = try self.content(of: item, file.version, in: folders, drive)
             }
-            bytes += content?.object.manifest?.encoded.count ?? 0
+            bytes += content?.object.ignoringVerdict.manifest?.encoded.count ?? 0
             page.files.append(content)
         }
         return page
@@ -57,8 +57,7 @@ import Wire
         return FoundContent(
             name: item.name, folder: folder.number,
             folderName: folder.number == .root ? nil : folder.name,
-            object: try FoundObject(
-                file.head, in: self.drive, withManifest: self.withManifests, drive.view))
+            object: try drive.content(of: file, withManifest: self.withManifests))
     }
 }
 

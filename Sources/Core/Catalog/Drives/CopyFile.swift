@@ -27,13 +27,18 @@ import Wire
         let source = try tree.view.require(self.source, for: self.subject)
         guard !source.item.isFolder else { throw DriveRefusal.wrongKind }
         let file = try tree.view.requireFile(of: source, version: self.version)
-        guard file.hasTrustedHashes || !self.standsInForUpload else { throw DriveRefusal.changed }
+        let isWithheld = try tree.view.isWithheld(file)
+        guard (file.hasTrustedHashes && !isWithheld) || !self.standsInForUpload else {
+            throw DriveRefusal.changed
+        }
         let target = try self.destination(in: tree)
         try tree.requireSpace(for: file.head.size, at: target)
         try entry.manifests.retain(file.head.manifest, in: self.drive)
         let head = file.head.copied(as: entry.version, at: entry.now, self.attributes)
         var details = self.details ?? file.details
         details.describeContent(as: file.details)
+        // The copy shares the verdict. Until there is one, only the sender marks a stranger's file.
+        if isWithheld { details.sender = file.details.sender }
         // A private file stays so when a version from before that is restored.
         if self.details == nil, details.isOwnerOnly == false { details.isOwnerOnly = nil }
         // A restored version keeps its author. A copy is credited to the user who copies.

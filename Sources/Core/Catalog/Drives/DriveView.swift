@@ -249,3 +249,23 @@ struct FoundPath {
         if self.folders.count + self.missing.count - 1 > CatalogLimits.itemDepth { throw .tooDeep }
     }
 }
+
+extension DriveView {
+    /// Returns a file's content for a query's answer, with its verdict.
+    func content(of file: StoredFile, withManifest: Bool = true) throws(StoreError) -> FoundObject {
+        try FoundObject(file.head, in: self.name, withManifest: withManifest, self.view)
+            .subject(to: self.scanStatus(of: file))
+    }
+
+    /// Returns whether virus scanning keeps a file's content from being read or reused.
+    func isWithheld(_ file: StoredFile) throws(StoreError) -> Bool {
+        try self.scanStatus(of: file)?.mayRead == false
+    }
+
+    /// Puts a file's verdict into an item that is part of an answer.
+    func addVerdict(to item: inout Item, under policy: ScanPolicy?) throws(StoreError) {
+        guard policy != nil, var file = item.file else { return }
+        file.scan = try self.scanStatus(of: file, under: policy)
+        item.content = .file(file)
+    }
+}

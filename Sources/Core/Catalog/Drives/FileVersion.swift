@@ -3,7 +3,7 @@ import Wire
 
 /// An old version of a file's content.
 @Wire public struct FileVersion: WireMessage, Equatable {
-    public let file: StoredFile
+    public internal(set) var file: StoredFile
     public let updatedBy: UserName
     public let replaced: Timestamp
     let replacedChange: VersionID

@@ -22,11 +22,13 @@ import Wire
         let others =
             self.includesReaders
             ? try self.otherReaders(of: target.path.items, in: drive) : nil
+        let policy = try drive.scanPolicy()
         let prefix = Tables.fileVersions.prefix(self.drive, item.number)
         return try PageBudget(self.limit, in: view).page(at: prefix, after: self.after?.bytes) {
             (row) throws(StoreError) in
             var version = try row.value()
             guard version.isReadable(by: self.subject, with: target.access) else { return nil }
+            version.file.scan = try drive.scanStatus(of: version.file, under: policy)
             guard let others, version.readers.isEmpty else { return version }
             let replaced = version.replacedChange
             version.readers =

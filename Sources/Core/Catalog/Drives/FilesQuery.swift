@@ -25,7 +25,7 @@ import Wire
             (row) throws(StoreError) in
             let item = try row.value()
             let object = try item.file.map { (file) throws(StoreError) in
-                try FoundObject(file.head, in: self.drive, withManifest: true, view)
+                try drive.content(of: file)
             }
             return ListedFile(item: item, object: object)
         }

@@ -229,6 +229,9 @@ extension UInt64 {
 @Wire public struct StoredFile: WireMessage, Equatable {
     public let head: ObjectHead
     public internal(set) var details: FileDetails
+    /// The verdict on the content. It is never stored here: only the answers of `ItemQuery`,
+    /// `ChildrenQuery` and `FileVersionsQuery` have it.
+    public internal(set) var scan: ScanStatus?
 }
 
 /// Client-supplied metadata of a file. The catalog stores it without interpreting it.

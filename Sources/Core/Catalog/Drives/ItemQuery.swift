@@ -19,12 +19,17 @@ import Wire
         let file = try drive.file(
             of: target.item, version: self.version, for: self.subject, with: target.access)
         guard file != nil || self.version == nil else { throw DriveRefusal.noSuchItem }
+        guard let file else { return FoundItem(located: target.located, object: nil) }
+        var located = target.located
+        let policy = try drive.scanPolicy()
+        try drive.addVerdict(to: &located.item, under: policy)
+        let status = try drive.scanStatus(of: file, under: policy)
         var object: FoundObject?
-        if self.withManifest, let file {
+        if self.withManifest {
             object = try FoundObject(file.head, in: self.drive, withManifest: true, view)
         }
-        var found = FoundItem(located: target.located, object: object)
-        if let file { found.scan = try drive.scanStatus(of: file) }
+        var found = FoundItem(located: located, object: object?.subject(to: status))
+        found.scan = status
         return found
     }
 }

@@ -133,10 +133,12 @@ import Wire
                 result.companions.append(LocatedItem(companion, in: folders, for: access))
             }
             if self.searchesContents, key.rank == 0 {
-                guard let file = item.file?.head, let row = try drive.textRow(of: file.manifest)
+                // Even a match without a snippet would reveal the words of quarantined content.
+                guard let file = item.file, try !drive.isWithheld(file),
+                    let row = try drive.textRow(of: file.head.manifest)
                 else { continue }
                 result.text = try FoundObject(
-                    row.head ?? file, in: self.drive, withManifest: true, view)
+                    row.head ?? file.head, in: self.drive, withManifest: true, view)
                 candidatesLeft -= 1
             }
             budget.step(adding: result, to: &page.items)

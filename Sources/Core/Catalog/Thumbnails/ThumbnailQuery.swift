@@ -27,7 +27,7 @@ import Wire
         {
             let hasSpace = try drive.row()?.hasSpaceForThumbnails == true
             guard hasImages || hasSpace else { return .unsupported }
-            return .missing(try FoundObject(file.head, in: self.drive, withManifest: true, view))
+            return .missing(try drive.content(of: file))
         }
         if self.refreshes, !hasImages, let failure = row?.derivation.failure {
             return .failed(failure)
@@ -47,7 +47,8 @@ import Wire
             version: all.version, manifest: all.manifest, isInline: false, sealedFor: all.sealedFor,
             size: UInt64(chunk.plainLength), modified: all.modified, etag: all.etag, sha256: nil,
             checksums: [], attributes: attributes)
-        return .stored(FoundObject(head, .chunks([chunk])))
+        return .stored(
+            FoundObject(head, .chunks([chunk])).subject(to: try drive.scanStatus(of: file)))
     }
 }
 
@@ -63,6 +64,7 @@ import Wire
     public func answer(in drive: DriveView, from view: CatalogView) throws -> MediaDetails {
         let target = try drive.require(self.path, for: self.subject, trash: .visible)
         let file = try drive.requireFile(of: target, version: nil)
+        if try drive.isWithheld(file) { return MediaDetails() }
         return try view.thumbnails(of: file.head.manifest, in: self.drive)?.details
             ?? MediaDetails()
     }

@@ -39,7 +39,7 @@ enum ContentIndex {
             candidates.count(kind)
             guard kind == .visible else { continue }
             if found.isPresent, let file = found.item?.file, Self.hashes(of: file).contains(hash),
-                file.head.size == sizeBytes, file.hasTrustedHashes
+                file.head.size == sizeBytes, file.hasTrustedHashes, try !tree.view.isWithheld(file)
             {
                 return file
             }

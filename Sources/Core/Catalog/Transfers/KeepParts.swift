@@ -51,7 +51,7 @@ import Wire
         return .fileUploadOpened(try entry.view.fileUpload(self.upload) ?? upload)
     }
 
-    /// Throws unless the subject may read the base, and it isn't damaged.
+    /// Throws unless the subject may read the base, and it is neither damaged nor withheld.
     private func requireBase(in tree: DriveTree) throws {
         let name = UploadName(bucket: self.drive, id: UploadID(self.base.version))
         if let other = try tree.entry.view.fileUpload(name), other.finished == nil {
@@ -62,6 +62,7 @@ import Wire
             let base = try tree.view.require(ItemPath(from: self.base.item), for: self.subject)
             let file = try tree.view.requireFile(of: base, version: self.base.version)
             if file.details.hashState == .damaged { throw DriveRefusal.noSuchItem }
+            if try tree.view.isWithheld(file) { throw DriveRefusal.noSuchItem }
         }
     }
 }

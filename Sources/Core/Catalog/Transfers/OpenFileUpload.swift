@@ -205,7 +205,7 @@ import Wire
         }
         // A fingerprint vouches for the bytes, but not for the other hashes that come with them.
         guard let file, file.head.size == size, file.hasTrustedHashes,
-            content == nil || content == file.details.contentHash
+            try !tree.view.isWithheld(file), content == nil || content == file.details.contentHash
         else { return nil }
         // The file may be a damaged one, which this upload is meant to replace.
         return try tree.entry.repairLedger().count.chunksWithoutCopy == 0 ? file : nil

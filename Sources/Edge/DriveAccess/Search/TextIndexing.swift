@@ -19,9 +19,9 @@ enum TextIndexing {
         on loop: any EventLoop
     ) async throws -> Bool {
         let drive = drives.drive(item.drive, for: owner.subject)
-        let found = try await drive.find(ItemPath(from: item.number), withBytes: true)
+        let found = try await drive.findEvenIfWithheld(ItemPath(from: item.number))
         var format = found.item.format
-        guard let file = found.object, let kind = format.text else { return true }
+        guard let file = found.object?.ignoringVerdict, let kind = format.text else { return true }
         if onlySmallText, kind != .plain || file.head.size > Self.smallTextBytes { return false }
         let stored = try await drives.query(
             DerivedQuery(.text, of: file.head.manifest, in: item.drive),

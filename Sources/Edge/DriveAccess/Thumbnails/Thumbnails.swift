@@ -24,7 +24,7 @@ extension DriveAccess {
         }
         guard case .missing(let file) = found else { return }
         try await self.generateThumbnails(
-            of: file, query, isAhead: true, on: loop, startingBy: self.stepDeadline)
+            of: file.ignoringVerdict, query, isAhead: true, on: loop, startingBy: self.stepDeadline)
     }
 
     /// Generates the thumbnails, unless another request does so. If the query `refreshes`, the file
@@ -119,6 +119,7 @@ extension DriveHandle {
             of: path, size: size, version: version, in: self.name, for: self.subject)
         var found = try await self.query(query)
         if case .missing(let file) = found {
+            try file.scan?.requireReadable()
             do {
                 try await self.access.asSystem.generateThumbnails(
                     of: file, query, isAhead: false, on: loop, startingBy: self.deadline())
@@ -130,7 +131,10 @@ extension DriveHandle {
             }
             found = try await self.query(query)
         }
-        if case .stored(let thumbnail) = found { return thumbnail }
+        if case .stored(let thumbnail) = found {
+            try thumbnail.scan?.requireReadable()
+            return thumbnail
+        }
         guard explains, found == .unsupported, try await self.access.canStoreDerivations() else {
             return nil
         }

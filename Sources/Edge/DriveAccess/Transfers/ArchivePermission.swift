@@ -26,19 +26,22 @@ final class ArchivePermission {
     /// trash count as readable, as they do for a single download.
     ///
     /// - Throws: A `Denial` if one of them can't be read.
-    func cover(_ files: [ItemNumber]) async throws {
+    func cover(_ files: [ContentsQuery.File]) async throws {
         let (drive, authorization) = (self.drive, self.drives.objects.metadata.authorization)
-        // No file can leave the view of its owner.
-        if drive == self.subject.user.drive, self.subject.scope?.item == nil { return }
+        // No file can leave the view of its owner, except by a verdict.
+        let isOwner = drive == self.subject.user.drive && self.subject.scope?.item == nil
+        if isOwner, files.allSatisfy({ $0.version == nil }) { return }
         @Sendable func check(_ drives: DriveAccess, _ subject: Subject, _ end: Instant) async throws
         {
-            let query = ContentsQuery(
-                files.map { .init($0) }, in: drive, for: subject, withManifests: false)
-            let found = try await drives.query(query, deadline: end).files
+            let query = ContentsQuery(files, in: drive, for: subject, withManifests: false)
+            let page = try await drives.query(query, deadline: end)
+            try page.requireReadable()
+            let found = page.files
             for (place, file) in files.enumerated()
             where place >= found.count || found[place] == nil {
-                _ = try await drives.find(
-                    ItemPath(from: file), in: drive, for: subject, deadline: end)
+                let item = try await drives.find(
+                    ItemPath(from: file.number), in: drive, for: subject, deadline: end)
+                if item.item.file?.head.version == file.version { try item.scan?.requireReadable() }
             }
         }
         authorization?.release(self.requirement.take())
@@ -50,5 +53,19 @@ final class ArchivePermission {
             } catch is DriveRefusal { throw Denial.revoked(.invisibleItem) }
         }
         self.requirement = self.drives.require(of: self.subject, check)
+    }
+}
+
+extension ContentsQuery.File {
+    /// Names a file to check again while it is sent. Only a verdict depends on the version.
+    init(_ number: ItemNumber, reading object: FoundObject) {
+        self.init(number, version: object.scan == nil ? nil : object.head.version)
+    }
+}
+
+extension ContentsPage {
+    /// Throws `Denial.quarantined` if virus scanning withholds one of the files.
+    func requireReadable() throws {
+        for file in self.files { try file?.object.scan?.requireReadable() }
     }
 }

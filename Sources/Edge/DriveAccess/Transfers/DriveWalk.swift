@@ -11,6 +11,21 @@ struct DriveWalk {
         let item: Item
         /// The content, or `nil` for a folder.
         let object: FoundObject?
+
+        /// The text that an archive has in place of content that virus scanning withholds.
+        var note: [UInt8]? {
+            self.object?.blockingVerdict.map { Array("\($0.explanation).\n".utf8) }
+        }
+
+        /// What `ArchivePermission` must check, or `nil` if no content is sent.
+        var sentFile: ContentsQuery.File? {
+            guard let object, object.blockingVerdict == nil else { return nil }
+            return ContentsQuery.File(self.item.number, reading: object)
+        }
+
+        var isSymbolicLink: Bool {
+            self.item.file?.details.isSymbolicLink == true && self.note == nil
+        }
     }
 
     private struct Place {

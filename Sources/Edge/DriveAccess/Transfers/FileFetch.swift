@@ -125,14 +125,16 @@ package final class FileFetch {
         self.found =
             zip(wanted, contents).map { file, content in
                 let whole = 0..<(content?.object.head.size ?? 0)
-                return Found(
-                    object: content?.object, ranges: file.ranges.map { $0.clamped(to: whole) })
+                // Without ranges it counts as small, so its failure doesn't end the response.
+                let ranges = content?.object.blockingVerdict == nil ? file.ranges : []
+                return Found(object: content?.object, ranges: ranges.map { $0.clamped(to: whole) })
             }[...]
         let readable = zip(wanted, contents).compactMap { file, content in
             content.map { (number: file.version.number, content: $0) }
-        }
+        }.filter { $0.content.object.blockingVerdict == nil }
         self.audit(readable, by: subject)
-        self.requireReadPermission(to: readable.map { ContentsQuery.File($0.number) }, for: subject)
+        let checked = readable.map { ContentsQuery.File($0.number, reading: $0.content.object) }
+        self.requireReadPermission(to: checked, for: subject)
     }
 
     /// Records a read of each file, or a single one of their folder if it has several of them. A
@@ -158,6 +160,7 @@ package final class FileFetch {
             let query = ContentsQuery(files, in: drive, for: subject, withManifests: false)
             let page = try await drives.query(query, deadline: deadline)
             guard page.files.count(where: { $0 != nil }) == files.count else { throw Denial.role }
+            try page.requireReadable()
         }
     }
 }

@@ -34,8 +34,9 @@ package struct FileHashing: Sendable {
         _ item: DriveItem, until end: Instant, on loop: any EventLoop
     ) async throws -> Bool {
         let drive = self.drives.drive(item.drive, for: self.subject)
-        let found = try await drive.find(ItemPath(from: item.number), withBytes: true)
-        guard found.located.isPresent, let file = found.item.file, let object = found.object,
+        let found = try await drive.findEvenIfWithheld(ItemPath(from: item.number))
+        guard found.located.isPresent, let file = found.item.file,
+            let object = found.object?.ignoringVerdict,
             file.details.hashState != .damaged
         else { return true }
         let mayMark = try await self.drives.objects.metadata.hasReached(

@@ -24,8 +24,9 @@ import Primitives
     func reading(
         _ entries: [DriveWalk.Entry]
     ) async throws -> [(entry: DriveWalk.Entry, content: [UInt8]?)] {
-        let sources = entries.map { entry in
-            entry.object.map { ZipDownload.Source.object($0) } ?? .none
+        let sources = entries.map { (entry) -> ZipDownload.Source in
+            if let note = entry.note { return .note(note) }
+            return entry.object.map { ZipDownload.Source.object($0) } ?? .none
         }
         let contents = try await self.read(sources, at: sources.indices)
         return entries.enumerated().map { ($1, contents[$0]) }
@@ -39,11 +40,12 @@ import Primitives
             switch sources[place] {
             case .none: return false
             case .object(let object): return object.head.size <= Self.maxBytes
-            case .version: return true
+            case .version, .note: return true
             }
         }
         let results = await small.concurrentResults(limit: Self.maxConcurrency) {
             (place) async throws -> [UInt8] in
+            if case .note(let text) = sources[place] { return text }
             let reader = try await self.open(try await self.object(of: sources[place]))
             return try await reader.collect(0..<reader.head.size)
         }
@@ -60,7 +62,7 @@ import Primitives
                 for: try await self.subject.current(deadline: deadline), withBytes: true,
                 deadline: deadline)
             if let object = found.object { return object }
-        case .none: break
+        case .none, .note: break
         }
         throw AccessError.broken("a folder has no content to read")
     }

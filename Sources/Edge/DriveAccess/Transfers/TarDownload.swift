@@ -62,8 +62,7 @@ package final class TarDownload {
                 self.piece += TarWriter.end
                 self.isOver = true
             } else {
-                try await self.permission.cover(
-                    entries.filter { !$0.item.isFolder }.map(\.item.number))
+                try await self.permission.cover(entries.compactMap(\.sentFile))
                 self.entries = try await self.small.reading(entries)[...]
             }
         }
@@ -76,7 +75,7 @@ package final class TarDownload {
 
     private func append(_ entry: DriveWalk.Entry, _ content: [UInt8]?) async throws {
         var header = ArchiveEntry(of: entry)
-        if entry.item.file?.details.isSymbolicLink == true, let content {
+        if entry.isSymbolicLink, let content {
             header.kind = .symbolicLink(target: String(repairing: content))
             header.sizeBytes = 0
             self.piece += TarWriter.header(of: header)
@@ -102,5 +101,8 @@ extension ArchiveEntry {
             entry.path, entry.item.isFolder ? .folder : .file, sizeBytes: file?.head.size ?? 0,
             modifiedNanoseconds: modified)
         self.isExecutable = file?.details.isExecutable ?? false
+        guard let note = entry.note else { return }
+        self.path += ".blocked.txt"
+        (self.sizeBytes, self.isExecutable) = (UInt64(note.count), false)
     }
 }

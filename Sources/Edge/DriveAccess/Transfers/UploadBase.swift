@@ -15,7 +15,8 @@ package struct UploadBase {
     /// Opens the upload's base. For an upload that names its chunks, that defaults to the version
     /// that it replaces.
     ///
-    /// Returns `nil` if there is none, it is deleted or damaged, or the subject may not read it.
+    /// Returns `nil` if there is none, it is deleted, damaged or quarantined, or the subject may
+    /// not read it.
     package init?(
         of upload: FileUpload, _ name: UploadName, for subject: Subject, _ drives: DriveAccess,
         on loop: any EventLoop
@@ -28,6 +29,8 @@ package struct UploadBase {
                 ItemPath(from: item), version: upload.base?.version, in: name.bucket, for: subject,
                 withBytes: true, deadline: deadline)
         } catch is DriveRefusal {
+            return nil
+        } catch Denial.quarantined {
             return nil
         }
         guard found.located.isPresent, let object = found.object else { return nil }

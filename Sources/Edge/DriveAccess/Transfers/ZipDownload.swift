@@ -19,8 +19,11 @@ import Wire
     private let layout: ZipLayout
     /// The files' sources, in layout order.
     private let sources: [Source]
-    /// The files' numbers in the same order, or `nil` for folders.
-    private let numbers: [ItemNumber?]
+    /// The files to check in the same order, or `nil` for folders and notes.
+    private let sentFiles: [ContentsQuery.File?]
+    /// A checksum of the notes and their places, or 0 without any. A verdict changes the archive
+    /// but not its folder, so the ETag needs this.
+    package let notesChecksum: UInt32
     private let files: SmallFiles
     private let permission: ArchivePermission
     /// The places of the files that `permission` covers.
@@ -39,8 +42,14 @@ import Wire
         /// An inline file. Its manifest contains the content, so it is fetched again rather than
         /// kept in memory.
         case version(ItemPath, VersionID)
+        /// See `DriveWalk.Entry.note`.
+        case note([UInt8])
 
         init(_ entry: DriveWalk.Entry) {
+            if let note = entry.note {
+                self = .note(note)
+                return
+            }
             switch entry.object {
             case let object? where object.head.isInline:
                 self = .version(ItemPath(from: entry.item.number), object.head.version)
@@ -94,7 +103,8 @@ import Wire
     ) async throws -> ZipDownload? {
         var layout = ZipLayout()
         var sources: [Source] = []
-        var numbers: [ItemNumber?] = []
+        var sentFiles: [ContentsQuery.File?] = []
+        var notesChecksum: UInt32 = 0
         var neededBytes = SmallFiles.archiveBytes
         let permission = ArchivePermission(in: drive, for: subject, drives)
         let subject = LiveSubject(subject, drives)
@@ -116,18 +126,25 @@ import Wire
             else { throw ListingMemoryError(neededBytes: neededBytes) }
             for entry in entries {
                 var header = ArchiveEntry(of: entry)
-                if entry.item.file?.details.isSymbolicLink == true {
+                if entry.isSymbolicLink {
                     header.kind = .symbolicLink(target: "")
                 }
                 var sum: UInt32 = 0
-                if let object = entry.object { sum = try await Self.crc32(of: object, files) }
+                if let note = entry.note {
+                    sum = note.withUnsafeBytes { CRC32.of($0, after: 0) }
+                    let mark = Array("\(sources.count) \(sum) ".utf8)
+                    notesChecksum = mark.withUnsafeBytes { CRC32.of($0, after: notesChecksum) }
+                } else if let object = entry.object {
+                    sum = try await Self.crc32(of: object, files)
+                }
                 layout.append(header, crc32: sum)
                 sources.append(Source(entry))
-                numbers.append(entry.item.isFolder ? nil : entry.item.number)
+                sentFiles.append(entry.sentFile)
             }
         }
         return ZipDownload(
-            layout: layout, sources: sources, numbers: numbers, files: files, permission: permission
+            layout: layout, sources: sources, sentFiles: sentFiles, notesChecksum: notesChecksum,
+            files: files, permission: permission
         )
     }
 
@@ -170,7 +187,7 @@ import Wire
         let file = self.layout.files[place]
         if !self.covered.contains(place) {
             let places = place..<min(place + SmallFiles.maxConcurrency, self.sources.count)
-            try await self.permission.cover(self.numbers[places].compactMap { $0 })
+            try await self.permission.cover(self.sentFiles[places].compactMap { $0 })
             self.covered = places
         }
         if start < file.content.lowerBound {

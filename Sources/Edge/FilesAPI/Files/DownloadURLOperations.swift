@@ -136,6 +136,7 @@ enum DownloadURLOperations {
             wanted.file.path, version: wanted.version, in: drive, for: subject,
             withBytes: wanted.version != nil, deadline: deadline)
         guard found.located.isPresent else { throw DriveRefusal.noSuchItem }
+        try found.scan?.requireReadable()
         guard let latest = found.item.file else { throw DriveRefusal.wrongKind }
         let head = found.object?.head ?? latest.head
         let details = head.version == latest.head.version ? latest.details : FileDetails()

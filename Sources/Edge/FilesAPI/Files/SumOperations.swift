@@ -30,7 +30,8 @@ enum SumOperations {
         // Sums tell enough about the content to confirm a guess of it.
         request.drives.reads.note(found.item, in: file.drive, by: subject, on: loop)
         request.drives.requireReadPermission(
-            to: DriveItem(found.item.number, in: file.drive), for: subject)
+            to: DriveItem(found.item.number, in: file.drive), version: object.head.version,
+            for: subject)
         let reader = try await request.drive(file.drive).read(object, on: loop)
         guard let pieceBytes else {
             return try await self.respond(hashesOf: reader, from: offset, request)

@@ -321,7 +321,8 @@ enum UploadOperations {
         let base = try await UploadBase(
             of: upload, name, for: subject, request.drives, on: request.exchange.loop)
         guard let base, let item = upload.base?.item else { throw Refusal.baseGone }
-        request.drives.requireReadPermission(to: DriveItem(item, in: name.bucket), for: subject)
+        request.drives.requireReadPermission(
+            to: DriveItem(item, in: name.bucket), version: base.reader.head.version, for: subject)
         return base.reader
     }
 

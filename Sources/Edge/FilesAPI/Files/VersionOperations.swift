@@ -31,7 +31,8 @@ enum VersionOperations {
             uploadedBy: version.updatedBy.text, uploadedAt: ISOTime.text(head.modified),
             replacedAt: ISOTime.text(version.replaced), sentBy: details.sender,
             damaged: details.hashState == .damaged ? true : nil,
-            unchecked: version.file.mayBeForged ? true : nil)
+            unchecked: version.file.mayBeForged ? true : nil,
+            scan: version.file.scan.map { ScanDocument($0) })
     }
 
     /// Finds a save that a later one has replaced, by its content hash.

@@ -134,7 +134,7 @@ enum PresignedOperations {
     private static func storedHashes(
         of file: FileReference, _ request: FilesRequest
     ) async throws -> Set<[UInt8]>? {
-        let found = try await request.drive(file.drive).find(file.path, withBytes: true)
+        let found = try await request.drive(file.drive).findEvenIfWithheld(file.path)
         guard let stored = found.item.file else { throw DriveRefusal.wrongKind }
         // Such an upload was finished by the command that opened it, and has the file's version.
         let query = FileUploadQuery(
@@ -149,7 +149,8 @@ enum PresignedOperations {
         var hashes = try await request.uploads.hashes(
             of: stored, in: file.drive, deadline: request.deadline)
         // Content that the drive already had may have arrived in other chunks than its blocks.
-        if let object = found.object {
+        // An uploader gets this confirmation also while the file waits for its virus scan.
+        if let object = found.object?.ignoringVerdict {
             let reader = try await request.drives.objects.read(
                 object, in: file.drive, on: request.exchange.loop, deadline: request.deadline)
             hashes.formUnion(try await FileBlocks(reader, forClients: true).recordedHashes())

@@ -54,6 +54,10 @@ extension Refusal {
     /// Creates the response for a denial that no API has given a message.
     package init(of denial: Denial) {
         switch denial {
+        case .quarantined(let verdict), .revoked(.quarantined(let verdict)):
+            // Never 404, which sync clients would take for a deletion, nor 503, which stops them.
+            let code = verdict.isInfected ? "quarantined" : "not-scanned"
+            self.init(denial, code: code, verdict.explanation)
         case .signedURL(let reason): self.init(of: reason)
         case .linkRules(let error): self.init(denial, error.message)
         case _: self.init(denial)

@@ -70,6 +70,8 @@ package enum Denial: Error, Equatable, Sendable {
     case userInactive
     /// An administrator's or operator's setting, by its name.
     case setting(String)
+    /// Virus scanning withholds the content: it is infected, or must first be found clean.
+    case quarantined(ScanVerdict)
     /// Nobody may do this, and the protocol says so with 403.
     case unsupported
 
@@ -105,6 +107,25 @@ package enum Denial: Error, Equatable, Sendable {
     }
 }
 
+extension ScanStatus {
+    /// Throws `Denial.quarantined` unless the content may be read.
+    package func requireReadable() throws(Denial) {
+        if let verdict = self.blockingVerdict { throw .quarantined(verdict) }
+    }
+}
+
+extension ScanVerdict {
+    /// Tells a user why content with this verdict is withheld, without a final period.
+    package var explanation: String {
+        switch self {
+        case .infected: "This file is in quarantine because the virus scanner found malware in it"
+        case .notScanned:
+            "This file couldn't be scanned for viruses, so an administrator must release it"
+        case .pending, .clean, .released: "This file is waiting for its virus scan. Try again later"
+        }
+    }
+}
+
 extension Denial: CustomStringConvertible {
     package var description: String {
         switch self {
@@ -132,6 +153,7 @@ extension Denial: CustomStringConvertible {
         case .notOwn(let kind): "the \(kind) doesn't exist, or isn't the user's"
         case .userInactive: "the user was disabled or deleted"
         case .setting(let name): "the setting \(name) forbids it"
+        case .quarantined(let verdict): "the content's virus scan verdict is \(verdict.name)"
         case .unsupported: "nobody may do this"
         case .crossSite: "a page of another site may have sent the request"
         case .noCORSRule: "no CORS rule of the bucket allows the request"

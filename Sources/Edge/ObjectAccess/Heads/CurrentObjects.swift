@@ -122,6 +122,7 @@ final class CurrentObjects: Sendable {
     func open(
         _ object: FoundObject, in bucket: BucketName, deadline: Instant
     ) async throws -> CurrentObject {
+        try object.scan?.requireReadable()
         let head = object.head
         switch object.manifest {
         case nil: return .present(head, .unknown)
