@@ -54,6 +54,7 @@ export {copyInternalLink, copyLink, showFileRequest, showShareDialog} from "./sh
 
 export {FileRequestsView, SharedByMeView} from "./views/shared-by-me.js";
 
+export {FindingsView} from "./views/findings.js";
 export {AllLinksView, OwnLinksView} from "./views/links.js";
 
 export {SharedWithMeView} from "./views/shared-with-me.js";

@@ -123,7 +123,7 @@ extension Tables {
     // MARK: Virus scanning
 
     static let scans: Table<Key2<InBucket, ManifestID>, ScanRow> = Table(
-        0xa6, section: 72, paidBy: .each(manifests),
+        0xa6, section: 76, paidBy: .each(manifests),
         indexes: { IndexEntries(keys: $1.indexKeys(in: $0.0, $0.1)) })
     /// The content that wasn't scanned (0), and that is infected (1).
     static let findings: IndexTable<Key3<UInt8, InBucket, ManifestID>> = Table(

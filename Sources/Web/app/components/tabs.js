@@ -6,7 +6,7 @@ import {linkTo} from "../core/route.js";
 const groups = [
     {label: "Shared", views: {"shared": "Shared with me", "shared-by-me": "Shared by me", "my-links": "My links"}},
     {label: "Recents", views: {recent: "Recent files", activity: "Activity"}},
-    {label: "Admin console", views: {users: "Users", teams: "Teams", links: "Links", usage: "Usage",
+    {label: "Admin console", views: {users: "Users", teams: "Teams", links: "Links", usage: "Usage", quarantine: "Quarantine",
         settings: "Settings", cluster: "Status", setup: "Setup"}},
 ];
 

@@ -9,6 +9,7 @@ import {downloadAttributes} from "./downloads.js";
 import {favoriteMark} from "./favorites.js";
 import {viewerOf} from "./file-types.js";
 import {splitEnding} from "./names.js";
+import {scanBadge} from "./scan.js";
 
 /**
  * Links to folders and previewable files open them. Other links download.
@@ -24,9 +25,9 @@ export function nameCell(file, summary) {
     }, splitEnding(file.name).map(part => element("span", {}, part)));
     return element("div", {class: "names"},
         element("div", {class: "file-name"}, link, sharingMarks(file), favoriteMark(file)),
-        file.damaged ? element("small", {class: "lock"}, "Damaged. Upload it again")
+        scanBadge(file.scan) ?? (file.damaged ? element("small", {class: "lock"}, "Damaged. Upload it again")
             : file.locked_by ? element("small", {class: "lock"}, "Locked by ", nameOf(file.locked_by))
-            : element("small", {}, summary),
+            : element("small", {}, summary)),
         file.snippet ? snippetLine(file.snippet) : null);
 }
 

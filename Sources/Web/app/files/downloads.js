@@ -1,9 +1,9 @@
 // Downloads: through the cache node if there is one, and otherwise by the browser itself from an edge.
 
 import {readCached, suitsCacheNode} from "../api/cached-content.js";
-import {downloadURL} from "../api/client.js";
+import {downloadURL, readContent} from "../api/client.js";
 import {save} from "../api/edges.js";
-import {toast} from "../components/toasts.js";
+import {showError, toast} from "../components/toasts.js";
 import {Semaphore} from "../uploads/semaphore.js";
 
 /** Limits the memory that unverified files take. */
@@ -18,7 +18,7 @@ const blobLifetimeMilliseconds = 10_000;
  */
 export function downloadAttributes(file) {
     const onclick = event => {
-        if (!suitsCacheNode(file)) return;
+        if (!suitsCacheNode(file) && file.scan?.readable !== false) return;
         event.preventDefault();
         download(file);
     };
@@ -31,6 +31,12 @@ export function downloadAttributes(file) {
  * @param {Item} file
  */
 export async function download(file, name = file.name) {
+    if (file.scan?.readable === false) {
+        // The verdict may have changed since the list was loaded. If it hasn't, a browser's own download
+        // would fail without the server's explanation.
+        const error = await readContent(downloadURL(file), async () => null, {headers: {Range: "bytes=0-0"}}).catch(error => error);
+        if (error?.status === 403) return showError(error, `Couldn’t download “${name}”`);
+    }
     const cancellation = new AbortController();
     const {signal} = cancellation;
     const blob = suitsCacheNode(file) && await slots.run(async () => {

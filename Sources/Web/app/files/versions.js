@@ -12,6 +12,7 @@ import {downloadAttributes} from "./downloads.js";
 import {DriveViewer} from "./drive-viewer.js";
 import {viewerOf} from "./file-types.js";
 import {retentionNote} from "./retention.js";
+import {scanBadge} from "./scan.js";
 
 /** @param {Item} file */
 export async function showVersions(file, feed) {
@@ -90,7 +91,7 @@ export async function restoreVersion(file, version, feed) {
  * @param {Version} version
  */
 function openButton(file, version, viewer) {
-    const older = {...file, size: version.size, version_id: version.version_id, isOlder: true};
+    const older = {...file, size: version.size, version_id: version.version_id, scan: version.scan, isOlder: true};
     const label = `the version from ${format.exactDate(version.uploaded_at)}`;
     if (viewerOf(file) === null) {
         return element("a", {class: "button plain", "aria-label": `Download ${label}`, ...downloadAttributes(older)},
@@ -104,6 +105,6 @@ function createRow(version, ...actions) {
     const [face, name] = authorOf(version);
     return element("li", {}, face,
         element("div", {}, element("strong", {}, format.exactDate(version.uploaded_at)),
-            element("small", {}, name, ` · ${format.size(version.size)}`)),
+            element("small", {}, name, ` · ${format.size(version.size)}`), scanBadge(version.scan)),
         actions);
 }

@@ -170,7 +170,9 @@ export class Viewer {
             if (!text && kind === "image" && hasThumbnail(file)) await this.#source.checkThumbnail(file, {signal});
             put(text ?? noPreview(failure, download));
         } catch (error) {
-            put(noPreview(reasonOf(error), download));
+            // What the server refuses to show, such as a quarantined file, can't be downloaded either.
+            put(error.status === 403 ? element("div", {class: "message"}, icon("block"), element("h2", {}, error.message))
+                : noPreview(reasonOf(error), download));
         }
     }
 

@@ -6,6 +6,7 @@ import {element, icon, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {iconOf, prefersIcon, thumbnailClass, viewerOf} from "../files/file-types.js";
 import {pageOf, urlOf} from "../files/pdf.js";
+import {scanBadge} from "../files/scan.js";
 import {Viewer} from "../files/viewer.js";
 import {loadLibraries} from "../vendor/load.js";
 import {loadThroughCache} from "./link-cache.js";
@@ -144,14 +145,15 @@ export class LinkFolder {
     }
 
     #createName(file) {
-        const opensViewer = this.#hasPreviews && viewerOf(file) !== null;
+        const opensViewer = this.#hasPreviews && !file.scan && viewerOf(file) !== null;
         return element("div", {class: "names"},
             element("a", {
                 href: opensViewer ? `#${file.id}` : file.url, tabindex: -1, draggable: "false", title: file.name,
                 onclick: () => { this.#isOpenedHere = true; },
             }, file.name),
-            element("small", {}, element("span", {class: "when"}, `${format.date(file.modified_at)} · `), format.size(file.size)),
-            file.kind === "file" && element("a", {
+            scanBadge(file.scan)
+                ?? element("small", {}, element("span", {class: "when"}, `${format.date(file.modified_at)} · `), format.size(file.size)),
+            file.kind === "file" && !file.scan && element("a", {
                 class: "icon-button", tabindex: -1, "aria-label": `Download ${file.name}`, ...source.downloadAttributes(file),
             }, icon("download")));
     }
@@ -189,6 +191,7 @@ function filesIn(listing) {
             id, url, name: decodeURIComponent(id), path: pathOf(url), kind: "type" in row.dataset ? "file" : "folder",
             size: Number(row.dataset.size), mime_type: row.dataset.type, modified_at: row.querySelector("time").dateTime,
             thumbnail: row.querySelector("img")?.getAttribute("src"),
+            scan: row.dataset.blocked ? {verdict: row.dataset.blocked, readable: false} : undefined,
         };
     });
 }

@@ -57,6 +57,7 @@ const views = [
     {name: "teams", title: "Teams", isForAdministrators: true, View: "TeamsView"},
     {name: "links", title: "Links", isForAdministrators: true, View: "AllLinksView"},
     {name: "usage", title: "Usage", isForAdministrators: true, View: "UsageView"},
+    {name: "quarantine", title: "Quarantine", isForAdministrators: true, View: "FindingsView"},
     {name: "settings", title: "Server settings", isForAdministrators: true, View: "SettingsView"},
     {name: "cluster", title: "Status", isForAdministrators: true, View: "ClusterView"},
     {name: "setup", title: "Setup", isForAdministrators: true, View: "SetupView"},

@@ -1,0 +1,21 @@
+// What virus scanning has found out about a file.
+
+import {element} from "../core/dom.js";
+
+const labels = {
+    infected: "Quarantined: malware found",
+    pending: "Waiting for virus scan",
+    not_scanned: "Blocked: couldn’t be scanned for viruses",
+};
+
+/**
+ * Explains why a file or version can't be read. Returns null if it can.
+ *
+ * @param {{verdict: string, readable: boolean, signature?: string | null} | undefined} scan
+ */
+export function scanBadge(scan) {
+    if (!scan || scan.readable) return null;
+    const title = scan.verdict === "pending" ? "You can open it once it has been scanned."
+        : `${scan.signature ? `The scanner found ${scan.signature}. ` : ""}An administrator can release it.`;
+    return element("small", {class: `lock scan ${scan.verdict}`, title}, labels[scan.verdict]);
+}
