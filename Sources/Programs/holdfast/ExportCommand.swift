@@ -33,6 +33,7 @@ enum ExportCommand {
             It prints the time that each metadata group reached: later changes are missing.
             A file whose name can't be used goes to DIR/renamed, and one with unreadable
             parts to DIR/incomplete. Trash, old versions, users and shares aren't exported.
+            Files in quarantine are exported like any other, so scan DIR before you use it.
 
             Exit status: 0 if everything was read, and 1 otherwise. Standard error lists
             what couldn't be read.

@@ -56,6 +56,7 @@ struct Subcommand: Sendable {
         ScrubCommand.subcommand,
         VerifyCommand.subcommand,
         DamageCommand.subcommand,
+        ScanCommand.subcommand,
         ServerCommand.subcommand,
         InitCommand.subcommand,
         NodeCommand.subcommand,

@@ -8,7 +8,7 @@ import Settings
 
 enum VerifyCommand {
     static let subcommand = Subcommand(
-        name: "verify", summary: "check the chunks; list the damaged files",
+        name: "verify", summary: "check chunks; list damaged or infected files",
         help: """
             Usage: holdfast verify DIR [--json]
 

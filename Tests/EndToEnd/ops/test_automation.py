@@ -83,6 +83,10 @@ webhook enable {hook} | ok
 webhook list | id
 webhook delete {hook} | ok | already-absent
 config unset network allow | ok
+config set scanning clamd=127.0.0.1:1 | ok
+scan list |
+~scan again | ok
+config unset scanning clamd | ok
 audit | action
 cache set 5 --networks 10.0.0.0/8 | cache
 cache status | memoryBytes
@@ -153,8 +157,9 @@ def code(result):
 def test_every_verb_in_the_help_accepts_json_and_has_a_step(tmp_path):
     shell, steps = Shell(None, tmp_path, "", ""), [tuple(step.lstrip("~").split()) for step in STEPS]
     found = verbs()
-    # Only a node that may be a copy can be released; see cli/test_server.py.
-    assert [verb for verb in found if verb not in [step[:len(verb)] for step in steps]] == [("node", "release")]
+    # Only a node that may be a copy can be released; see cli/test_server.py. A finding needs a scanner; see
+    # files/test_quarantine.py.
+    assert {verb for verb in found if verb not in [step[:len(verb)] for step in steps]} == {("node", "release"), ("scan", "release")}
     for verb in found:
         result = shell.attempt(*verb, "--json", "--mistyped")
         assert (code(result), result.stdout) == ("usage", "") and "--mistyped" in result.stderr, result
