@@ -70,6 +70,17 @@ services:
       default: {ipv4_address: 172.29.94.2}
     restart: unless-stopped
 
+  # Only with `--profile scanning`. See ops/guide/scanning.md.
+  clamav:
+    image: docker.io/clamav/clamav:1.4
+    profiles: [scanning]
+    user: clamav
+    entrypoint: [/init-unprivileged]
+    volumes: ["../helm/holdfast/files/clamd.conf:/etc/clamav/clamd.conf:ro,z"]
+    restart: unless-stopped
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+
 networks:
   default:
     ipam:

@@ -17,5 +17,16 @@ services:
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
 
+  # Only with `--profile scanning`. See ops/guide/scanning.md.
+  clamav:
+    image: docker.io/clamav/clamav:1.4
+    profiles: [scanning]
+    user: clamav
+    entrypoint: [/init-unprivileged]
+    volumes: ["../helm/holdfast/files/clamd.conf:/etc/clamav/clamd.conf:ro,z"]
+    restart: unless-stopped
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+
 volumes:
   node1:

@@ -191,3 +191,15 @@ def test_the_values_in_the_guide_are_accepted():
 def test_a_bad_value_is_refused_by_name(options, message):
     result = template(options)
     assert result.returncode == 1 and message in result.stderr
+
+
+def test_clamav_is_optional_gets_no_clients_and_reports_what_it_skips():
+    assert "clamav" not in template().stdout
+    manifests = list(yaml.safe_load_all(template("clamav.enabled=true").stdout))
+    own = {each["kind"]: each for each in manifests if each["metadata"]["name"] == "holdfast-clamav"}
+    labels = own["Deployment"]["spec"]["template"]["metadata"]["labels"]
+    services = [each for each in manifests if each["kind"] == "Service"]
+    assert [each for each in services if each["spec"]["selector"].items() <= labels.items()] == [own["Service"]]
+    [source] = own["NetworkPolicy"]["spec"]["ingress"][0]["from"]
+    assert source["podSelector"]["matchLabels"].items() <= pod(render())["metadata"]["labels"].items()
+    assert own["ConfigMap"]["data"]["clamd.conf"] == (CHART / "files/clamd.conf").read_text()

@@ -72,6 +72,7 @@ class Compose:
 
     def __init__(self, file, bundle, directory, program=None):
         self.services = yaml.safe_load(run("docker-compose", "--file", file, "config").replace("$$", "$"))["services"]
+        self.services = {name: service for name, service in self.services.items() if "profiles" not in service}
         self.bundle, self.directory, self.project = bundle, directory, unique("holdfast")
         self.in_network = ["ip", "netns", "exec", self.project]
         self.program, self.processes = program, {}

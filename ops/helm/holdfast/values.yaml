@@ -53,6 +53,17 @@ backup:
   # A claim that every pod mounts at /backup. Several machines need ReadWriteMany.
   existingClaim: ""
 
+# Runs ClamAV beside the nodes, and scans the files in drives. See ops/guide/scanning.md.
+clamav:
+  enabled: false
+  image: docker.io/clamav/clamav:1.4
+  replicaCount: 1
+  resources:
+    requests:
+      memory: 2Gi
+    limits:
+      memory: 3Gi
+
 service:
   type: ClusterIP
   httpPort: 9001
