@@ -85,7 +85,8 @@ def test_a_user_is_stopped_by_a_finding_and_a_stranger_by_any_doubt(user, name):
     put(user, "docs/own", create())
     for file, readable in [("own", verdict != "infected"), ("sent", verdict == "clean")]:
         signature = SIGNATURE if verdict == "infected" else None
-        assert verdict_of(user, f"docs/{file}") == {"verdict": verdict, "readable": readable, "signature": signature, "reason": reason}
+        expected = {"verdict": verdict, "readable": readable, "signature": signature, "reason": reason}
+        assert verdict_of(user, f"docs/{file}") == expected
         user.send("GET", f"content/{user.name}/docs/{file}", status=200 if readable else 403)
 
 

@@ -159,7 +159,8 @@ def test_every_verb_in_the_help_accepts_json_and_has_a_step(tmp_path):
     found = verbs()
     # Only a node that may be a copy can be released; see cli/test_server.py. A finding needs a scanner; see
     # files/test_quarantine.py.
-    assert {verb for verb in found if verb not in [step[:len(verb)] for step in steps]} == {("node", "release"), ("scan", "release")}
+    without_step = {verb for verb in found if verb not in [step[:len(verb)] for step in steps]}
+    assert without_step == {("node", "release"), ("scan", "release")}
     for verb in found:
         result = shell.attempt(*verb, "--json", "--mistyped")
         assert (code(result), result.stdout) == ("usage", "") and "--mistyped" in result.stderr, result
