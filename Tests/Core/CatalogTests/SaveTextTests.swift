@@ -163,15 +163,14 @@ extension DriveWorld {
         try expectEqual(self.world.send(self.world.save("a", 1)), .driveRefused(.locked))
     }
 
-    @Test func `an hour of typing takes no changes and few audit entries, and is paid for`() throws
-    {
+    @Test func `an hour of typing takes a change and an audit entry for each version`() throws {
         let typist = Subject(ada, origin: RequestOrigin(address: "10.0.0.1", label: "Firefox"))
         let changes = try self.spent("changes", "common", "used")
         for step in 0..<360 {
             try self.world.change(self.world.save("a", UInt8(step % 250), by: typist))
             self.world.group.pass(.seconds(10))
         }
-        try expectEqual(self.spent("changes", "common", "used"), changes)
+        try expectEqual(self.spent("changes", "common", "used"), changes + 6)
         let audit = try self.world.query(AuditQuery(of: ada.drive, for: ada)).found
         expectEqual(unwrap(audit).count { $0.action == .changed }, 6)
         let drive = Mirror(reflecting: unwrap(try self.world.group.drive(ada.drive)))
@@ -179,6 +178,12 @@ extension DriveWorld {
         #expect(
             streaks.allSatisfy { Mirror(reflecting: $0.value).descendant("steps") as? UInt64 == 1 })
         try expectEqual(PayerChecker(self.world).excesses, [])
+    }
+
+    @Test func `a save that keeps a version is charged like an upload`() throws {
+        let changes = try self.spent("changes", "common", "used")
+        for mark in 1...5 as ClosedRange<UInt8> { try self.save(mark, keeps: true) }
+        try expectEqual(self.spent("changes", "common", "used"), changes + 5)
     }
 
     @Test(arguments: [false, true])

@@ -28,6 +28,8 @@ public final class DriveTree {
     var newWork: [WorkKind] = []
     /// The folders in or below which something has changed, if the drive has webhooks.
     var changedFolders: Set<ItemNumber> = []
+    /// Whether `EditingRows.quietly` is making a change.
+    var isTyping = false
     private let folders: ChangedFolders
     private let grants: GrantCache
     /// The entries that are no longer the newest change of some folder. See `Tables.historyIDs`.

@@ -42,8 +42,9 @@ struct ItemQuota {
             return .trashFull
         }
         let (changes, reserve) = (limit * Self.changesPerItem, self.isByOwner ? 0 : limit)
-        // Typing has a budget of its own, so that it takes nothing from the other changes.
-        if tree.entry.command is SaveText,
+        // Typing has a budget of its own, so that it takes nothing from the other changes. A save
+        // that keeps a version is no typing, or a link could flood the history past its limits.
+        if tree.isTyping,
             tree.drive.derived.saves.take(1, of: changes + Self.minSaves, at: tree.entry.now)
         {
             return nil

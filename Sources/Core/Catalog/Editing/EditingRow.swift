@@ -111,6 +111,8 @@ struct EditingRows {
         // The entry's earlier commands share the tree, and must still wake them.
         tree.writeFolders()
         let (folders, hadText) = (tree.changedFolders, tree.newWork.contains(.text))
+        tree.isTyping = true
+        defer { tree.isTyping = false }
         let outcome = try change()
         tree.writeFolders()
         tree.changedFolders = folders
