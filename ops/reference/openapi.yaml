@@ -1981,7 +1981,8 @@ paths:
                     nullable: true
                     description: >
                       What was saved with this version, in Base64. The server doesn't interpret it, so discard it unless
-                      it renders exactly `content`. Null after any other write, and 30 days after the last save
+                      it renders exactly `content`. Null after any other write, 30 days after the last save, and if the
+                      drive had no space for it
                   save_ids:
                     type: array
                     maxItems: 64
@@ -1991,7 +1992,8 @@ paths:
     put:
       summary: Save a text file together with its editing state
       description: >
-        Writes both or neither, and always changes the ETag. If the bytes are those of the current version, only the state
+        Writes both at once, and always changes the ETag. The state is left out if the drive has no space for it.
+        If the bytes are those of the current version, only the state
         is written. A save replaces the previous save instead of keeping it as a version, except every ten minutes and when
         the file shrinks sharply. A version that was written in another way is always kept. The response is 412 if the
         ETag has changed, also by a rename, and 423 if the file is locked. Visitors of an edit link send the same to

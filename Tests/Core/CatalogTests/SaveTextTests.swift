@@ -18,10 +18,19 @@ extension DriveWorld {
         var details = FileDetails()
         (details.contentHash, details.hashState) = (Array(repeating: mark, count: 32), .sound)
         let content = self.file(path(name), size: size).content
+        var state = content
+        if stateBytes > UInt64(CatalogLimits.inlineBytes) {
+            let reference = ChunkReference(
+                name: ChunkName(high: 98, low: base.position), plainLength: UInt32(stateBytes),
+                sealedLength: UInt32(stateBytes) + 16, holders: chunk(1).holders)
+            state = ObjectContent(
+                .chunks([reference]), placedBy: LayoutVersion(1), sealedFor: self.sealedFor,
+                oldestSealed: neverStale)
+        }
         return SaveText(
             NewFile(size: size, etag: tag("s\(mark)"), details: details), content, to: path(name),
             in: self.drive, by: subject ?? Subject(self.owner), base: base,
-            id: base.position, state: content, stateBytes: stateBytes, keepsVersion: keeps)
+            id: base.position, state: state, stateBytes: stateBytes, keepsVersion: keeps)
     }
 }
 
@@ -153,6 +162,18 @@ extension DriveWorld {
         let reader = Subject(ada, scope: AccessScope(.viewer))
         try expectEqual(
             self.world.send(self.world.save("a", 4, by: reader)), .driveRefused(.forbidden))
+    }
+
+    @Test func `other files' states can't keep a text from being saved`() throws {
+        for name in ["b", "c", "d", "e"] {
+            try self.world.change(self.world.put(path(name), size: 1))
+            try self.world.change(self.world.save(name, 1, stateBytes: 4 << 20))
+        }
+        let full = try self.spent("derived", "editingBytes")
+        try self.save(1)
+        try expectEqual(self.versions(), ["t1"])
+        try expectEqual(self.stateBytes(), nil)
+        try expectEqual(self.spent("derived", "editingBytes"), full)
     }
 
     @Test func `a lock stops saves`() throws {

@@ -59,7 +59,7 @@ import Wire
             located.item.recordChange(receipt.change)
             return .itemChanged(located)
         }
-        try self.check(target, row, in: tree)
+        try self.check(target, in: tree)
         for content in [self.content] + (self.state.map { [$0] } ?? []) {
             guard content.sealedFor == tree.sealedFor else { return .bucketReplaced }
             if let chunk = try entry.chunks.markedChunk(in: content, of: self.drive.slot) {
@@ -82,15 +82,12 @@ import Wire
         return outcome
     }
 
-    private func check(_ target: AuthorizedItem, _ row: EditingRow, in tree: DriveTree) throws {
+    private func check(_ target: AuthorizedItem, in tree: DriveTree) throws {
         guard target.item.change == self.base else { throw DriveRefusal.changed }
         guard try tree.locks.allowsWriting(target.path.items, by: self.subject) else {
             throw DriveRefusal.locked
         }
         guard tree.entry.hasVersions(for: 2) else { throw DriveRefusal.limitReached }
-        guard self.stateBytes <= (row.state?.size ?? 0) || tree.drive.hasSpaceForEditing else {
-            throw DriveRefusal.quotaExceeded
-        }
     }
 
     /// Changes the ETag of a file that has the bytes already. That isn't a new version, so what an
@@ -158,7 +155,8 @@ import Wire
     }
 
     private func storeState(in row: inout EditingRow, _ tree: DriveTree) throws(StoreError) {
-        guard let state else { return }
+        // Nobody can see or free this allowance, so a full one must not stop the text.
+        guard let state, tree.drive.hasSpaceForEditing else { return }
         let entry = tree.entry
         entry.takeNextVersion()
         // The ETag isn't a hash, with which a stolen disk would confirm a guessed state.
