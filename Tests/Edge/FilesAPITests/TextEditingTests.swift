@@ -92,6 +92,9 @@ extension APIClient {
                 expectEqual(answers, [true, true, true, true, false])
                 let history = try await root.history(of: file, ours: hashes[2], base: hashes[1])
                 expectEqual(history.map { $0.hash ?? [] }, Array(hashes[...3].reversed()))
+                // The server has forgotten this base, so the local file may be an edit.
+                let unordered = try await root.history(of: file, ours: hashes[1], base: hashes[4])
+                expectEqual(unordered.map { $0.hash ?? [] }, [hashes[3], hashes[0]])
             }
         }
     }

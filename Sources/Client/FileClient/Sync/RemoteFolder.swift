@@ -204,10 +204,13 @@ import Primitives
             let older = versions.firstIndex { (UInt128($0.version, radix: 16) ?? 0) < number }
             versions.insert((version, hash), at: older ?? versions.count)
         }
-        for case let hash? in [ours, base] {
+        for case let hash? in [base, ours] {
             if let version = try await self.replacedSave(of: file, hash: hash) {
                 insert(version, hash)
             }
+            // Replaced saves are remembered for longer than versions. If the base is gone, ours
+            // may be older than it.
+            guard versions.contains(where: { $0.hash == hash }) else { break }
         }
         for version in baseVersions { insert(version, nil) }
         return versions
