@@ -120,6 +120,19 @@ import Wire
         try expectEqual(self.drain(), ["+f"])
     }
 
+    @Test func `the first save is reported at once, and the last when typing stops`() throws {
+        try self.watch()
+        try self.world.change(self.world.save("top/watched/old", 1))
+        try expectEqual(self.drain(), ["+old"])
+        for mark in 2...4 as ClosedRange<UInt8> {
+            try self.world.change(self.world.save("top/watched/old", mark))
+            try self.pass(seconds: 30)
+            try expectEqual(self.drain(), [])
+        }
+        try self.pass(seconds: 90)
+        try expectEqual(self.drain(), ["+old"])
+    }
+
     @Test func `a folder arrives with its contents, and leaves as one item`() throws {
         try self.delete("top/other/a/hidden")
         try self.watch()

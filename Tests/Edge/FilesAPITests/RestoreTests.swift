@@ -99,6 +99,31 @@ import Testing
         }
     }
 
+    @Test(arguments: [5, 200_000])
+    func `a restored file has its editing state, and knows its saves`(stateBytes: Int) throws {
+        let (store, state) = (BackupStore(), String(repeating: "s", count: stateBytes))
+        let (url, lost) = try Self.cluster(nodes: 1, seed: 1) { testbed -> (String, String) in
+            let ben = try await APIClient(testbed, "ben")
+            let url = "files/\(try await ben.create("ben/a.txt"))/text?"
+            var etag = try await ben.get(url).string("etag")
+            etag = try await ben.saveText(200, "a", state, at: url, over: etag, id: 1).string(
+                "etag")
+            try await store.backUp(testbed)
+            return (
+                url, try await ben.saveText(200, "b", at: url, over: etag, id: 2).string("etag")
+            )
+        }
+        try Self.cluster(nodes: 1, seed: 2) { testbed in
+            _ = try await store.restore(into: testbed).get()
+            let ben = try await APIClient(testbed, "ben", token: "").signIn()
+            let opened = try await ben.get(url)
+            expectEqual(opened.string("state"), Base64.encode(Array(state.utf8)))
+            opened.has(["content": "YQ==", "save_ids": ["0000000000000001"]])
+            try await ben.saveText(412, "c", at: url, over: lost, id: 3)
+            try await ben.saveText(200, "c", at: url, over: opened.string("etag"), id: 3)
+        }
+    }
+
     @Test func `a restored cluster sends no old mail, and accepts no old link`() throws {
         let store = BackupStore()
         let token = try Self.cluster(nodes: 1, seed: 1) { testbed in

@@ -118,6 +118,29 @@ extension APIClient {
         }
     }
 
+    @Test func `a rewind into a run of saves drops the state, and loses no text`() throws {
+        try APIClient.run { _, ben in
+            let url = "files/\(try await ben.create("ben/a.txt", "before"))/text"
+            var etag = try await ben.get(url).string("etag")
+            etag = try await ben.saveText(200, "draft", at: url + "?", over: etag, id: 1)
+                .string("etag")
+            let time = try await ben.moment()
+            etag = try await ben.saveText(200, "last", at: url + "?", over: etag, id: 2)
+                .string("etag")
+            try await ben.wait(.seconds(2))
+
+            let job = try await ben.end(of: try await ben.startRewind("ben:1", to: time))
+            expectEqual(try await ben.content("ben/a.txt"), "before")
+            try await ben.get(url).has(["state": .null])
+            try await ben.saveText(412, "late", at: url + "?", over: etag, id: 3)
+
+            let undo = try await ben.startRewind("ben:1", to: job.string("undo_to"))
+            _ = try await ben.end(of: undo)
+            expectEqual(try await ben.content("ben/a.txt"), "last")
+            try await ben.get(url).has(["state": .null])
+        }
+    }
+
     @Test func `a locked file is skipped and reported`() throws {
         try APIClient.run { _, ben in
             for name in ["a", "b"] { try await ben.create("ben/\(name)", "old") }

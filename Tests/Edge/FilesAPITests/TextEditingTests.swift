@@ -11,7 +11,7 @@ import Testing
 extension APIClient {
     /// Saves a text and a state at a URL that ends with `?` or `&`.
     @discardableResult
-    fileprivate func save(
+    func saveText(
         _ status: Int = 200, _ text: String, _ state: String = "state", at url: String,
         over etag: String, id: UInt8
     ) async throws -> APIResponse {
@@ -33,10 +33,10 @@ extension APIClient {
             let (text, state) = (
                 String(repeating: "é\r\n", count: count), String(repeating: "s", count: count)
             )
-            let saved = try await ben.save(200, text, state, at: url + "?", over: first, id: 1)
-            let again = try await ben.save(200, text, state, at: url + "?", over: first, id: 1)
+            let saved = try await ben.saveText(200, text, state, at: url + "?", over: first, id: 1)
+            let again = try await ben.saveText(200, text, state, at: url + "?", over: first, id: 1)
             expectEqual(again.string("etag"), saved.string("etag"))
-            try await ben.save(412, "other", at: url + "?", over: first, id: 2)
+            try await ben.saveText(412, "other", at: url + "?", over: first, id: 2)
             for client in ben.atEveryEdge {
                 let opened = try await client.get(url)
                 expectEqual(opened.string("etag"), saved.string("etag"))
@@ -55,13 +55,13 @@ extension APIClient {
             let file = try await ben.create("ben/a.txt")
             let url = try await ben.link(file, ["role": "editor"]).string("url")
             let etag = try await ben.get("\(url)?text").string("etag")
-            try await ben.save(200, "new", at: "\(url)?text&", over: etag, id: 1)
-            try await ben.save(412, "late", at: "\(url)?text&", over: etag, id: 2)
+            try await ben.saveText(200, "new", at: "\(url)?text&", over: etag, id: 1)
+            try await ben.saveText(412, "late", at: "\(url)?text&", over: etag, id: 2)
             expectEqual(try await ben.get("\(url)?text").string("state"), Self.base64("state"))
 
             let viewing = try await ben.link(file).string("url")
             #expect(try await !ben.get("\(viewing)?text").text.contains(Self.base64("state")))
-            try await ben.save(405, "no", at: "\(viewing)?text&", over: etag, id: 3)
+            try await ben.saveText(405, "no", at: "\(viewing)?text&", over: etag, id: 3)
             let limited = try await ben.link(file, ["role": "editor", "max_downloads": 1])
             try await ben.expect(403, "GET \(limited.string("url"))?text")
         }
@@ -72,7 +72,7 @@ extension APIClient {
             let file = try await ben.expect(201, "PUT content/ben/a.txt?encoding=koi8-r", text: "a")
             let url = "files/\(file.string("id"))/text"
             let etag = try await ben.get(url).string("etag")
-            try await ben.save(200, "é", at: url + "?", over: etag, id: 1)
+            try await ben.saveText(200, "é", at: url + "?", over: etag, id: 1)
             try await ben.get(url).value("encoding").has(["name": "koi8-r", "source": "chosen"])
         }
     }
@@ -82,8 +82,9 @@ extension APIClient {
             let url = "files/\(try await ben.create("ben/a.txt", "0"))/text"
             var etag = try await ben.get(url).string("etag")
             for id in 1...3 as ClosedRange<UInt8> {
-                etag = try await ben.save(200, "\(id)", at: url + "?", over: etag, id: id).string(
-                    "etag")
+                etag = try await ben.saveText(200, "\(id)", at: url + "?", over: etag, id: id)
+                    .string(
+                        "etag")
             }
             let hashes = (0...4).map { unwrap(Hex.decode(Array("\($0)".utf8).contentHash)) }
             try await ben.withFolder("ben") { root in
@@ -104,7 +105,7 @@ extension APIClient {
             let url = "files/\(try await ben.create("ben/a.txt"))/text"
             var etag = try await ben.get(url).string("etag")
             for (id, word) in ["seal", "walrus"].enumerated() {
-                etag = try await ben.save(200, word, at: url + "?", over: etag, id: UInt8(id))
+                etag = try await ben.saveText(200, word, at: url + "?", over: etag, id: UInt8(id))
                     .string("etag")
                 try await ben.wait(.seconds(30))
             }
