@@ -9,6 +9,7 @@ import Wire
 
     /// The leader assigns it. IDs rise in the order of joining, from 1.
     package var id: UInt32 = 0
+    /// The display name, which is empty if a user has none.
     @Limit(CatalogLimits.userLabelBytes) package let name: String
     /// `nil` for the visitor of a link.
     package let user: UserName?

@@ -179,11 +179,7 @@ package final class RelaySocket {
     /// Sends a batch to the client. The list comes first, so that a newcomer is known when it asks.
     private func deliver(_ answer: RelayAnswer) async throws {
         if let id = answer.id, !answer.members.isEmpty {
-            let members = answer.members.map { member -> JSONValue in
-                let (id, name) = (JSONValue.number("\(member.id)"), JSONValue.text(member.name))
-                guard let user = member.user else { return ["id": id, "name": name] }
-                return ["id": id, "name": name, "user": .text(user.text)]
-            }
+            let members = answer.members.map { self.describe($0) }
             let list: JSONValue = ["you": .number("\(id)"), "members": .array(members)]
             self.list = String(repairing: list.bytes)
         }
@@ -200,6 +196,15 @@ package final class RelaySocket {
             try await self.socket.send(binary: frame + message.payload)
             self.lastSent = self.loop.now
         }
+    }
+
+    /// Returns an entry of the list. A visitor gets no username, since users sign in with those.
+    private func describe(_ other: RelayMember) -> JSONValue {
+        let id = JSONValue.number("\(other.id)")
+        let user: String? = self.member.user == nil ? nil : other.user?.text
+        let name = JSONValue.text(other.name.isEmpty ? user ?? "Editor" : other.name)
+        guard let user else { return ["id": id, "name": name] }
+        return ["id": id, "name": name, "user": .text(user)]
     }
 
     private func close(after error: any Error) async throws {

@@ -74,6 +74,20 @@ extension APIClient {
         }
     }
 
+    @Test func `a visitor sees display names, and no usernames`() throws {
+        try APIClient.run { ada, ben in
+            let (file, folder) = try await ada.shareNotes(with: ben)
+            let link = try await ada.link(folder, ["role": "editor"]).string("path")
+            try await ben.expect(200, "PATCH me", ["display_name": "B. Ray"])
+            try await ada.wait(.seconds(2))
+            _ = try await RelayEditor(ada, file)
+            _ = try await RelayEditor(ben, file)
+            let visitor = try await RelayEditor(ada.anonymous, "\(link)/notes.md")
+            expectEqual(visitor.names, ["Editor", "B. Ray", "Visitor"])
+            expectTrue(visitor.list.list("members").allSatisfy { $0["user"]?.text == nil })
+        }
+    }
+
     @Test func `a newcomer gets nothing that was written before it joined`() throws {
         try APIClient.run { ada, ben in
             let file = try await ada.shareNotes(with: ben).file

@@ -6,11 +6,9 @@ import Gateway
 enum RelayOperations {
     static func open(_ request: FilesRequest) async throws {
         let (user, file) = (try request.caller.user, try request.file)
-        let name = user.displayName.isEmpty ? user.name.text : user.displayName
+        let member = RelayMember(name: user.displayName, user: user.name)
         try await request.perform(as: .editor, on: file) {
-            try await RelaySocket.open(
-                file.start, as: RelayMember(name: name, user: user.name), for: request,
-                request.gateway)
+            try await RelaySocket.open(file.start, as: member, for: request, request.gateway)
         }
     }
 }
