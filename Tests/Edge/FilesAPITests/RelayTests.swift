@@ -144,7 +144,7 @@ extension APIClient {
 
     enum Ending: CaseIterable, Sendable {
         case unshared, downgraded, leftTeam, signedOut, disabled, linkDeleted
-        case movedOut, movedOutOfLink, trashed
+        case movedOut, movedOutOfLink, trashed, linkLimited, linkProtected
     }
 
     @Test(arguments: Ending.allCases, [false, true])
@@ -158,7 +158,8 @@ extension APIClient {
             try await ada.grant("editor", on: folder, to: ending == .leftTeam ? "crew" : "ben")
             let link = try await ada.link(folder, ["role": "editor"])
             try await ada.wait(.seconds(2))
-            let isVisitor = ending == .linkDeleted || ending == .movedOutOfLink
+            let isVisitor = [Ending.linkDeleted, .movedOutOfLink, .linkLimited, .linkProtected]
+                .contains(ending)
             let owner = try await RelayEditor(ada, file)
             let other = try await RelayEditor(
                 isVisitor ? ben.anonymous : ben,
@@ -176,6 +177,12 @@ extension APIClient {
             case .disabled: try await ada.call("PATCH", "/v1/users/ben", ["disabled": true])
             case .linkDeleted:
                 try await ada.call("DELETE", "/v1/files/\(folder)/links/\(link.string("id"))")
+            case .linkLimited, .linkProtected:
+                let change: JSONValue =
+                    ending == .linkLimited
+                    ? ["max_downloads": 1] : ["password": "a long new phrase"]
+                try await ada.call(
+                    "PATCH", "/v1/files/\(folder)/links/\(link.string("id"))", change)
             case .movedOut, .movedOutOfLink:
                 try await ada.call("PATCH", "/v1/files/\(file)", ["parent_id": "ada:1"])
             case .trashed: try await ada.call("DELETE", "/v1/files/\(file)")

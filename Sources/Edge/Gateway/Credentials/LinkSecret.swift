@@ -47,7 +47,9 @@ package struct LinkSecret: Credential {
             return Identity(holder, sender: link.visitor, limits: .init(expires: link.expires))
         }
         let before = earlier.holder.opened.link
-        guard link.options.role == before.options.role,
+        // A link with a download limit can't open an editor, so a new limit closes open ones.
+        let isLimited = before.options.maxDownloads == nil && link.options.maxDownloads != nil
+        guard link.options.role == before.options.role, link.options.role != .editor || !isLimited,
             link.password == nil || link.password == before.password
         else { throw Denial.link(.changed) }
         return earlier
