@@ -1,5 +1,6 @@
 import Catalog
 import ClusterClient
+import IORuntime
 import MetaNode
 import Primitives
 import TestSupport
@@ -26,7 +27,8 @@ import Testing
             let file = DriveItem(.root, in: try #require(BucketName(drive)))
             return self.table.join(
                 RelayMember(name: tenant, user: nil), to: file, in: GroupID(1), ticket: ticket,
-                of: tenant, at: RelayTableTests.now)
+                of: Tenant(path: tenant.split(separator: "/").map { String($0) }),
+                at: RelayTableTests.now)
         }
 
         mutating func send(_ count: Int, from ticket: UInt64) {
@@ -90,6 +92,27 @@ import Testing
         expectEqual(try relay.join(4, "visitors"), nil)
         expectEqual(try relay.join(5, "ada"), 4)
         expectEqual(relay.table.memberCount, 3)
+    }
+
+    @Test(arguments: [false, true])
+    func `one visitor can't lock out the others`(isTenant: Bool) throws {
+        var relay = Fixture { if isTenant { $0.tenantMembers = 4 } else { $0.channelMembers = 4 } }
+        for ticket in UInt64(1)...4 { try relay.join(ticket, "visitors/link/eve") }
+        expectEqual(try relay.join(5, "visitors/link/ben"), 5)
+        expectEqual(try relay.join(6, "visitors/other/cleo"), 6)
+        expectEqual(try relay.join(7, "visitors/link/eve"), nil)
+        expectEqual([relay.take(5), relay.take(6), relay.table.memberCount], [0, 0, 4])
+    }
+
+    @Test func `a visitor who hoards messages resets no visitor of another link`() throws {
+        var relay = Fixture { $0.tenantBytes = 8 * Self.unit }
+        try relay.join(1, "ada")
+        try relay.join(2, "visitors/other/ben")
+        relay.send(3, from: 1)
+        for ticket in UInt64(10)...13 { try relay.join(ticket, "visitors/link/eve", in: "two") }
+        relay.send(2, from: 10)
+        expectEqual(relay.table.evictions, 1)
+        expectEqual(relay.take(2), 3)
     }
 
     @Test func `a tenant's members are limited over all files`() throws {

@@ -36,7 +36,7 @@ final class RelayCalls: Sendable {
         switch call.action {
         case .join(let member):
             try await Self.requireLeading(call.file.drive.slot, in: call.group, on: meta)
-            let (tenant, now) = (TenantContext.current.tenant.name, meta.environment.now)
+            let (tenant, now) = (TenantContext.current.tenant, meta.environment.now)
             let id = self.update {
                 $0.join(member, to: call.file, in: call.group, ticket: ticket, of: tenant, at: now)
             }

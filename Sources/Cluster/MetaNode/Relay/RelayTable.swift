@@ -40,7 +40,7 @@ package struct RelayTable: Sendable {
 
     private struct Member: Sendable {
         let key: Key
-        let tenant: String
+        let tenant: Tenant
         let profile: RelayMember
         /// When it is removed, unless its edge has asked for messages again.
         var expires: Instant
@@ -78,15 +78,27 @@ package struct RelayTable: Sendable {
     /// Adds a member, and returns its ID, or `nil` if there are too many. It may be repeated.
     package mutating func join(
         _ profile: RelayMember, to file: DriveItem, in group: GroupID, ticket: UInt64,
-        of tenant: String, at now: Instant
+        of tenant: Tenant, at now: Instant
     ) -> UInt32? {
         if let known = self.members[ticket] { return known.profile.id }
         let key = Key(file: file, group: group)
-        guard self.members.values.count(where: { $0.tenant == tenant }) < self.limits.tenantMembers,
-            self.admit(
-                tenant, among: self.channels[key]?.tickets ?? [], self.limits.channelMembers),
-            self.admit(tenant, among: Array(self.members.keys), self.limits.nodeMembers)
-        else { return nil }
+        let all = Array(self.members.keys)
+        let scopes: [(tickets: [UInt64], limit: Int)] = [
+            (self.channels[key]?.tickets ?? [], self.limits.channelMembers),
+            (self.tickets(of: tenant.name), self.limits.tenantMembers),
+            (all, self.limits.nodeMembers),
+        ]
+        // Nobody is removed for a newcomer whom another limit refuses.
+        var victims: [UInt64] = []
+        for scope in scopes {
+            let rest = scope.tickets.filter { !victims.contains($0) }
+            guard rest.count >= scope.limit else { continue }
+            guard let victim = self.victim(among: rest, for: tenant, weight: { _ in 1 }) else {
+                return nil
+            }
+            victims.append(victim)
+        }
+        for victim in victims { self.evict(victim) }
         var (channel, profile) = (self.channels[key] ?? Channel(), profile)
         channel.lastID &+= 1
         channel.tickets.append(ticket)
@@ -98,31 +110,46 @@ package struct RelayTable: Sendable {
         return profile.id
     }
 
-    /// Returns whether one more member fits. If need be, the tenant with the most loses one, so
-    /// that a link's visitors can't lock out the file's owner.
-    private mutating func admit(_ tenant: String, among tickets: [UInt64], _ limit: Int) -> Bool {
-        guard tickets.count >= limit else { return true }
-        var counts: [String: Int] = [:]
-        for member in tickets.compactMap({ self.members[$0] }) {
-            counts[member.tenant, default: 0] += 1
-        }
-        guard let largest = counts.max(by: { ($0.value, $0.key) < ($1.value, $1.key) }),
-            largest.value > counts[tenant, default: 0] + 1
-        else { return false }
-        self.evict(among: tickets, of: largest.key)
-        return true
+    private func tickets(of name: String) -> [UInt64] {
+        self.members.compactMap { $0.value.tenant.name == name ? $0.key : nil }
     }
 
-    /// Removes the member with the longest queue.
-    private mutating func evict(among tickets: [UInt64], of tenant: String? = nil) {
-        let candidates = tickets.compactMap { ticket -> (Int, UInt64)? in
-            guard let member = self.members[ticket], tenant == nil || member.tenant == tenant
-            else { return nil }
-            return (member.queuedBytes, ticket)
+    /// Chooses the longest queue in the heaviest division of the heaviest tenant.
+    ///
+    /// A newcomer only displaces those who would still have as much as it does. Where there are
+    /// none, the search continues in its own division. So one visitor with 50 sockets loses one to
+    /// the owner, to a visitor of another link, and to one at another address, but not to itself.
+    private func victim(among tickets: [UInt64], for newcomer: Tenant?, weight: (Member) -> Int)
+        -> UInt64?
+    {
+        var rest = tickets.compactMap { ticket in
+            self.members[ticket].map { (ticket: ticket, member: $0) }
         }
-        guard let victim = candidates.max(by: { $0 < $1 }) else { return }
+        var own: [String]? = newcomer?.path
+        for depth in 0..<(rest.map { $0.member.tenant.path.count }.max() ?? 0) {
+            func division(_ path: [String]) -> String { depth < path.count ? path[depth] : "" }
+            var weights: [String: Int] = [:]
+            for entry in rest {
+                weights[division(entry.member.tenant.path), default: 0] += weight(entry.member)
+            }
+            guard let largest = weights.max(by: { ($0.value, $0.key) < ($1.value, $1.key) })
+            else { return nil }
+            if let path = own, largest.value > weights[division(path), default: 0] + 1 { own = nil }
+            let chosen = own.map(division) ?? largest.key
+            rest.removeAll { division($0.member.tenant.path) != chosen }
+        }
+        return own == nil ? self.slowest(among: rest.map { $0.ticket }) : nil
+    }
+
+    private func slowest(among tickets: [UInt64]) -> UInt64? {
+        let queues: [(Int, UInt64)] = tickets.map { (self.members[$0]?.queuedBytes ?? 0, $0) }
+        return queues.max { $0 < $1 }?.1
+    }
+
+    private mutating func evict(_ ticket: UInt64?) {
+        guard let ticket else { return }
         self.evictions += 1
-        self.remove(victim.1)
+        self.remove(ticket)
     }
 
     package mutating func remove(_ ticket: UInt64) {
@@ -174,7 +201,7 @@ package struct RelayTable: Sendable {
         self.messages[number] = (message: message, readers: readers.count)
         self.channels[key]?.sizeBytes += cost
         self.sizeBytes += cost
-        let tenants = readers.compactMap { self.members[$0]?.tenant }
+        let tenants = readers.compactMap { self.members[$0]?.tenant.name }
         for (reader, tenant) in zip(readers, tenants) {
             self.members[reader]?.queue.append(number)
             self.members[reader]?.queuedBytes += cost
@@ -183,16 +210,17 @@ package struct RelayTable: Sendable {
         }
         // Each round removes a member, and bytes exist only in members' queues.
         while (self.channels[key]?.sizeBytes ?? 0) > self.limits.channelBytes {
-            self.evict(among: self.channels[key]?.tickets ?? [])
+            self.evict(self.slowest(among: self.channels[key]?.tickets ?? []))
         }
         for tenant in tenants {
             while self.tenantBytes[tenant, default: 0] > self.limits.tenantBytes {
-                self.evict(among: Array(self.members.keys), of: tenant)
+                let tickets = self.tickets(of: tenant)
+                self.evict(self.victim(among: tickets, for: nil, weight: { $0.queuedBytes }))
             }
         }
         while self.sizeBytes > self.limits.nodeBytes {
-            let largest = self.tenantBytes.max { ($0.value, $0.key) < ($1.value, $1.key) }
-            self.evict(among: Array(self.members.keys), of: largest?.key)
+            let tickets = Array(self.members.keys)
+            self.evict(self.victim(among: tickets, for: nil, weight: { $0.queuedBytes }))
         }
     }
 
@@ -230,8 +258,8 @@ package struct RelayTable: Sendable {
         // A slice keeps the storage of the elements that it has dropped.
         if member.queue.isEmpty { self.members[ticket]?.queue = [] }
         self.members[ticket]?.queuedBytes -= cost
-        let rest = self.tenantBytes[member.tenant, default: 0] - cost
-        self.tenantBytes[member.tenant] = rest == 0 ? nil : rest
+        let rest = self.tenantBytes[member.tenant.name, default: 0] - cost
+        self.tenantBytes[member.tenant.name] = rest == 0 ? nil : rest
         self.messages[number]?.readers -= 1
         if stored.readers == 1 {
             self.messages[number] = nil
