@@ -49,6 +49,8 @@ import Wire
     /// Empty unless the list has changed.
     @Limit(RelayMember.maxCount) package var members: [RelayMember] = []
     @Limit(RelayMessage.maxBatchCount) package var messages: [RelayMessage] = []
+    /// How long the edge must wait after a `send`, because of the rate limit.
+    package var pause: Duration = .zero
 }
 
 /// A call to the leader that has a file's channel. It needs `ClusterVersion.thirdRelease`.

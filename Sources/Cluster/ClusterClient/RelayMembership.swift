@@ -41,12 +41,16 @@ package struct RelayMembership: Sendable {
     }
 
     /// Passes a batch of messages to the leader, when it is the current tenant's turn.
-    package func send(_ messages: [RelayMessage]) async throws {
+    ///
+    /// - Returns: How long to wait before the next one.
+    package func send(_ messages: [RelayMessage]) async throws -> Duration {
         let deadline = self.cluster.environment.now + self.cluster.settings.attemptTimeout
-        _ = try await self.cluster.admit(.lookups, to: self.join.group, deadline: deadline) {
+        let answer = try await self.cluster.admit(.lookups, to: self.join.group, deadline: deadline)
+        {
             () async throws(ClusterError) -> RelayAnswer in
             try await self.call(.send, messages)
         }
+        return answer.pause
     }
 
     /// Waits for the next batch, which is empty if nothing has happened for a while.

@@ -33,11 +33,6 @@ package final class RelaySocket {
     private static let headerBytes = 5
     /// After this much silence, the list is sent again. Browsers hide pongs from their pages.
     private static let heartbeatInterval: Duration = .seconds(10)
-    /// An editor may send 500 KB a second, and be ahead of that by `maxBurst`.
-    private static let timePerByte: Duration = .microseconds(2)
-    private static let maxBurst: Duration = .seconds(40)
-    /// What a batch costs besides its messages, which allows about a hundred a second.
-    private static let batchOverheadBytes = 4 << 10
     /// The period of the check that nothing has asked for. Heartbeats have their own.
     private static let idleCheckPeriod: Duration = .seconds(300)
 
@@ -51,8 +46,6 @@ package final class RelaySocket {
     private var membership: RelayMembership?
     private var list = ""
     private var lastSent: Instant
-    /// When the rate limit will have paid for all that the editor has sent.
-    private var paidUntil: Instant
     /// When access is checked because the watch has reported a change.
     private var plannedCheck: Instant?
 
@@ -101,7 +94,6 @@ package final class RelaySocket {
         self.socket = socket
         self.watch = watch
         self.lastSent = request.exchange.loop.now
-        self.paidUntil = request.exchange.loop.now
     }
 
     private static func follow(
@@ -166,14 +158,9 @@ package final class RelaySocket {
                 isDirect: frame[0] == 1, member: member, payload: Array(frame[Self.headerBytes...]))
         }
         guard !messages.isEmpty else { return }
-        let (now, cost) = (
-            self.loop.now, messages.reduce(Self.batchOverheadBytes) { $0 + $1.costBytes }
-        )
-        self.paidUntil = max(self.paidUntil, now) + Self.timePerByte * cost
-        let ahead: Duration = self.paidUntil - now
-        if ahead > Self.maxBurst { try await self.loop.sleep(for: ahead - Self.maxBurst) }
         try await self.request.confirmCredential()
-        try await membership.send(messages)
+        let pause = try await membership.send(messages)
+        if pause > .zero { try await self.loop.sleep(for: pause) }
     }
 
     /// Sends a batch to the client. The list comes first, so that a newcomer is known when it asks.

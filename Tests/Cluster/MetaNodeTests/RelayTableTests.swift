@@ -31,10 +31,12 @@ import Testing
                 at: RelayTableTests.now)
         }
 
-        mutating func send(_ count: Int, from ticket: UInt64) {
+        @discardableResult
+        mutating func send(_ count: Int, from ticket: UInt64) -> RelayAnswer {
             let message = RelayMessage(
                 isDirect: false, member: .max, payload: [UInt8](repeating: 7, count: 1_000))
-            _ = self.table.send(Array(repeating: message, count: count), from: ticket)
+            return self.table.send(
+                Array(repeating: message, count: count), from: ticket, at: RelayTableTests.now)
         }
 
         /// Returns the number of messages in a member's next batch, or `nil` if it was removed.
@@ -120,6 +122,23 @@ import Testing
         try relay.join(1, "eve", in: "one")
         expectEqual(try relay.join(2, "eve", in: "two"), nil)
         expectEqual(try relay.join(3, "ada", in: "two"), 1)
+    }
+
+    @Test func `reconnecting doesn't renew the rate limit, and others are unaffected`() throws {
+        var relay = Fixture()
+        var answers: [RelayAnswer] = []
+        for ticket in UInt64(1)...400 {
+            try relay.join(ticket, "visitors/link/eve")
+            answers.append(relay.send(64, from: ticket))
+            relay.table.remove(ticket)
+        }
+        // A batch costs 104,960 bytes. Pauses begin after 20 MB, and resets after 30 MB.
+        expectEqual(answers.firstIndex { $0.pause > .zero }, 190)
+        expectEqual(answers.firstIndex { $0.id == nil }, 285)
+        for (ticket, name) in [(UInt64(500), "ada"), (501, "visitors/link/ben")] {
+            let id = try relay.join(ticket, name)
+            expectEqual(relay.send(1, from: ticket), RelayAnswer(id: id))
+        }
     }
 
     @Test func `a member whose edge stops asking expires with its queue`() throws {

@@ -223,6 +223,22 @@ extension APIClient {
         }
     }
 
+    @Test func `a flood is slowed to the rate limit, and nothing of it is lost`() throws {
+        try APIClient.run { ada, ben in
+            let file = try await ada.shareNotes(with: ben).file
+            let writer = try await RelayEditor(ben.at(1), file)
+            let reader = try await RelayEditor(ada, file)
+            let start = ada.testbed.simulator.now
+            let frames = Array(repeatElement(RelayEditor.frame([33]), count: 1_000).joined())
+            // With their overhead, these are at least 28 MB, of which 20 pass at once.
+            for round in 1...40 {
+                try await writer.socket.write(frames)
+                try await reader.read { $0.messages.count == round * 1_000 }
+            }
+            expectTrue(ada.testbed.simulator.now - start > .seconds(8))
+        }
+    }
+
     @Test func `ten editors at five edges see a keystroke within 100 ms, without any command`()
         throws
     {

@@ -46,7 +46,7 @@ final class RelayCalls: Sendable {
             return RelayAnswer(id: id)
         case .send:
             self.messages.add(UInt64(call.messages.count))
-            return RelayAnswer(id: self.update { $0.send(call.messages, from: ticket) })
+            return self.update { $0.send(call.messages, from: ticket, at: meta.environment.now) }
         case .receive(let hold):
             let waiter = OneShot<Bool>()
             let end = meta.environment.now + min(max(hold, .zero), RelayCall.maxHold)

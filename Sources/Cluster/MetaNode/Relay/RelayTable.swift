@@ -54,8 +54,17 @@ package struct RelayTable: Sendable {
 
     /// How long an edge may take to pass a batch on to its client.
     package static let gracePeriod: Duration = .seconds(10)
+    /// A tenant may send 1 MB a second, and be ahead of that by `maxBurst`.
+    private static let timePerByte: Duration = .microseconds(1)
+    private static let maxBurst: Duration = .seconds(20)
+    /// What the rate limit charges for a batch, and for each member who may read a message.
+    private static let batchOverheadBytes = 4 << 10
+    private static let readerOverheadBytes = 64
 
     private let limits: Limits
+    /// When the rate limit will have paid for what was sent, by tenant and division. It outlasts
+    /// the members, so that reconnecting buys nothing.
+    private var paidUntil: [String: [Tenant: Instant]] = [:]
     private var channels: [Key: Channel] = [:]
     private var members: [UInt64: Member] = [:]
     private var messages: [UInt64: (message: RelayMessage, readers: Int)] = [:]
@@ -166,6 +175,7 @@ package struct RelayTable: Sendable {
         for ticket in self.members.filter({ $0.value.expires <= now }).keys.sorted() {
             self.remove(ticket)
         }
+        self.paidUntil = self.paidUntil.filter { $0.value.values.contains { $0 > now } }
     }
 
     private mutating func announceList(of key: Key) {
@@ -177,10 +187,17 @@ package struct RelayTable: Sendable {
 
     // MARK: Messages
 
-    /// Queues messages for those who are members now. Returns the sender's ID, if it still is one.
-    package mutating func send(_ batch: [RelayMessage], from ticket: UInt64) -> UInt32? {
-        guard let key = self.members[ticket]?.key, let author = self.members[ticket]?.profile.id
-        else { return nil }
+    /// Queues messages for those who are members now, unless the sender is no longer one.
+    package mutating func send(_ batch: [RelayMessage], from ticket: UInt64, at now: Instant)
+        -> RelayAnswer
+    {
+        guard let key = self.members[ticket]?.key, let author = self.members[ticket]?.profile.id,
+            let tenant = self.members[ticket]?.tenant
+        else { return RelayAnswer(id: nil) }
+        guard let pause = self.charge(tenant, for: batch, in: key, at: now) else {
+            self.evict(ticket)
+            return RelayAnswer(id: nil)
+        }
         for sent in batch {
             let readers = (self.channels[key]?.tickets ?? []).filter { other in
                 guard other != ticket, let id = self.members[other]?.profile.id else {
@@ -192,7 +209,27 @@ package struct RelayTable: Sendable {
                 isDirect: sent.isDirect, member: author, payload: sent.payload)
             if !readers.isEmpty { self.queue(stamped, for: readers, in: key) }
         }
-        return self.members[ticket]?.profile.id
+        var answer = RelayAnswer(id: self.members[ticket]?.profile.id)
+        answer.pause = pause
+        return answer
+    }
+
+    /// Returns how long a sender must wait after a batch, or `nil` if it would expire meanwhile.
+    private mutating func charge(
+        _ tenant: Tenant, for batch: [RelayMessage], in key: Key, at now: Instant
+    ) -> Duration? {
+        let fanOut = Self.readerOverheadBytes * (self.channels[key]?.tickets.count ?? 0)
+        let cost = batch.reduce(Self.batchOverheadBytes) { $0 + $1.costBytes + fanOut }
+        var debts = self.paidUntil[tenant.name, default: [:]].filter { $0.value > now }
+        let start = debts.removeValue(forKey: tenant) ?? now
+        // The divisions that are sending split the tenant's rate.
+        let shares = min(debts.count + 1, self.limits.tenantMembers)
+        let end = start + Self.timePerByte * (cost * shares)
+        let ahead: Duration = end - now
+        guard ahead < Self.maxBurst + Self.gracePeriod else { return nil }
+        debts[tenant] = end
+        self.paidUntil[tenant.name] = debts
+        return max(ahead - Self.maxBurst, .zero)
     }
 
     private mutating func queue(_ message: RelayMessage, for readers: [UInt64], in key: Key) {
