@@ -85,15 +85,16 @@ final class RelayCalls: Sendable {
         var isNeeded = true
         while isNeeded {
             do { try await meta.loop.sleep(for: Self.sweepPeriod) } catch { return }
-            var isLed: [RelayTable.Key: Bool] = [:]
+            var isLed: [GroupID: [Slot: Bool]] = [:]
             for (ticket, key) in self.update({ $0.memberships }) {
-                if isLed[key] == nil {
+                let (slot, group) = (key.file.drive.slot, key.group)
+                if isLed[group]?[slot] == nil {
                     do {
-                        try await Self.requireLeading(key.file.drive.slot, in: key.group, on: meta)
-                        isLed[key] = true
-                    } catch { isLed[key] = false }
+                        try await Self.requireLeading(slot, in: group, on: meta)
+                        isLed[group, default: [:]][slot] = true
+                    } catch { isLed[group, default: [:]][slot] = false }
                 }
-                if isLed[key] == false { self.update { $0.remove(ticket) } }
+                if isLed[group]?[slot] == false { self.update { $0.remove(ticket) } }
             }
             self.update { $0.expire(at: meta.environment.now) }
             isNeeded = self.state.withLock { state -> Bool in
