@@ -21,14 +21,19 @@ import Wire
 }
 
 /// An object version, with its manifest if requested.
-@Wire @Memberwise public struct FoundObject: WireMessage, Equatable {
-    @Label("_") public let head: ObjectHead
+@Wire public struct FoundObject: WireMessage, Equatable {
+    public let head: ObjectHead
     /// `nil` if it wasn't requested, or virus scanning withholds the content.
-    @Label("_") public let manifest: Manifest?
+    public let manifest: Manifest?
     /// The verdict on the file that this is, or is derived from. `nil` if there is none.
     public internal(set) var scan: ScanStatus?
     /// Kept apart from `manifest`, so that code that knows nothing of verdicts can't read it.
     var withheldManifest: Manifest?
+
+    public init(_ head: ObjectHead, _ manifest: Manifest?) {
+        self.head = head
+        self.manifest = manifest
+    }
 
     init(
         _ head: ObjectHead, in bucket: BucketName, withManifest: Bool, _ view: CatalogView
