@@ -23,7 +23,7 @@ extension DriveAccess {
     }
 
     /// Copies a file, or a folder recursively. Within a drive no bytes move. If a folder copy
-    /// fails, the partial copy is removed.
+    /// fails, the partial copy is removed, unless it lacks only `SkippedFiles`.
     package func copy(_ copy: Copy, on loop: any EventLoop) async throws -> LocatedItem {
         let source = try await self.source(of: copy)
         guard !source.item.isFolder else {

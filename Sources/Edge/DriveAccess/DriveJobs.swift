@@ -200,7 +200,13 @@ package struct DriveJobs: Sendable {
         let result: Result<ItemNumber, any Error>
         var isCopied = false
         do {
-            let copy = try await self.copy(&progress, record)
+            var skipped = SkippedFiles()
+            let copy = try await self.copy(&progress, record, &skipped)
+            if let verdict = skipped.first?.verdict {
+                progress.state = .failed(reason: await self.finish(progress, without: skipped))
+                await record.end(progress)
+                return .failure(Denial.partial(.quarantined(verdict)))
+            }
             isCopied = true
             if progress.isMove { try await self.deleteSource(of: progress) }
             progress.state = .finished(result: copy)
@@ -220,8 +226,19 @@ package struct DriveJobs: Sendable {
         return result
     }
 
+    /// Ends a job that has copied all but some files, and returns what to say to the user. The copy
+    /// stays whatever happens, since some originals may be gone.
+    private func finish(_ job: DriveJob, without skipped: SkippedFiles) async -> String {
+        var done = job.isMove ? "The other files were moved" : "The other files were copied"
+        do {
+            if job.isMove { try await skipped.deleteOthers(of: job, self.drives, by: self.live) }
+        } catch { done = "The other files were copied, but not all originals were removed" }
+        return "\(done). \(skipped.summary)".prefix(bytes: CatalogLimits.jobReasonBytes)
+    }
+
     static func reason(_ error: any Error) -> String {
-        switch error as? DriveRefusal {
+        if case .quarantined(let verdict)? = error as? Denial { return verdict.explanation }
+        return switch error as? DriveRefusal {
         case .noSuchItem, .noSuchDrive, .forbidden:
             "An item was deleted in the meantime, or you no longer have access to it"
         case .quotaExceeded, .trashFull: "The drive is full"
@@ -261,11 +278,19 @@ package struct DriveJobs: Sendable {
             guard try await record.write() else {
                 return left
             }
+            // The previous edge may have deleted some originals. See `SkippedFiles.deleteOthers`.
+            if record.isResumed, job.isMove {
+                let source = try? await self.drives.drive(job.source.drive, for: self.current())
+                    .find(ItemPath(from: job.source.number))
+                guard source?.item.change == job.sourceChange else { return left }
+            }
             return try await FailedCopy(job, self.drives, by: self.subject).remove().description
         } catch { return left }
     }
 
-    private func copy(_ job: inout DriveJob, _ record: JobRecord) async throws -> ItemNumber {
+    private func copy(
+        _ job: inout DriveJob, _ record: JobRecord, _ skipped: inout SkippedFiles
+    ) async throws -> ItemNumber {
         let place = ItemPath(from: job.target.number, [job.name])
         let source = try await self.drives.drive(job.source.drive, for: self.current())
             .find(ItemPath(from: job.source.number))
@@ -287,19 +312,26 @@ package struct DriveJobs: Sendable {
         while true {
             let entries = try await walk.next(deadline: self.drives.stepDeadline)
             if entries.isEmpty { return folder }
-            try await self.copy(entries, into: folder, &job)
+            try await self.copy(entries, into: folder, &job, &skipped)
             try await record.report(job)
         }
     }
 
     private func copy(
-        _ entries: [DriveWalk.Entry], into folder: ItemNumber, _ job: inout DriveJob
+        _ entries: [DriveWalk.Entry], into folder: ItemNumber, _ job: inout DriveJob,
+        _ skipped: inout SkippedFiles
     ) async throws {
         let wanted = job
         var failure: (any Error)?
         var copied: [Int] = []
+        var blocked: [(place: Int, verdict: ScanVerdict)] = []
         func take(_ result: (Int, (any Error)?)) {
-            if let error = result.1 { failure = failure ?? error } else { copied.append(result.0) }
+            guard let error = result.1 else { return copied.append(result.0) }
+            if case .quarantined(let verdict)? = error as? Denial {
+                blocked.append((result.0, verdict))
+            } else {
+                failure = failure ?? error
+            }
         }
         await withTaskGroup(of: (Int, (any Error)?).self) { group in
             for (place, entry) in entries.enumerated() where failure == nil {
@@ -311,6 +343,7 @@ package struct DriveJobs: Sendable {
         job.items += UInt64(copied.count)
         job.bytes += copied.reduce(0) { $0 + (entries[$1].item.file?.head.size ?? 0) }
         if let failure { throw failure }
+        for file in blocked { try skipped.add(entries[file.place], file.verdict) }
     }
 
     private func copy(

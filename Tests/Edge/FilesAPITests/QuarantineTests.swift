@@ -1,4 +1,6 @@
 import Catalog
+import Cryptography
+import Delta
 import Formats
 import Gateway
 import HTTPSyntax
@@ -90,6 +92,8 @@ import Testing
             (200, ada, "GET files/\(folder.text)/sums", [:]),
             (200, ada, "GET files/\(folder.text)/encoding", [:]),
             (404, ada, "GET files/\(folder.text)/pages/text", [:]),
+            (404, ada, "GET files/\(folder.text)/pages/grid", [:]),
+            (200, ada, "GET /files/\(folder.text)/presigned-url", [:]),
             (200, ada, "GET /files/download/\(folder.text)", [:]),
             (200, ada.anonymous, "GET /dav/\(file)", basic),
             (200, ada.anonymous, "GET /remote.php/dav/files/\(file)", basic),
@@ -177,6 +181,91 @@ import Testing
         ])
     }
 
+    @Test(arguments: [false, true])
+    func `a folder reaches another drive without its blocked file`(isMove: Bool) throws {
+        try APIClient.run { ada, _ in
+            try await ada.createTeam()
+            try await Self.turnOn(ada)
+            let others = ["a", "deep/b", "whole/c"]
+            for path in others { _ = try await ada.create("ada/docs/\(path)", path) }
+            let bad = try await ada.create("ada/docs/deep/bad", Self.secret)
+            try await Self.record(Self.virus, of: bad, ada)
+            try await ada.waitForRevocation()
+            let folder = try await ada.id("ada/docs")
+            let line = isMove ? "PATCH files/\(folder)" : "POST files/\(folder)/copy"
+            try await ada.expect(403, line, ["path": "crew/docs"]).hasCode("quarantined")
+            for path in others {
+                expectEqual(try await ada.content("crew/docs/\(path)"), path)
+                try await ada.expect(isMove ? 404 : 200, "GET content/ada/docs/\(path)")
+            }
+            try await ada.expect(404, "GET files?path=crew/docs/deep/bad")
+            expectEqual(try await ada.id("ada/docs/deep/bad"), bad)
+
+            let job = try await ada.expect(
+                202, line, ["path": "crew/again"], headers: ["Prefer": "respond-async"])
+            let status = "jobs/\(job.string("id"))"
+            try await ada.eventually { try await ada.get(status).string("status") == "failed" }
+            expectTrue(try await ada.get(status).string("detail").hasSuffix("it: deep/bad"))
+            expectEqual(try await ada.id("ada/docs/deep/bad"), bad)
+        }
+    }
+
+    @Test func `an upload takes neither a delta nor chunks from blocked content`() throws {
+        try APIClient.run { ada, _ in
+            try await Self.turnOn(ada)
+            let content = [UInt8].large(2 * [UInt8].blockBytes)
+            let hashes = content.chunks().map { SHA256.hash($0) }
+            let file = try await ada.expect(201, "PUT content/ada/a", body: content).json
+            let base: JSONValue = [
+                "file_id": file.value("id"), "version_id": file.value("version_id"),
+            ]
+            let plan: JSONValue = [
+                "path": "ada/b", "size": .integer(content.count), "signed_urls": false,
+                "base": base,
+            ]
+            // This upload begins while its base can still be read.
+            let early = try await ada.expect(201, "POST uploads", plan).string("id")
+            try await Self.record(Self.virus, of: ada.id("ada/a"), ada)
+            try await ada.waitForRevocation()
+            try await ada.expect(
+                409, "PUT uploads/\(early)/chunks/1",
+                body: Patch([.copy(0..<UInt64([UInt8].blockBytes))]).encoded,
+                headers: ["Content-Type": "application/x-rdiff-delta"]
+            ).hasCode("base-gone")
+            let blocks = Base64.encode(hashes.flatMap { $0 })
+            try await ada.expect(
+                201, "POST uploads", plan.with(["path": "ada/c", "blocks": .text(blocks)])
+            ).has(["missing": [[1, 2]], "file": .null])
+            let chunks = hashes.map { hash -> JSONValue in
+                ["id": .text(Hex.encode(hash)), "size": .integer([UInt8].blockBytes)]
+            }
+            try await ada.expect(
+                201, "POST /files/presigned-url",
+                ["name": "a", "size": .integer(content.count), "chunks": .array(chunks)]
+            ).has(["chunks": [["status": "not-uploaded"], ["status": "not-uploaded"]]])
+        }
+    }
+
+    @Test func `a verdict covers a document's pages, the trash, and restored content`() throws {
+        try APIClient.run { ada, _ in
+            try await Self.turnOn(ada)
+            let id = try await ada.create("ada/a.xlsx", Self.secret)
+            let version = try await ada.get("files/\(id)").string("version_id")
+            try await Self.record(Self.virus, of: id, ada)
+            try await ada.waitForRevocation()
+            for page in ["1", "count", "all", "grid"] {
+                try await ada.expect(403, "GET files/\(id)/pages/\(page)").hasCode("quarantined")
+            }
+            try await ada.expect(200, "DELETE files/\(id)")
+            try await ada.expect(403, "GET files/\(id)/sums")
+            try await ada.expect(200, "POST trash/\(id)/restore")
+            try await ada.expect(403, "GET content/ada/a.xlsx")
+            try await ada.expect(200, "PUT content/ada/a.xlsx", text: "replaced")
+            try await ada.expect(200, "POST files/\(id)/versions/\(version)/restore")
+            try await ada.expect(403, "GET content/ada/a.xlsx")
+        }
+    }
+
     @Test func `a verdict changes the ETag of a zip archive, so that it isn't resumed`() throws {
         try APIClient.run { ada, _ in
             try await Self.turnOn(ada)
@@ -234,7 +323,7 @@ import Testing
         let isRecorded = try await testbed.retry {
             await $0.withAccess(on: testbed[0]) { access, _, deadline -> Bool in
                 let due = try await access.metadata.query(
-                    ScanTargetQuery(of: file), deadline: deadline)
+                    DueContentQuery(of: file), deadline: deadline)
                 guard let target = due.found?.target else { return false }
                 _ = try await access.metadata.submit(
                     RecordScan(verdict, of: target), deadline: deadline)

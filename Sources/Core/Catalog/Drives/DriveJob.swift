@@ -37,7 +37,8 @@ import Wire
         @Tag(1) case running
         /// `result` is the copy, or the moved item in its new location.
         @Tag(2) case finished(result: ItemNumber)
-        /// The partial copy is permanently deleted, unless it has been modified.
+        /// The partial copy is permanently deleted, unless it has been modified, or lacks only
+        /// files that virus scanning withholds.
         @Tag(3) @Limit(CatalogLimits.jobReasonBytes) case failed(reason: String)
     }
 

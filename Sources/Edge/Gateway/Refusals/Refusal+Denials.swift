@@ -58,6 +58,11 @@ extension Refusal {
             // Never 404, which sync clients would take for a deletion, nor 503, which stops them.
             let code = verdict.isInfected ? "quarantined" : "not-scanned"
             self.init(denial, code: code, verdict.explanation)
+        case .partial(.quarantined(let verdict)):
+            self.init(
+                denial, code: verdict.isInfected ? "quarantined" : "not-scanned",
+                "Virus scanning blocks some of the files, so they stay where they were. "
+                    + "The others are at the destination")
         case .signedURL(let reason): self.init(of: reason)
         case .linkRules(let error): self.init(denial, error.message)
         case _: self.init(denial)

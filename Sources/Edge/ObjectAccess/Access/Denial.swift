@@ -93,7 +93,7 @@ package enum Denial: Error, Equatable, Sendable {
     indirect case anonymous(Denial)
     /// The request had been allowed, and was checked again while it ran.
     indirect case revoked(Denial)
-    /// The response is a success that reports a refusal, such as that of one entry of a batch.
+    /// Only a part of the request was refused, such as one entry of a batch.
     indirect case partial(Denial)
     /// The check failed with another final error, such as a missing bucket.
     case failed(String)
