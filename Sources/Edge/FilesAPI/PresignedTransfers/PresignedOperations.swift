@@ -272,6 +272,7 @@ enum PresignedOperations {
         if let matched = request.matchedVersion, matched != head.version {
             throw DriveRefusal.noSuchItem
         }
+        try located.item.file?.scan?.requireReadable()
         let path = DriveURLs.path(of: located.item.number, head.version, in: file.drive)
         let expiry = request.drives.environment.wallClock.seconds + self.downloadSeconds
         let target = try await request.sign(
