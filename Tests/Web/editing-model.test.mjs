@@ -10,6 +10,7 @@ async function runHistory(seed) {
     const world = new World("first\nsecond\nthird\n", seed);
     const hasOutsideWrites = seed % 3 !== 0;
     world.isUpgraded = seed % 10 !== 1;
+    if (world.isUpgraded && seed % 4 === 0) world.scanMilliseconds = [300, 1_500, 6_000][world.below(3)];
     world.lossRate = [0, 0.05, 0.3][world.below(3)];
     const tabs = [new Tab(world, "ada")];
     for (let count = 1 + world.below(4); count > 0; count -= 1) {
@@ -38,6 +39,7 @@ async function runHistory(seed) {
         const [tab, choice] = [tabs[world.below(tabs.length)], world.below(100)];
         if (!tab.session) continue;
         assert.equal(tab.shown, tab.session.text);
+        assert.notEqual(tab.state, "ended");
         if (tab.state === "saved") assert.equal(tab.session.content.text, tab.shown);
         if (choice < 66) tab.type(...edit(tab.shown, typed));
         else if (choice < 72) tab.socket?.close();

@@ -35,6 +35,10 @@ export class World {
     refusals = {};
     lossRate = 0;
     isUpgraded = true;
+    /** How long a save stays unreadable, or null without virus scanning. */
+    scanMilliseconds = null;
+    savedAt = -Infinity;
+    isInfected = false;
     #events = [];
     #seed;
 
@@ -82,19 +86,27 @@ export class World {
         this.counts.etag += 1;
     }
 
+    #requireUninfected() {
+        if (this.isInfected) throw Object.assign(problem(403), {kind: "quarantined", message: "Malware"});
+    }
+
     read() {
         this.counts.reads += 1;
+        this.#requireUninfected();
+        if (this.time < this.savedAt + this.scanMilliseconds) throw Object.assign(problem(403), {kind: "not-scanned"});
         const {bytes, encoding, state, counts} = this;
-        return {etag: `"${counts.etag}"`, id: `v${counts.version}`, bytes, encoding, state, saveIDs: this.isUpgraded ? this.saveIDs : null};
+        return {etag: `"${counts.etag}"`, id: `v${counts.version}`, bytes, encoding, state, saveIDs: this.isUpgraded ? this.saveIDs : null,
+            isScanned: this.scanMilliseconds !== null};
     }
 
     save({etag, id, bytes, state, keeps, encoding}) {
         this.counts.saves += 1;
+        this.#requireUninfected();
         if (etag !== `"${this.counts.etag}"`) throw problem(412);
         if (Buffer.compare(bytes, this.bytes) !== 0) this.counts.version += 1;
         if (encoding && encoding !== this.encoding.name) this.encoding = {name: encoding, source: "chosen"};
         this.counts.keeps += keeps;
-        this.bytes = bytes;
+        [this.bytes, this.savedAt] = [bytes, this.time];
         if (this.isUpgraded) [this.state, this.saveIDs] = [state, [id, ...this.saveIDs].slice(0, 64)];
         this.traffic.push(state);
         return `"${++this.counts.etag}"`;
@@ -120,7 +132,7 @@ export class Socket {
     constructor(world, name, isReachable = true) {
         [this.#world, this.name] = [world, name];
         this.#transmit("up", () => {
-            if (!isReachable || world.refusals.read) return this.close();
+            if (!isReachable || world.refusals.read || world.isInfected) return this.close();
             this.id = ++world.counts.member;
             world.sockets.push(this);
             world.listMembers();
@@ -207,7 +219,7 @@ export class Tab {
             session.addEventListener("text", ({detail}) => { this.shown = applyChanges(this.shown, detail); });
             session.addEventListener("conflict", ({detail}) => this.conflicts.push(detail));
         }, error => {
-            if (!error.isTransient) throw error;
+            if (!error.isTransient && error.kind !== "not-scanned") throw error;
             world.after(1_000, () => this.reload());
         });
     }

@@ -37,9 +37,10 @@ export async function openSession(server) {
  * @param {Reply<"files/{id}/text">} reply
  * @returns {Editing.Version}
  */
-export function versionOf({etag, version_id, content, encoding, state, save_ids}) {
+export function versionOf({etag, version_id, content, encoding, state, save_ids, scanned}) {
     return {
         etag, id: version_id, bytes: fromBase64(content), state: fromBase64(state ?? ""), saveIDs: save_ids,
+        isScanned: scanned,
         encoding: encoding.name === null ? null : /** @type {Editing.Version["encoding"]} */ (encoding),
     };
 }

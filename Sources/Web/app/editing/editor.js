@@ -27,6 +27,7 @@ const problems = {
     "unencodable": "The file’s encoding can’t hold some of the text.",
     "too-large": "The text is too large to save. Delete some of it.",
     "refused": "Couldn’t save. Retrying…",
+    "unscanned": "You can keep typing, but saving may have to wait.",
     "ended": "You can no longer edit this file.",
 };
 
@@ -165,7 +166,7 @@ class Editor {
         const {state, message, hasUnsaved, isKept} = this.#session.status;
         this.#status.textContent = state === "saving" ? "Saving…" : hasUnsaved ? "Not saved" : "Saved";
         this.#field.setReadOnly(state === "ended" || this.#isChangingEncoding);
-        const hasReason = message && (state === "refused" || state === "ended");
+        const hasReason = message && ["refused", "unscanned", "ended"].includes(state);
         const text = problems[state] && [problems[state], hasReason && `${message.replace(/\.$/, "")}.`,
             hasUnsaved && (isKept ? "Your changes are kept in this browser." : "Closing this tab loses your changes."),
         ].filter(Boolean).join(" ");

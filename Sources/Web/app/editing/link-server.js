@@ -17,7 +17,7 @@ export function editLink(url, name) {
         const {status} = response;
         const problem = await response.json().catch(() => null);
         throw Object.assign(new Error(problem?.detail ?? `Something went wrong (error ${status})`),
-            {status, isTransient: [408, 429, 500, 502, 503, 504].includes(status)});
+            {status, kind: problem?.type?.split("/").at(-1), isTransient: [408, 429, 500, 502, 503, 504].includes(status)});
     };
     return openSession({
         id: pathname, name, user: "", file: null,

@@ -21,6 +21,7 @@ import {applyChanges, changesBetween, rebase} from "./changes.js";
 import {Drafts, fromBase64, toBase64} from "./drafts.js";
 import {Peers, epochBytes} from "./peers.js";
 import {concatenate} from "./channel.js";
+import {ScanWait, readScanned} from "./scan-wait.js";
 import {SharedText, documentOf, textOf} from "./shared-text.js";
 import {Timers} from "./timers.js";
 import {hash, nameToRemember, parseVersion} from "./version.js";
@@ -33,6 +34,8 @@ import {hash, nameToRemember, parseVersion} from "./version.js";
 
 /** The member that joined first saves this long after a change. Each other one gives those before it time to. */
 const [saveMilliseconds, takeoverMilliseconds, maxTakeoverRank] = [2_000, 3_000, 5];
+/** A scan triples the commands of a save, and others may be unable to read the file until it ends. So saves are rarer. */
+const scannedSaveMilliseconds = 4_000;
 const [readMilliseconds, draftMilliseconds] = [200, 300];
 const [minRetryMilliseconds, maxRetryMilliseconds] = [500, 15_000];
 /** The server forgets saves after 30 days, so their absence proves nothing about a base that is much older than this. */
@@ -54,35 +57,22 @@ export class EditingSession extends EventTarget {
     #draftKey;
     /** @type {SharedText} */
     #shared;
-    /**
-     * The latest version that `#shared` contains.
-     *
-     * @type {Base}
-     */
+    /** @type {Base} The latest version that `#shared` contains. */
     #base;
-    /**
-     * The save whose response never came.
-     *
-     * @type {{id: string, doc: any, content: TextDocument} | null}
-     */
+    /** @type {{id: string, doc: any, content: TextDocument} | null} The save whose response never came. */
     #attempt = null;
-    /**
-     * Texts that have yet to become conflict copies.
-     *
-     * @type {{key: string, text: string}[]}
-     */
+    /** @type {{key: string, text: string}[]} Texts that have yet to become conflict copies. */
     #conflicts = [];
     /** @type {Peers | null} */
     #peers = null;
     /** @type {object | null} */
     #cursor = null;
-    /**
-     * Why the last turn failed.
-     *
-     * @type {{state: Editing.State, message: string} | null}
-     */
+    /** @type {{state: Editing.State, message: string} | null} Why the last turn failed. */
     #problem = null;
     #failures = {turn: 0, connect: 0};
+    #scanWait = new ScanWait();
+    /** @type {{save: any, update: Uint8Array, shared: SharedText} | null} The latest save that a peer has announced during a turn. */
+    #announced = null;
     #is = {
         /** The file may have changed, so it must be read before the next save. */
         stale: false,
@@ -92,7 +82,7 @@ export class EditingSession extends EventTarget {
         alone: false,
         /** No one has saved since we opened the file, so its version must be kept. */
         firstSave: true,
-        kept: true, composing: false, closed: false,
+        kept: true, scanned: false, composing: false, closed: false,
     };
     #timers;
     /** Reads and saves take turns, so that the base never goes back. */
@@ -102,7 +92,7 @@ export class EditingSession extends EventTarget {
 
     /** @param {Environment} environment */
     static async open(environment) {
-        return new EditingSession(environment, await environment.server.read());
+        return new EditingSession(environment, await readScanned(environment));
     }
 
     /** @param {Environment} environment @param {Editing.Version} version */
@@ -113,7 +103,7 @@ export class EditingSession extends EventTarget {
         this.#timers = new Timers(clock);
         this.#draftKey = this.#drafts.keyOf(this.#randomDigits(16));
         const saved = parseVersion(this.#Y, version, this.#clock.now());
-        this.#is.alone = version.saveIDs === null;
+        [this.#is.alone, this.#is.scanned] = [version.saveIDs === null, version.isScanned === true];
         this.#begin(saved);
         this.#show([]);
         for (const draft of this.#drafts.list()) this.#restore(draft);
@@ -137,7 +127,7 @@ export class EditingSession extends EventTarget {
     get status() {
         const hasUnsaved = this.#shared.isDirty || this.#conflicts.length > 0;
         const state = hasUnsaved || this.#is.hearsay || this.#is.composing || this.#attempt ? "saving" : "saved";
-        return {state, message: "", ...this.#problem, hasUnsaved, isKept: this.#is.kept};
+        return {state, message: "", ...this.#scanWait.problem, ...this.#problem, hasUnsaved, isKept: this.#is.kept};
     }
 
     /** @param {Editing.Change[]} changes */
@@ -238,9 +228,16 @@ export class EditingSession extends EventTarget {
     }
 
     async #read() {
+        const wasStale = this.#is.stale;
         this.#is.stale = false;
-        const version = await this.#server.read();
-        if (this.#is.closed) return;
+        const version = await this.#server.read().catch(error => {
+            this.#scanWait.note(error);
+            // This says nothing about our base, so whoever could save before still can.
+            this.#is.stale ||= wasStale;
+            this.#is.scanned = true;
+        });
+        if (!version || this.#is.closed) return;
+        [this.#scanWait.count, this.#is.scanned] = [0, version.isScanned === true];
         const [saved, old, attempt] = [parseVersion(this.#Y, version, this.#clock.now()), this.#shared, this.#attempt];
         const {text} = saved.base.content;
         this.#is.alone = version.saveIDs === null;
@@ -319,6 +316,7 @@ export class EditingSession extends EventTarget {
                 this.#fail(error);
             }
             this.#waitingTurns -= 1;
+            this.#takeAnnounced();
             this.#update();
         });
     }
@@ -348,7 +346,7 @@ export class EditingSession extends EventTarget {
                 etag: base.etag, id, bytes, keeps: this.#is.firstSave || converts, encoding: nameToRemember(content),
                 state: concatenate(hasState ? [new TextEncoder().encode(shared.epoch), state] : []),
             });
-            [this.#attempt, this.#is.hearsay] = [null, false];
+            [this.#attempt, this.#is.hearsay, this.#scanWait.count] = [null, false, 0];
             this.#markSaved(attempt.doc, {etag, content, lastSave: id, time: this.#clock.now()});
             this.#peers?.sendSaved({id, etag, previous: hasState && !converts ? base.etag : null}, update);
             this.#is.stale ||= !hasState;
@@ -357,13 +355,15 @@ export class EditingSession extends EventTarget {
         } catch (error) {
             this.#is.stale = true;
             if (error.status === 412) return false;
-            throw error.isTransient === false ? {state: "refused", message: error.message} : error;
+            throw error.isTransient === false && error.kind !== "quarantined" ? {state: "refused", message: error.message} : error;
         }
     }
 
     /** Takes a peer's word for its save, which spares each member a download of the file every two seconds. */
     #peerSaved(save, update) {
-        const follows = this.#waitingTurns === 0 && save?.previous === this.#base.etag && typeof save.etag === "string";
+        // Reading the file instead could take until the scanner has caught up.
+        if (this.#waitingTurns > 0) return void (this.#announced = {save, update, shared: this.#shared});
+        const follows = save?.previous === this.#base.etag && typeof save.etag === "string";
         const doc = follows && this.#shared.savedWith(update);
         const bytes = doc && encodeDocument(this.content, textOf(doc));
         if (!bytes) return void (this.#is.stale = true);
@@ -371,6 +371,14 @@ export class EditingSession extends EventTarget {
         const content = {...this.content, bytes, text: textOf(doc)};
         this.#markSaved(doc, {etag: save.etag, content, lastSave: String(save.id), time: this.#clock.now()});
         this.#problem = null;
+    }
+
+    #takeAnnounced() {
+        const announced = this.#announced;
+        if (!announced || this.#waitingTurns > 0 || this.#is.closed) return;
+        this.#announced = null;
+        if (announced.shared !== this.#shared) this.#is.stale = true;
+        else if (announced.save?.etag !== this.#base.etag) this.#peerSaved(announced.save, announced.update);
     }
 
     async #copyConflicts() {
@@ -448,10 +456,11 @@ export class EditingSession extends EventTarget {
         } else if (this.#failures.turn > 0 && (stale || this.#conflicts.length > 0)) {
             if (!this.#timers.has("read")) this.#timers.start("read", this.#backoff(this.#failures.turn), () => this.save());
         } else if ((stale && !composing) || (hearsay && !isDirty && !composing) || this.#conflicts.length > 0) {
-            this.#timers.start("read", readMilliseconds, () => this.#takeTurn({}));
+            this.#timers.start("read", this.#scanWait.delay ?? readMilliseconds, () => this.#takeTurn({}));
         } else if (isDirty || this.#problem) {
             const rank = Math.min(this.#peers?.rank ?? 0, maxTakeoverRank);
-            this.#timers.start("save", saveMilliseconds + rank * takeoverMilliseconds, () => this.save());
+            const delay = this.#is.scanned ? scannedSaveMilliseconds : saveMilliseconds;
+            this.#timers.start("save", delay + rank * takeoverMilliseconds, () => this.save());
         } else {
             this.#timers.cancel("save");
         }

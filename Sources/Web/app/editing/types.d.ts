@@ -15,9 +15,10 @@ declare namespace Editing {
      * - `unencodable`: the file's encoding lacks a character. Offer `convertToUTF8`.
      * - `too-large`: the text is over the limit, until some is deleted.
      * - `refused`: the quota is full, the file is locked, or the user must sign in. The session keeps trying.
-     * - `ended`: the file was deleted, is no longer text, or access has ended. Offer `saveCopy` or a download.
+     * - `unscanned`: the file has been waiting for its virus scan for a while. The session keeps trying.
+     * - `ended`: the file was deleted, is infected or no longer text, or access has ended. Offer `saveCopy` or a download.
      */
-    type State = "saved" | "saving" | "offline" | "unencodable" | "too-large" | "refused" | "ended";
+    type State = "saved" | "saving" | "offline" | "unencodable" | "too-large" | "refused" | "unscanned" | "ended";
     /** `message` is the server's reason. `isKept` is false if the browser had no space for the unsaved text. */
     type Status = {state: State, message: string, hasUnsaved: boolean, isKept: boolean};
 
@@ -29,7 +30,7 @@ declare namespace Editing {
     /** `encoding` is null for binary content, `state` may be empty, and `saveIDs` is null until an upgrade is confirmed. */
     type Version = {
         etag: string, id: string, bytes: Uint8Array, encoding: import("../files/text-encoding.js").Encoding | null,
-        state: Uint8Array, saveIDs: string[] | null,
+        state: Uint8Array, saveIDs: string[] | null, isScanned?: boolean,
     };
     type Save = {etag: string, id: string, bytes: Uint8Array, state: Uint8Array, keeps: boolean, encoding: string | null};
 
