@@ -1956,6 +1956,7 @@ paths:
         Returns the current version and its editing state, as they were at one instant. It requires the editor role,
         and is recorded as a read in the audit log. A file of more than 4 MiB is refused with 413. Visitors of an edit
         link get the same from `/s/SECRET/PATH?text`. Until an upgrade is confirmed, this and the save are refused with 501.
+        Both are refused with 403 `quarantined` if the file is infected. 403 `not-scanned` refuses only this, so repeat it.
       responses:
         "200":
           description: The file
@@ -1963,7 +1964,7 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [etag, version_id, content, encoding, state, save_ids]
+                required: [etag, version_id, content, encoding, state, save_ids, scanned]
                 properties:
                   etag: {type: string, description: "For `If-Match`, with its quotes"}
                   version_id: {type: string, description: "It stays the same through renames, and saves that change no byte"}
@@ -1988,6 +1989,7 @@ paths:
                     maxItems: 64
                     items: {type: string}
                     description: The file's latest saves, newest first, also those from before another write
+                  scanned: {type: boolean, description: "Whether virus scanning concerns the file. If so, save at most every 4 seconds"}
         default: {$ref: "#/components/responses/Problem"}
     put:
       summary: Save a text file together with its editing state

@@ -8,6 +8,7 @@ import Primitives
     public let encoding: EncodingDocument
     public let state: String?
     public let saveIds: [String]
+    public let scanned: Bool
 }
 
 /// The result of saving a text file with its editing state.

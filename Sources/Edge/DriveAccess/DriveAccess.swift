@@ -385,8 +385,8 @@ package final class DriveAccess: Sendable {
         }
     }
 
-    /// Requires that the subject may write a file that isn't in the trash, now and for as long as
-    /// the request runs.
+    /// Requires that the subject may write a file that is neither in the trash nor infected, now
+    /// and for as long as the request runs.
     package func requireEditing(_ file: DriveItem, by subject: Subject, deadline: Instant)
         async throws
     {
@@ -397,6 +397,7 @@ package final class DriveAccess: Sendable {
             guard found.located.isPresent else { throw DriveRefusal.noSuchItem }
             guard found.role >= .editor else { throw DriveRefusal.forbidden }
             guard !found.item.isFolder else { throw DriveRefusal.wrongKind }
+            try found.scan?.requireUninfected()
         }
         try await check(self, subject, deadline)
         self.require(of: subject, check)

@@ -14,10 +14,12 @@ extension DriveRequest {
 
     /// Returns a file's current bytes and state.
     ///
-    /// - Throws: `DriveRefusal.forbidden` unless the subject is an editor.
+    /// - Throws: `DriveRefusal.forbidden` unless the subject is an editor, or `Denial.quarantined`
+    ///   if virus scanning withholds the bytes. The state has the same text, so it is withheld too.
     package func openText(at path: ItemPath, in name: BucketName) async throws -> OpenedTextDocument
     {
         let edited = try await self.findEdited(at: path, in: name)
+        try edited.file.scan?.requireReadable()
         let (drive, exchange) = (try self.drive(name), self.exchange)
         guard let object = edited.file.object else { throw DriveRefusal.wrongKind }
         guard object.head.size <= SaveText.maxBytes else { throw Refusal.tooLargeToEdit }
@@ -38,7 +40,7 @@ extension DriveRequest {
             content: try await base64(object), encoding: EncodingDocument(of: text), state: state,
             saveIds: edited.saveIDs.map { id in
                 Hex.encode((0..<8).map { UInt8(truncatingIfNeeded: id >> (56 - 8 * $0)) })
-            })
+            }, scanned: edited.file.scan != nil)
     }
 
     /// Saves the request's body: a file's bytes, followed by its state.
@@ -87,6 +89,7 @@ extension DriveRequest {
         try await self.drives.objects.metadata.require(.thirdRelease, deadline: self.deadline)
         let edited = try await self.query(EditingQuery(path, in: name, for: try self.subject))
         guard edited.file.role >= .editor else { throw DriveRefusal.forbidden }
+        try edited.file.scan?.requireUninfected()
         return edited
     }
 }

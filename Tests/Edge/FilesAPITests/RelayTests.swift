@@ -21,7 +21,7 @@ extension APIClient {
     }
 
     /// Returns the sum of a metric over all nodes.
-    fileprivate func total(_ name: String) throws -> Int {
+    func metricSum(_ name: String) throws -> Int {
         var sum = 0
         for index in self.testbed.cluster.machines.indices {
             let lines = try self.testbed.node(index).registry.exposition.splitBytes(separator: "\n")
@@ -219,7 +219,7 @@ extension APIClient {
             expectTrue(reader.messages.flatMap(\.payload) == paste)
             expectTrue(ada.testbed.simulator.now - start < .seconds(5))
             try await sleeper.read { $0.messages.count == pieces.count }
-            expectEqual(try ada.total("holdfast_relay_queued_bytes"), 0)
+            expectEqual(try ada.metricSum("holdfast_relay_queued_bytes"), 0)
         }
     }
 
@@ -249,7 +249,7 @@ extension APIClient {
                 editors.append(try await RelayEditor((index < 5 ? ada : ben).at(index % 5), file))
             }
             try await ada.wait(.seconds(10))
-            let commands = try ada.total("holdfast_cluster_commands_total")
+            let commands = try ada.metricSum("holdfast_cluster_commands_total")
             var delays: [Duration] = []
             for number in 0..<300 {
                 let (writer, start) = (number % 10, ada.testbed.simulator.now)
@@ -260,22 +260,22 @@ extension APIClient {
             }
             expectTrue(delays.sorted()[150] <= .milliseconds(100), "\(delays.sorted()[150])")
             // Background work sends a command now and then.
-            let added = try ada.total("holdfast_cluster_commands_total") - commands
+            let added = try ada.metricSum("holdfast_cluster_commands_total") - commands
             expectTrue(added < 5, "\(added) commands")
 
-            let idle = try ada.total("holdfast_cluster_queries_total")
+            let idle = try ada.metricSum("holdfast_cluster_queries_total")
             try await ada.wait(.seconds(60))
-            let withEditors = try ada.total("holdfast_cluster_queries_total") - idle
+            let withEditors = try ada.metricSum("holdfast_cluster_queries_total") - idle
             for editor in editors {
                 try await editor.read(for: .milliseconds(1))
                 expectTrue(!editor.isClosed)
                 try await editor.socket.close()
             }
-            let closed = try ada.total("holdfast_cluster_queries_total")
+            let closed = try ada.metricSum("holdfast_cluster_queries_total")
             try await ada.wait(.seconds(60))
-            let without = try ada.total("holdfast_cluster_queries_total") - closed
+            let without = try ada.metricSum("holdfast_cluster_queries_total") - closed
             expectTrue(withEditors - without < 10 * 20, "\(withEditors), and \(without) without")
-            expectEqual(try ada.total("holdfast_relay_members"), 0)
+            expectEqual(try ada.metricSum("holdfast_relay_members"), 0)
         }
     }
 

@@ -59,6 +59,10 @@ import Wire
             located.item.recordChange(receipt.change)
             return .itemChanged(located)
         }
+        // The verdict may be newer than the edge's check, and a run would delete the evidence.
+        guard try tree.view.scanStatus(of: old)?.verdict.isInfected != true else {
+            throw DriveRefusal.forbidden
+        }
         try self.check(target, in: tree)
         for content in [self.content] + (self.state.map { [$0] } ?? []) {
             guard content.sealedFor == tree.sealedFor else { return .bucketReplaced }

@@ -57,7 +57,10 @@ struct DriveScans {
         // Nothing lists the files that share a manifest. Most scans change nobody's access, and
         // those must not empty the caches of the whole drive.
         let changesAccess = row.mayRead(under: policy) != old.mayRead(under: policy)
-        self.tree.invalidate(only: changesAccess ? nil : row.item)
+        // A finding ends editing, even of content that was unreadable before.
+        let isFinding = row.verdict.isInfected && !old.verdict.isInfected
+        self.tree.invalidate(only: changesAccess || isFinding ? nil : row.item)
+        if isFinding { self.entry.invalidate(.access(self.tree.name)) }
         self.entry.invalidate(.drive(self.tree.name))
     }
 

@@ -112,6 +112,12 @@ extension ScanStatus {
     package func requireReadable() throws(Denial) {
         if let verdict = self.blockingVerdict { throw .quarantined(verdict) }
     }
+
+    /// Throws `Denial.quarantined` if the content is infected. Editing goes on under any other
+    /// verdict, since every save is pending at first.
+    package func requireUninfected() throws(Denial) {
+        if self.verdict.isInfected { throw .quarantined(self.verdict) }
+    }
 }
 
 extension ScanVerdict {
