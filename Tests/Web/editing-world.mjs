@@ -117,7 +117,7 @@ export class World {
     }
 
     listMembers() {
-        const members = this.sockets.map(({id, name}) => ({id, name, user: name}));
+        const members = this.sockets.map(({id, name, user}) => ({id, name, user}));
         for (const socket of this.sockets) socket.deliver(JSON.stringify({you: socket.id, members}));
     }
 }
@@ -130,7 +130,7 @@ export class Socket {
     #arrivals = {up: 0, down: 0};
 
     constructor(world, name, isReachable = true) {
-        [this.#world, this.name] = [world, name];
+        [this.#world, this.name, this.user] = [world, name, name];
         this.#transmit("up", () => {
             if (!isReachable || world.refusals.read || world.isInfected) return this.close();
             this.id = ++world.counts.member;
@@ -195,6 +195,8 @@ export class Storage extends Map {
 
 export class Tab {
     isOnline = true;
+    /** The status with which all of this tab's requests are refused. */
+    refusal = null;
     session = null;
     /** The text as an editor would have it, from the events alone. */
     shown = "";
@@ -211,7 +213,7 @@ export class Tab {
         this.session = null;
         const clock = {now: () => world.time, random: () => world.random(), after: world.after.bind(world)};
         const server = {
-            id: "1", name: "notes.txt", user, file: null, connect: () => this.socket = new Socket(world, user, this.isOnline),
+            id: "1", name: "notes.txt", user, file: null, connect: () => this.socket = new Socket(world, user, this.isOnline && !this.refusal),
             ...Object.fromEntries(["read", "save", "create"].map(name => [name, (...values) => this.#request(name, values)])),
         };
         EditingSession.open({Y, server, storage, clock}).then(session => {
@@ -233,7 +235,8 @@ export class Tab {
             world.after(1 + world.below(isLate ? 5_000 : 100), () => {
                 let finish;
                 try {
-                    if (!this.isOnline || world.refusals[name]) throw problem(this.isOnline ? world.refusals[name] : 0);
+                    const refusal = this.refusal ?? world.refusals[name];
+                    if (!this.isOnline || refusal) throw problem(this.isOnline ? refusal : 0);
                     const result = world[name](...values);
                     finish = () => this.isOnline && world.random() >= world.lossRate ? resolve(result) : reject(problem(0));
                 } catch (error) {

@@ -88,8 +88,10 @@ export function disableTwoFactor() {
     return send("DELETE", "me/two-factor");
 }
 
-export async function signOut() {
+/** @param cleanUp runs before other tabs learn of the sign-out */
+export async function signOut(cleanUp = () => {}) {
     await send("DELETE", "sessions/current");
+    cleanUp();
     sessionEvents.dispatchEvent(new Event("signed-out"));
     clearFileNames();
 }

@@ -1,6 +1,6 @@
 // Editing as a signed-in user.
 
-import {readContent, send} from "../api/client.js";
+import {Problem, readContent, send} from "../api/client.js";
 import * as drive from "../api/drive.js";
 import {edgeURL} from "../api/edges.js";
 import {create, overwrite, readCurrent, readEncoding} from "../api/text-file.js";
@@ -10,15 +10,23 @@ import {decidedOrUTF8} from "../files/text-encoding.js";
 import {openSession, requestMilliseconds, requestOf, socketAt, versionOf} from "./browser.js";
 
 /** @param {Item} file */
-export function editFile(file) {
-    return openSession(new AppServer(file));
+export async function editFile(file) {
+    const server = new AppServer(file);
+    const session = await openSession(server);
+    const follow = () => { if (!server.isSignedIn && session.status.isKept) session.closeForSignOut(); };
+    // Capturing runs this before the app's own listener, which reloads the page.
+    addEventListener("storage", follow, true);
+    session.addEventListener("close", () => removeEventListener("storage", follow, true));
+    return session;
 }
 
 /** @implements {Editing.Server} */
-class AppServer {
+export class AppServer {
     user = localStorage.getItem(userKey) ?? "";
     /** Whether the cluster can only store the bytes, because its upgrade isn't confirmed. */
     #isPlain = false;
+    /** Once it is, a plain save would look to the peers like a write from outside that has their text. */
+    #isConfirmed = false;
 
     /** @param {Item} file */
     constructor(file) {
@@ -30,15 +38,25 @@ class AppServer {
         return this.file.name;
     }
 
+    get isSignedIn() {
+        return localStorage.getItem(userKey) === this.user;
+    }
+
+    /** The cookie may be the next user's by now, whose drive must not get this text. */
+    #requireUser() {
+        if (!this.isSignedIn) throw new Problem(401, {detail: `Sign in as ${this.user} to continue`});
+    }
+
     /** @returns {Promise<Editing.Version>} */
     async read() {
+        this.#requireUser();
         try {
             const [reply] = await Promise.all([send("GET", `files/${this.id}/text`), this.#updateFile()]);
-            this.#isPlain = false;
+            [this.#isPlain, this.#isConfirmed] = [false, true];
             return versionOf(reply);
         } catch (error) {
             // An edge of release 0.2.0 doesn't know the path. If the file is gone, the plain read fails too.
-            if (error.status !== 501 && error.status !== 404) throw error;
+            if (this.#isConfirmed || (error.status !== 501 && error.status !== 404)) throw error;
         }
         const {file, bytes, etag = ""} = await readCurrent(this.file);
         const encoding = bytes ? await decidedOrUTF8(readEncoding({id: this.id}), bytes, true) : null;
@@ -48,6 +66,7 @@ class AppServer {
 
     /** @param {Editing.Save} save */
     async save(save) {
+        this.#requireUser();
         if (this.#isPlain) {
             const {file, etag} = await overwrite(this.file, save.bytes, save.encoding, save.etag);
             this.file = file;
@@ -63,6 +82,7 @@ class AppServer {
 
     /** The folder may be gone, full or not ours to write to, but the user's own drive can still take the text. */
     async create(name, bytes, encoding) {
+        this.#requireUser();
         const createIn = folder => create(folder, name, bytes, encoding).catch(error => {
             if (error.status !== 412) throw error;
         });
@@ -73,7 +93,7 @@ class AppServer {
     }
 
     connect() {
-        return socketAt(edgeURL(`/v1/files/${this.id}/relay`));
+        return this.isSignedIn ? socketAt(edgeURL(`/v1/files/${this.id}/relay`)) : null;
     }
 
     /** Only the name and the details that the app shows depend on this, so a failure keeps the old ones. */

@@ -50,7 +50,6 @@ export async function signOutAfterDrafts(username) {
             button("Download", () => downloadText(text, name), {"aria-label": `Download ${name}`})))),
     ], [{text: "Sign out", outcome: true, kind: "danger"}, {text: "Cancel", outcome: false, kind: "primary"}]);
     if (!isConfirmed) return false;
-    await signOut();
-    removeDrafts(username);
+    await signOut(() => removeDrafts(username));
     return true;
 }

@@ -133,10 +133,11 @@ class Editor {
         on(session, "file", () => this.#showFile());
         on(session, "peers", () => this.#showPeers());
         on(session, "conflict", ({detail}) => this.#showConflict(detail));
+        on(session, "close", () => this.#dialog.close("keep"));
         on(document, "visibilitychange", () => document.hidden && this.#field.commitComposition());
         on(window, "beforeunload", event => {
             this.#field.commitComposition();
-            if (session.status.hasUnsaved) event.preventDefault();
+            if (this.#dialog.open && session.status.hasUnsaved) event.preventDefault();
         });
         this.#field.view.on("changes", () => {
             this.#schedulePreview();

@@ -7,6 +7,11 @@ import {openSession, requestMilliseconds, requestOf, socketAt, versionOf} from "
  * @param {string} name
  */
 export function editLink(url, name) {
+    return openSession(linkServer(url, name));
+}
+
+/** @returns {Editing.Server} */
+export function linkServer(url, name) {
     const {origin, pathname} = new URL(url, location.href);
     const request = async (query, options = {}) => {
         const response = await fetch(`${origin}${pathname}?${query}`, {
@@ -15,11 +20,12 @@ export function editLink(url, name) {
         });
         if (response.ok) return response.json();
         const {status} = response;
-        const problem = await response.json().catch(() => null);
-        throw Object.assign(new Error(problem?.detail ?? `Something went wrong (error ${status})`),
+        // Links give their reasons in plain text. A proxy answers with HTML.
+        const reason = response.headers.get("Content-Type")?.startsWith("text/plain") && (await response.text()).trim();
+        throw Object.assign(new Error(reason || `Something went wrong (error ${status})`),
             {status, kind: problem?.type?.split("/").at(-1), isTransient: [408, 429, 500, 502, 503, 504].includes(status)});
     };
-    return openSession({
+    return {
         id: pathname, name, user: "", file: null,
         read: async () => versionOf(await request("text")),
         async save(save) {
@@ -29,5 +35,5 @@ export function editLink(url, name) {
         // A link may be to this file alone, so the editor offers a download instead.
         create: () => Promise.reject(Object.assign(new Error("Visitors can’t save a copy"), {isTransient: false})),
         connect: () => socketAt(`${origin}${pathname}?relay`),
-    });
+    };
 }

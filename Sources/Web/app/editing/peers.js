@@ -21,12 +21,14 @@ export class Peers {
     /** The latest `hello` or `welcome` of each member that isn't answered yet. */
     #requests = new Map();
     #cursors = new Map();
+    /** We have read the file since the members up to this ID joined. */
+    #clearedID = 0;
 
     /**
      * @param {WebSocket} socket
      * @param {Editing.Clock} clock
      * @param {{shared(): import("./shared-text.js").SharedText, cursor(): object | null, onJoined(): void, onChanged(): void,
-     *     onSaved(save: any, update: Uint8Array): void, onOtherEpoch(): void, onLost(): void}} session
+     *     onSaved(save: any, update: Uint8Array): void, onStale(): void, onLost(): void}} session
      */
     constructor(socket, clock, session) {
         [this.#timers, this.#session] = [new Timers(clock), session];
@@ -55,7 +57,12 @@ export class Peers {
 
     /** @returns {Editing.Peer[]} */
     get list() {
-        return this.#channel.members.filter(({id}) => id !== this.#channel.you).map(({id, name, user}) => {
+        const {members, you} = this.#channel;
+        return members.filter(({id}) => id !== you).map(({id, name, user}) => {
+            // Users choose their display names.
+            if (user && (name === "Visitor" || members.some(other => other.name === name && other.user !== user))) {
+                name += ` (${user})`;
+            }
             const [anchor, head] = ["anchor", "head"].map(end => this.#session.shared().indexOf(this.#cursors.get(id)?.[end]));
             return {id: String(id), name, user: user ?? null, selection: anchor === null || head === null ? null : {anchor, head}};
         });
@@ -70,6 +77,18 @@ export class Peers {
     greet() {
         this.#cursors.clear();
         this.#send(types.hello, this.#session.shared().stateVector);
+    }
+
+    /**
+     * Call this before reading the file, and its result once the document has caught up. Until then, the document may
+     * have text that was deleted before a newcomer had access, so the newcomer gets no answer.
+     */
+    beginRead() {
+        const id = this.#channel.members.at(-1)?.id ?? 0;
+        return () => {
+            this.#clearedID = id;
+            if (this.#requests.size > 0) this.#timers.start("answer", 0, () => this.#answer());
+        };
     }
 
     sendUpdate(update) {
@@ -100,12 +119,13 @@ export class Peers {
         if (decoder.decode(message.subarray(1, 1 + epochBytes)) !== shared.epoch) {
             // One of us has missed a write from outside. The answer makes the sender check too.
             if (type === types.hello) this.#send(types.welcome, [0], sender);
-            if (type === types.hello || type === types.welcome || type === types.saved) this.#session.onOtherEpoch();
+            if (type === types.hello || type === types.welcome || type === types.saved) this.#session.onStale();
             return;
         }
         if (type === types.hello || type === types.welcome) {
             const isHello = type === types.hello || this.#requests.get(sender)?.isHello;
             this.#requests.set(sender, {body, isHello, epoch: shared.epoch});
+            if (sender > this.#clearedID) this.#session.onStale();
             this.#timers.start("answer", batchMilliseconds, () => this.#answer());
         } else if (type === types.update && !shared.receive(body)) {
             this.#timers.start("resync", resyncMilliseconds, () => this.greet());
@@ -121,8 +141,10 @@ export class Peers {
     #answer() {
         const shared = this.#session.shared();
         for (const [member, {body, isHello, epoch}] of this.#requests) {
+            if (member > this.#clearedID && this.#isMember(member)) continue;
+            this.#requests.delete(member);
             // All seeds use the same IDs. Another epoch's state vector would cut ours anywhere, even inside a pair.
-            if (epoch !== shared.epoch) continue;
+            if (epoch !== shared.epoch || !this.#isMember(member)) continue;
             try {
                 this.#send(types.update, shared.encode(body), member);
             } catch {
@@ -131,7 +153,6 @@ export class Peers {
             }
             if (isHello) this.#send(types.welcome, shared.stateVector, member);
         }
-        this.#requests.clear();
         this.sendCursor();
     }
 }

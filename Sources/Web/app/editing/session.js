@@ -82,7 +82,7 @@ export class EditingSession extends EventTarget {
         alone: false,
         /** No one has saved since we opened the file, so its version must be kept. */
         firstSave: true,
-        kept: true, scanned: false, composing: false, closed: false,
+        kept: true, drafted: false, scanned: false, composing: false, closed: false,
     };
     #timers;
     /** Reads and saves take turns, so that the base never goes back. */
@@ -182,6 +182,7 @@ export class EditingSession extends EventTarget {
         if (!shared.hasOwnChanges) this.#drafts.remove({key});
         this.#is.kept = !shared.hasOwnChanges || this.#drafts.write(
             {key, text: shared.text, epoch: shared.epoch, etag: this.#base.etag, state: toBase64(shared.encode())});
+        this.#is.drafted = shared.hasOwnChanges && this.#is.kept;
     }
 
     close({discards = false} = {}) {
@@ -191,6 +192,10 @@ export class EditingSession extends EventTarget {
         this.#timers.close();
         this.#peers?.close();
         this.dispatchEvent(new Event("close"));
+    }
+
+    closeForSignOut() {
+        this.close({discards: this.#is.drafted && !this.#drafts.list().some(({key}) => key === this.#draftKey)});
     }
 
     // Epochs
@@ -230,6 +235,7 @@ export class EditingSession extends EventTarget {
     async #read() {
         const wasStale = this.#is.stale;
         this.#is.stale = false;
+        const endRead = this.#peers?.beginRead();
         const version = await this.#server.read().catch(error => {
             this.#scanWait.note(error);
             // This says nothing about our base, so whoever could save before still can.
@@ -256,6 +262,7 @@ export class EditingSession extends EventTarget {
             this.#switchTo(saved, version.saveIDs);
         }
         [this.#base, this.#attempt, this.#is.hearsay] = [saved.base, null, false];
+        endRead?.();
         this.#emit("file");
     }
 
@@ -416,16 +423,17 @@ export class EditingSession extends EventTarget {
     // Peers and timers
 
     #connect() {
-        if (this.#is.alone || this.#is.closed) return;
+        const socket = !this.#is.alone && !this.#is.closed && this.#server.connect();
+        if (!socket) return;
         const readSoon = () => {
             this.#is.stale = true;
             this.#update();
         };
-        this.#peers = new Peers(this.#server.connect(), this.#clock, {
+        this.#peers = new Peers(socket, this.#clock, {
             shared: () => this.#shared,
             cursor: () => this.#cursor,
             onSaved: (save, update) => this.#peerSaved(save, update),
-            onOtherEpoch: readSoon,
+            onStale: readSoon,
             onJoined: () => {
                 this.#failures = {turn: 0, connect: 0};
                 // A save between our last read and now was announced without us.

@@ -43,7 +43,7 @@ function integrate(Y, doc, update) {
         && (parent === null || parent === "text") && parentSub === null
         && [origin, rightOrigin].every(other => other?.client !== id.client || other.clock < id.clock)
         && (content instanceof Y.ContentDeleted
-            || content instanceof Y.ContentString && !isFull && !/[\r\p{Cs}]/u.test(content.str));
+            || content instanceof Y.ContentString && !isFull && !/[\0\r\p{Cs}]/u.test(content.str));
     try {
         if (!Y.decodeUpdate(update).structs.every(isPlain)) return false;
         Y.applyUpdate(doc, update, remote);

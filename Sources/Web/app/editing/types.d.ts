@@ -45,7 +45,8 @@ declare namespace Editing {
         save(save: Save): Promise<string>;
         /** Creates another file, unless it exists. */
         create(name: string, bytes: Uint8Array, encoding: string | null): Promise<void>;
-        connect(): WebSocket;
+        /** Returns null while the user isn't signed in. */
+        connect(): WebSocket | null;
     }
 
     /**
@@ -81,5 +82,7 @@ declare namespace Editing {
         saveCopy(): Promise<string>;
         /** Leaves without saving. Unsaved text stays as a draft for the next session, unless `discards`. */
         close(options?: {discards?: boolean}): void;
+        /** Like `close`, but doesn't write a draft again that a sign-out has removed. Both dispatch `close`. */
+        closeForSignOut(): void;
     }
 }

@@ -1,0 +1,52 @@
+// The adapters between a session and the server, with the responses of the server's two APIs.
+
+import {Storage} from "./editing-world.mjs";
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import {userKey} from "../../Sources/Web/app/core/storage.js";
+import {AppServer} from "../../Sources/Web/app/editing/app-server.js";
+import {linkServer} from "../../Sources/Web/app/editing/link-server.js";
+
+// Node.js 18 lacks it.
+AbortSignal.any ??= ([signal]) => signal;
+
+const opened = {
+    etag: "\"1-2\"", version_id: "2", content: "YQ==", state: null, save_ids: [],
+    encoding: {name: "utf-8", source: "guessed", upper_half: null},
+};
+
+/** Answers requests for the text with `respond()`, and all others with a file. Returns the requested URLs. */
+function serveText(respond) {
+    const urls = [];
+    globalThis.localStorage = new Storage([[userKey, "ada"]]);
+    globalThis.fetch = async url => {
+        urls.push(url);
+        return /[/?]text/.test(url) ? respond() : new Response(JSON.stringify({id: "1", size: 1}));
+    };
+    return urls;
+}
+
+test("an editor makes no request once another user has signed in", async () => {
+    const urls = serveText(() => new Response(JSON.stringify(opened)));
+    const server = new AppServer({id: "1"});
+    localStorage.setItem(userKey, "ben");
+    for (const name of ["read", "save", "create"]) await assert.rejects(server[name]({}), {status: 401});
+    assert.deepEqual([server.connect(), urls], [null, []]);
+});
+
+test("an editor that has had peers doesn't fall back to plain saves", async () => {
+    let status = 200;
+    const urls = serveText(() => new Response(JSON.stringify(opened), {status}));
+    const server = new AppServer({id: "1"});
+    assert.deepEqual([...(await server.read()).bytes], [0x61]);
+    status = 404;
+    await assert.rejects(server.read(), {status});
+    assert.deepEqual(urls.filter(url => url.includes("/content/")), []);
+});
+
+test("a visitor gets the server's reason for a refusal", async () => {
+    serveText(() => new Response("It is locked\n", {status: 423, headers: {"Content-Type": "text/plain; charset=utf-8"}}));
+    await assert.rejects(linkServer("/s/secret", "a.txt").read(), {message: "It is locked", status: 423, isTransient: false});
+});
