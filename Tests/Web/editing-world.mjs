@@ -39,6 +39,7 @@ export class World {
     scanMilliseconds = null;
     savedAt = -Infinity;
     isInfected = false;
+    hasSpaceForStates = true;
     #events = [];
     #seed;
 
@@ -108,6 +109,7 @@ export class World {
         this.counts.keeps += keeps;
         [this.bytes, this.savedAt] = [bytes, this.time];
         if (this.isUpgraded) [this.state, this.saveIDs] = [state, [id, ...this.saveIDs].slice(0, 64)];
+        if (!this.hasSpaceForStates) this.state = new Uint8Array();
         this.traffic.push(state);
         return `"${++this.counts.etag}"`;
     }

@@ -32,6 +32,25 @@ test("cursors follow the text, and undo takes back only one's own change", async
     assert.deepEqual([world.text, ada.shown, ben.shown, ada.state, ben.state], ["2ab", "2ab", "2ab", "saved", "saved"]);
 });
 
+test("while the drive drops states, a peer that saves in the epoch that I have left doesn't double my text", async () => {
+    const {world, ada, ben} = await open("one\ntwo\n", world => { world.hasSpaceForStates = false; });
+    ada.type("a", 0);
+    ada.session.save();
+    await world.run(200);
+    ben.type("B");
+    await world.run(100);
+    ada.type("b", 1);
+    ben.socket.close();
+    ben.session.refresh();
+    await world.run(220);
+    ben.setOnline(false);
+    await world.run(5_000);
+    assert.equal(world.text, "abone\ntwo\nB");
+    ben.setOnline(true);
+    await world.run(60_000);
+    assert.deepEqual([world.text, ada.shown, ben.shown], Array(3).fill("abone\ntwo\nB"));
+});
+
 test("a write from outside is merged while two type on one line, and its line breaks stay", async () => {
     const {world, ada, ben} = await open("one\r\ntwo\r\n");
     ada.type("A", 7);

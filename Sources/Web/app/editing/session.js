@@ -10,8 +10,8 @@
 // 1. An editor carries over only what it typed itself. No one else does that for it.
 // 2. It does so only if it knows the last save of the old epoch, and with it which of its changes the file never had.
 // 3. Otherwise, or if both sides changed the same place, its text becomes a conflict copy.
-// 4. Every save is conditional on the version that the document contains, so nothing is overwritten, and an epoch
-//    that has ended is never saved again.
+// 4. Every save is conditional on the version that the document contains, so nothing is overwritten. An epoch that has
+//    ended is saved again only if the server dropped its state, so rule 2 covers all that we left since our last save.
 // 5. An editor keeps a draft until the file has its changes, whoever else has received them.
 
 import {splitName} from "../files/names.js";
@@ -61,6 +61,8 @@ export class EditingSession extends EventTarget {
     #base;
     /** @type {{id: string, doc: any, content: TextDocument} | null} The save whose response never came. */
     #attempt = null;
+    /** The first digits of the epochs in which peers may still save the changes that we have carried over. */
+    #leftEpochs = new Set();
     /** @type {{key: string, text: string}[]} Texts that have yet to become conflict copies. */
     #conflicts = [];
     /** @type {Peers | null} */
@@ -273,10 +275,11 @@ export class EditingSession extends EventTarget {
      */
     #switchTo(saved, saveIDs) {
         const [old, {content, lastSave, time}, theirs] = [this.#shared, this.#base, saved.base.content];
+        this.#leftEpochs.add(old.epoch.slice(0, epochDigits));
         const count = lastSave === null ? saveIDs?.length ?? -1 : saveIDs?.indexOf(lastSave) ?? -1;
         const knowsLastSave = count >= 0 && count < maxSaveIDs
             && this.#clock.now() - time < maxBaseMilliseconds
-            && !saveIDs?.slice(0, count).some(id => id.startsWith(old.epoch.slice(0, epochDigits)));
+            && !saveIDs?.slice(0, count).some(id => this.#leftEpochs.has(id.slice(0, epochDigits)));
         // Choosing the former encoding again would revive the old epoch, in which a peer may still hold our changes.
         const canMerge = !old.hasInherited && theirs.encoding.name === content.encoding.name
             && (knowsLastSave || theirs.text === content.text);
@@ -288,6 +291,7 @@ export class EditingSession extends EventTarget {
             this.#conflicts.push(conflict);
             this.#draftKey = this.#drafts.keyOf(this.#randomDigits(16));
         }
+        if (!changes?.length) this.#leftEpochs.clear();
         this.#begin(saved);
         this.#peers?.greet();
         this.#shared.edit(changes ?? []);
@@ -298,8 +302,11 @@ export class EditingSession extends EventTarget {
     /** @param {Base} base */
     #markSaved(doc, base) {
         this.#is.firstSave &&= base.lastSave === this.#base.lastSave;
-        // The wait for those before us begins again, since one of them is evidently saving.
-        if (base.etag !== this.#base.etag) this.#timers.cancel("save");
+        if (base.etag !== this.#base.etag) {
+            // The wait for those before us begins again, since one of them is evidently saving.
+            this.#timers.cancel("save");
+            this.#leftEpochs.clear();
+        }
         this.#base = base;
         this.#shared.markSaved(doc);
         this.keepDraft();
