@@ -36,7 +36,9 @@ import Primitives
     }
 
     public var description: String {
-        self.host.contains(":") ? "[\(self.host)]:\(self.port)" : "\(self.host):\(self.port)"
+        // A Unix socket has a path, and no port.
+        if self.host.utf8.first == UInt8(ascii: "/") { return self.host }
+        return self.host.contains(":") ? "[\(self.host)]:\(self.port)" : "\(self.host):\(self.port)"
     }
 }
 

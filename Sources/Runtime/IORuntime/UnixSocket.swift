@@ -6,7 +6,10 @@ public struct UnixSocket: Sendable {
     private let directory: String
     private let name: String
     private let environment: RealEnvironment
-    private var address: SocketAddress { SocketAddress(host: self.directory, port: 0) }
+    private var address: SocketAddress {
+        let separator = self.directory.utf8.last == UInt8(ascii: "/") ? "" : "/"
+        return SocketAddress(host: self.directory + separator + self.name, port: 0)
+    }
 
     /// Refers to the file `socket` in a directory, whose path may have any length. Its streams run
     /// on the environment's first loop.
