@@ -8,6 +8,8 @@ extension Refusal {
         if let signature { return signature.code }
         return switch self.kind {
         case .malformedTarget: "InvalidURI"
+        case .protocolSpecific where self.status == .forbidden && self.rule.denial != nil:
+            "AccessDenied"
         case .invalidRequest, .protocolSpecific: "InvalidRequest"
         case .invalidArgument: "InvalidArgument"
         case .invalidBucketName: "InvalidBucketName"
