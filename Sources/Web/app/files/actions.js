@@ -13,6 +13,7 @@ import {nameOf} from "../core/display-names.js";
 import {download} from "./downloads.js";
 import {waitForJob} from "./jobs.js";
 import {foldName, uniqueName} from "./names.js";
+import {isBlocked} from "./scan.js";
 
 /** Browsers open six connections per host. Two remain for listings and the change feed. */
 const maxConcurrentRequests = 4;
@@ -254,8 +255,13 @@ export class FileActions {
      * @param {Item[]} files
      */
     download(files) {
+        const blocked = files.filter(isBlocked);
+        if (blocked.length > 0) {
+            const what = blocked.length === 1 ? `“${blocked[0].name}”` : format.count(blocked.length, "file");
+            toast(`Couldn’t download ${what}, which virus scanning has blocked`, {kind: "problem"});
+        }
         // Browsers drop downloads that start at the same time.
-        files.forEach((file, index) => setTimeout(() => {
+        files.filter(file => !isBlocked(file)).forEach((file, index) => setTimeout(() => {
             download(file, file.kind === "folder" ? `${folderName(file)}.zip` : file.name);
         }, index * 300));
     }

@@ -9,7 +9,7 @@ import {downloadAttributes} from "./downloads.js";
 import {favoriteMark} from "./favorites.js";
 import {viewerOf} from "./file-types.js";
 import {splitEnding} from "./names.js";
-import {scanBadge} from "./scan.js";
+import {isBlocked, scanBadge} from "./scan.js";
 
 /**
  * Links to folders and previewable files open them. Other links download.
@@ -18,7 +18,8 @@ import {scanBadge} from "./scan.js";
  * @param summary replaces the other columns in a narrow list
  */
 export function nameCell(file, summary) {
-    const opensInApp = file.kind === "folder" || viewerOf(file) !== null;
+    // The viewer explains why a file is blocked, whereas a download would only fail.
+    const opensInApp = file.kind === "folder" || viewerOf(file) !== null || isBlocked(file);
     const link = element("a", {
         ...(opensInApp ? {href: linkToPath(file.path)} : downloadAttributes(file)),
         tabindex: -1, draggable: "false", title: file.name, "aria-label": file.name,

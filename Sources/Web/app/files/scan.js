@@ -5,8 +5,13 @@ import {element} from "../core/dom.js";
 const labels = {
     infected: "Quarantined: malware found",
     pending: "Waiting for virus scan",
-    not_scanned: "Blocked: couldn’t be scanned for viruses",
+    not_scanned: "Blocked: no virus scan possible",
 };
+
+/** @param {{scan?: {readable: boolean}}} file */
+export function isBlocked(file) {
+    return file.scan?.readable === false;
+}
 
 /**
  * Explains why a file or version can't be read. Returns null if it can.

@@ -12,7 +12,7 @@ import {downloadAttributes} from "./downloads.js";
 import {DriveViewer} from "./drive-viewer.js";
 import {viewerOf} from "./file-types.js";
 import {retentionNote} from "./retention.js";
-import {scanBadge} from "./scan.js";
+import {isBlocked, scanBadge} from "./scan.js";
 
 /** @param {Item} file */
 export async function showVersions(file, feed) {
@@ -93,7 +93,7 @@ export async function restoreVersion(file, version, feed) {
 function openButton(file, version, viewer) {
     const older = {...file, size: version.size, version_id: version.version_id, scan: version.scan, isOlder: true};
     const label = `the version from ${format.exactDate(version.uploaded_at)}`;
-    if (viewerOf(file) === null) {
+    if (viewerOf(file) === null && !isBlocked(older)) {
         return element("a", {class: "button plain", "aria-label": `Download ${label}`, ...downloadAttributes(older)},
             "Download");
     }

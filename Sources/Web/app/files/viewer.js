@@ -10,6 +10,7 @@ import {createEncodingBar, showEncodingBar} from "./encoding-menu.js";
 import {browserShowsImage, hasThumbnail, mayHaveMorePages, viewerOf} from "./file-types.js";
 import {renderMarkdown} from "./markdown.js";
 import {noPreview, objectURL, reasonOf, showAllPages} from "./pdf.js";
+import {isBlocked} from "./scan.js";
 import {decidedOrUTF8, decodeText, maxTextBytes} from "./text-encoding.js";
 import {createMailView, createTextView, maxTextLines} from "./text-view.js";
 import {requireVideoTrack, unplayableVideo} from "./video.js";
@@ -141,6 +142,7 @@ export class Viewer {
             class: "icon-button", "aria-label": "Download", title: "Download", ...this.#source.downloadAttributes(file),
         }, icon("download"));
         const others = this.#options.actions?.(file, {isEditable}) ?? [];
+        download.hidden = isBlocked(file);
         this.#actions.replaceChildren(...others, download);
         if (focused) ([...this.#actions.querySelectorAll(":scope > *")].find(({title}) => title === focused) ?? download).focus();
     }

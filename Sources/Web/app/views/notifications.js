@@ -39,8 +39,8 @@ const kinds = {
     suspended: {icon: "block", text: () => "Your devices, keys and links were suspended until you signed in again"},
     massChange: {icon: "rewind", text: ({notification}) => element("b", {}, damageOf(/** @type {MassChange} */ (notification)))},
     fileQuarantined: {icon: "warning", text: ({item}) => ["A virus was found in a version of ", item, ", which is now blocked"]},
-    virusFound: {icon: "warning", text: ({item}) =>
-        [item, " was found in a file, which is now in ", element("a", {href: linkTo("quarantine")}, "quarantine")]},
+    virusFound: {icon: "warning", text: ({notification}) => [element("b", {}, notification.name),
+        " was found in a file, which is now in ", element("a", {href: linkTo("quarantine")}, "quarantine")]},
     fileDamaged: {icon: "warning", text: ({item}) => [item, " doesn’t have the content that was uploaded. Upload it again"]},
     webhookDisabled: {icon: "warning", text: ({notification}) =>
         ["Your ", element("a", {href: linkTo("account", "webhooks")}, "webhook"), ` to ${notification.name} was disabled`]},
