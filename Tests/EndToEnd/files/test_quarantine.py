@@ -52,7 +52,7 @@ def link_to_docs(user):
 
 def release(admin, file):
     [finding] = wait_for("the finding is listed", lambda: [
-        line for line in admin.json("scan", "list") if line["file_id"] == file["id"]])
+        line for line in admin.json("scan", "list") if line["fileID"] == file["id"]])
     assert admin.json("scan", "release", finding["id"])[0]["ok"]
 
 
