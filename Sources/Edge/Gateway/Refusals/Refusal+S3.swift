@@ -1,4 +1,5 @@
 import Formats
+import HTTPSyntax
 import Signing
 
 /// Errors in S3's format, which signed URLs use too, because S3 clients follow them.
@@ -8,7 +9,7 @@ extension Refusal {
         if let signature { return signature.code }
         return switch self.kind {
         case .malformedTarget: "InvalidURI"
-        case .protocolSpecific where self.status == .forbidden && self.rule.denial != nil:
+        case .protocolSpecific where self.status == .forbidden && self.denial != nil:
             "AccessDenied"
         case .invalidRequest, .protocolSpecific: "InvalidRequest"
         case .invalidArgument: "InvalidArgument"
