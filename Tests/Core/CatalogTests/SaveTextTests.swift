@@ -9,7 +9,7 @@ import Wire
 
 extension DriveWorld {
     /// Returns a save over a file's current version. `mark` is each byte of its content hash.
-    func save(
+    func textSave(
         _ name: String, _ mark: UInt8, size: UInt64 = 3, stateBytes: UInt64 = 5,
         keeps: Bool = false,
         by subject: Subject? = nil
@@ -54,7 +54,7 @@ extension DriveWorld {
     }
 
     private func save(_ mark: UInt8, size: UInt64 = 3, keeps: Bool = false) throws {
-        try self.world.change(self.world.save("a", mark, size: size, keeps: keeps))
+        try self.world.change(self.world.textSave("a", mark, size: size, keeps: keeps))
     }
 
     /// Returns the ETags of the old versions, newest first.
@@ -96,7 +96,8 @@ extension DriveWorld {
     @Test func `a save without new bytes changes the ETag and the state, but no version`() throws {
         try self.save(1)
         let before = unwrap(try self.world.item(path("a")))
-        let after = try self.world.change(self.world.save("a", 1, stateBytes: 9, keeps: true)).item
+        let after = try self.world.change(self.world.textSave("a", 1, stateBytes: 9, keeps: true))
+            .item
         #expect(after.change != before.change && after.file == before.file)
         try expectEqual(self.stateBytes(), 9)
         try expectEqual(self.spent("derived", "editingBytes"), 9 + 4_096)
@@ -117,14 +118,14 @@ extension DriveWorld {
     }
 
     @Test func `of two saves over one version, the second is refused`() throws {
-        let late = try self.world.save("a", 2)
+        let late = try self.world.textSave("a", 2)
         try self.world.change(self.world.put(path("a"), size: 4))
         try expectEqual(self.world.send(late), .driveRefused(.changed))
         try expectEqual(self.stateBytes(), nil)
     }
 
     @Test func `a repeated save gets its own ETag again, also after other writes`() throws {
-        let save = try self.world.save("a", 1)
+        let save = try self.world.textSave("a", 1)
         let first = try self.world.change(save).item.change
         try self.save(2)
         let last = try self.world.change(self.world.put(path("a"), size: 4)).item
@@ -161,13 +162,13 @@ extension DriveWorld {
         expectEqual(known, [false, true, false])
         let reader = Subject(ada, scope: AccessScope(.viewer))
         try expectEqual(
-            self.world.send(self.world.save("a", 4, by: reader)), .driveRefused(.forbidden))
+            self.world.send(self.world.textSave("a", 4, by: reader)), .driveRefused(.forbidden))
     }
 
     @Test func `other files' states can't keep a text from being saved`() throws {
         for name in ["b", "c", "d", "e"] {
             try self.world.change(self.world.put(path(name), size: 1))
-            try self.world.change(self.world.save(name, 1, stateBytes: 4 << 20))
+            try self.world.change(self.world.textSave(name, 1, stateBytes: 4 << 20))
         }
         let full = try self.spent("derived", "editingBytes")
         try self.save(1)
@@ -181,14 +182,14 @@ extension DriveWorld {
             LockItem(
                 .new(DriveSamples.lockToken, Lock.Options()), on: path("a"), in: ada.drive, by: ada,
                 seconds: 60))
-        try expectEqual(self.world.send(self.world.save("a", 1)), .driveRefused(.locked))
+        try expectEqual(self.world.send(self.world.textSave("a", 1)), .driveRefused(.locked))
     }
 
     @Test func `an hour of typing takes a change and an audit entry for each version`() throws {
         let typist = Subject(ada, origin: RequestOrigin(address: "10.0.0.1", label: "Firefox"))
         let changes = try self.spent("changes", "common", "used")
         for step in 0..<360 {
-            try self.world.change(self.world.save("a", UInt8(step % 250), by: typist))
+            try self.world.change(self.world.textSave("a", UInt8(step % 250), by: typist))
             self.world.group.pass(.seconds(10))
         }
         try expectEqual(self.spent("changes", "common", "used"), changes + 6)

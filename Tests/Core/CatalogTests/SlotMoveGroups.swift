@@ -199,7 +199,7 @@ struct SlotMoveGroups {
         try world.send(world.storeDerived(.text, of: "\(folder)/a"))
         try world.change(world.put(path("\(folder)/b")))
         for mark in 1...2 as ClosedRange<UInt8> {
-            try world.change(world.save("\(folder)/b", mark))
+            try world.change(world.textSave("\(folder)/b", mark))
         }
         try world.change(world.delete(path("\(folder)/b")))
         try world.change(world.put(path("\(folder)/c.jpg")))

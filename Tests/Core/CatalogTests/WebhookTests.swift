@@ -122,10 +122,10 @@ import Wire
 
     @Test func `the first save is reported at once, and the last when typing stops`() throws {
         try self.watch()
-        try self.world.change(self.world.save("top/watched/old", 1))
+        try self.world.change(self.world.textSave("top/watched/old", 1))
         try expectEqual(self.drain(), ["+old"])
         for mark in 2...4 as ClosedRange<UInt8> {
-            try self.world.change(self.world.save("top/watched/old", mark))
+            try self.world.change(self.world.textSave("top/watched/old", mark))
             try self.pass(seconds: 30)
             try expectEqual(self.drain(), [])
         }
