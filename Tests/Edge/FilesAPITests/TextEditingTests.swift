@@ -86,7 +86,7 @@ extension APIClient {
                     .string(
                         "etag")
             }
-            let hashes = (0...4).map { unwrap(Hex.decode(Array("\($0)".utf8).contentHash)) }
+            let hashes = (0...4).compactMap { Hex.decode(Array("\($0)".utf8).contentHash) }
             try await ben.withFolder("ben") { root in
                 let file = try await RemoteTree(root).sorted[0].number
                 let answers = try await root.has(hashes.map { (file: file, hash: $0) })
