@@ -19,6 +19,8 @@ def test_an_owner_gets_each_report_as_a_table_json_and_csv(ada):
     for path, text in (film, "a" * 90_000), (offer, "b" * 30_000), (offer, "c" * 20_000):
         ada.put(path, text)
     ada.run("link", film)
+    # A group's first drive is counted when it gets its coverage, well before the first sampling.
+    wait_for("the census", lambda: ada.json("usage")[0]["complete"], 10)
 
     summary = cells(ada.run("usage"))
     assert all(row in summary for row in (["files", "110.0 kB"], ["trash", "0 B"], ["video", "1", "90.0 kB"]))

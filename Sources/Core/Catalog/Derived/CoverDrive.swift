@@ -50,6 +50,8 @@ import Wire
     public typealias Outcome = AdvanceWork.Outcome
     private static let maxDrivesRead = 2_000
     private static let maxCommands = 64
+    /// The rows that a command counts for a `FileCensus`. `SampleDrives` counts the rest.
+    private static let maxCounted = 32
 
     @Label("_") public let drive: BucketName
     @Label("with") public let coverage: Coverage
@@ -85,6 +87,11 @@ import Wire
         let isNewer = self.coverage.revision > old.revision
         tree.drive.derived.coverage = old.updated(to: self.coverage)
         if self.coverage.checksHashes { entry.put(Tables.coverage.key, self.coverage) }
+        if self.coverage.checksHashes, tree.drive.census == nil {
+            // A group's first drives are created without a census.
+            var left = Self.maxCounted
+            try tree.census.resume(&left)
+        }
         try tree.scans.policyChanged(from: old.scan)
         var kinds: [WorkKind] = isNewer ? [.thumbnails] : []
         if self.coverage.indexesText, isNewer || !old.indexesText { kinds.append(.text) }
