@@ -24,7 +24,7 @@ enum UsageCommand {
               --json             print one JSON object per row, with the API's fields
               --csv              print all rows as CSV. The summary's rows are its days
 
-            Days are in UTC. The traffic of users and teams is that of this month.
+            Days are in UTC. The traffic in the list of users is that of this month.
 
             Connection options: holdfast help connection
 
@@ -212,7 +212,10 @@ private enum UsageTable: String {
         case .files, .folders: ["bytes", "modified_at", "path"]
         case .versions: ["bytes", "modified_at", "version_id", "path"]
         case .links: ["views", "downloads", "label", "path"]
-        case .users, .teams: ["name", "quota_bytes"] + Self.sizes + ["last_active"]
+        case .users: ["name", "quota_bytes"] + Self.sizes + ["last_active"]
+        // The list of teams lacks their members' traffic.
+        case .teams:
+            ["name", "quota_bytes", "file_bytes", "bucket_bytes", "version_bytes", "trash_bytes"]
         }
     }
 }
