@@ -38,6 +38,7 @@ def test_an_owner_finds_what_takes_space_and_frees_it(cluster, user, sign_in):
     put(user, f"{user.name}/trip/film.mp4", 900_000)
     put(user, f"{user.name}/work/offer, final.pdf", 300_000)
     put(user, f"{user.name}/work/offer, final.pdf", 200_000, status=200)
+    wait_for("the census", lambda: user.send("GET", f"drives/{user.name}/usage")["complete"], LAG_SECONDS)
     ada = sign_in(user)
     assert not any("charts.js" in request.url for request in ada.requests)
     ada.open("1.1 MB of 10 MB used")
@@ -95,11 +96,12 @@ def test_a_manager_empties_only_the_teams_trash_and_an_editor_gets_no_report(clu
     expect(ada.text("Only a drive’s managers")).to_be_visible()
 
 
-def test_views_downloads_and_traffic_reach_the_owner_and_the_administrator(cluster, user, sign_in, visit):
+# The shared cluster's edges are killed before they have committed what they counted.
+def test_views_downloads_and_traffic_reach_the_owner_and_the_administrator(own_cluster, sign_in, visit):
+    user, administrator = own_cluster.add_user(), own_cluster.add_user("--administrator")
     file = put(user, f"{user.name}/secret plan.zip", 700_000)
     visitor = visit(user.send("POST", f"files/{file['id']}/links", {"label": "For the press"}, status=201)["url"])
     visitor.download(visitor.link("Download")).path()
-    administrator = cluster.add_user("--administrator")
     wait_for("the download", lambda: user.send("GET", f"drives/{user.name}/usage/links")["links"][0]["downloads"], LAG_SECONDS)
     wait_for("the traffic", lambda: any(day["uploaded_bytes"] and day["file_bytes"] for day in administrator.send(
         "GET", f"cluster/usage?account={user.name}")["days"]), LAG_SECONDS)
@@ -114,6 +116,11 @@ def test_views_downloads_and_traffic_reach_the_owner_and_the_administrator(clust
     expect(admin.page.locator("canvas[width]")).to_have_count(3)
     assert {row["name"]: row["file_bytes"] for row in download_csv(admin, "Users and teams")}[user.name] == "700000"
     admin.expect_accessible()
+    admin.press("Teams")
+    expect(admin.button("By traffic")).to_be_hidden()
+    admin.press("Users")
+    expect(admin.button("By traffic")).to_be_visible()
+    expect(items(admin, "Users and teams").first).to_contain_text("700 KB")
     first = items(admin, "Users and teams").first.get_by_role("link")
     name = first.inner_text()
     first.click()

@@ -29,11 +29,14 @@ export class UsageView {
     #storage = new DayChart({label: "Storage", isArea: true}, this.#lifetime.signal);
     #traffic = new DayChart({label: "Traffic per day"}, this.#lifetime.signal);
     #active = new DayChart({label: "Active users per day", isCount: true}, this.#lifetime.signal);
-    #kind = new Choice("Kind", {users: "Users", teams: "Teams"}, () => this.#accounts.pages.search(""));
+    #kind = new Choice("Kind", {users: "Users", teams: "Teams"}, () => {
+        this.#order.element.hidden = this.#kind.value === "teams";
+        return this.#accounts.pages.search("");
+    });
     #order = new Choice("Order", {storage: "By storage", traffic: "By traffic"}, () => this.#accounts.pages.search(""));
     #accounts = reportList(
         cursor => send("GET", "cluster/usage/accounts", {query: {...this.#listQuery, limit: rowsPerPage, cursor}})
-            .then(page => ({...page, items: page.accounts.map(account => ({...account, order: this.#order.value}))})),
+            .then(page => ({...page, items: page.accounts.map(account => ({...account, ...this.#listQuery}))})),
         (account, [first]) => this.#accountRow(account, first), () => `No ${this.#kind.value} have stored anything yet.`);
     #list = reportCard("Users and teams", () => ["cluster/usage/accounts", this.#listQuery],
         element("div", {class: "card-head"}, this.#kind.element, this.#order.element), this.#accounts.element);
@@ -54,8 +57,10 @@ export class UsageView {
         return {days: Number(this.#period.value), account: this.#account};
     }
 
+    /** The list of teams lacks their members' traffic, so it shows only storage. */
     get #listQuery() {
-        return {kind: this.#kind.value, order: this.#order.value};
+        const kind = this.#kind.value;
+        return {kind, order: kind === "teams" ? "storage" : this.#order.value};
     }
 
     async open([account]) {
@@ -105,13 +110,13 @@ export class UsageView {
                 tile("users", "versions", format.number(today?.active_users ?? 0), "Active today")));
     }
 
-    /** @param {Account & {order: string}} account @param {Account} first */
+    /** @param {Account & {kind: string, order: string}} account @param {Account} first */
     #accountRow(account, first) {
         const {name, owner, quota_bytes: quota, last_active: active} = account;
         const amountOf = account.order === "traffic" ? trafficBytes : storedBytes;
         const details = [
-            amountOf === storedBytes ? `${format.size(trafficBytes(account))} traffic this month`
-                : `${format.size(storedBytes(account))} stored`,
+            amountOf === trafficBytes ? `${format.size(storedBytes(account))} stored`
+                : account.kind === "users" && `${format.size(trafficBytes(account))} traffic this month`,
             quota !== null && `${format.size(quota)} quota`, active && `active ${formatDay(active)}`,
             owner !== name && `owned by ${owner}`];
         return element("li", {}, faceOf(name),
