@@ -1,30 +1,17 @@
 // Edits one file together with others, so that no typed character is lost or doubled. types.d.ts has the interface,
-// and ops/design/editing.md the protocol.
-//
-// Yjs merges edits in any order and any number of times, but only among documents that descend from the same seed: an
-// *epoch*. A write from outside, such as by sync, has no Yjs state, so it ends the epoch, and the next reader seeds
-// a new one. The hard part is the text that was unsaved at that moment.
-//
-// Say Ada types "x", and Ben has received it when sync replaces the file. If both carried their unsaved text over, the
-// file would get "xx". And if Ben had saved the "x" while Ada was offline, sync's version already has it. So:
-// 1. An editor carries over only what it typed itself. No one else does that for it.
-// 2. It does so only if it knows the last save of the old epoch, and with it which of its changes the file never had.
-// 3. Otherwise, or if both sides changed the same place, its text becomes a conflict copy.
-// 4. Every save is conditional on the version that the document contains, so nothing is overwritten. An epoch that has
-//    ended is saved again only if the server dropped its state, so rule 2 covers all that we left since our last save.
-// 5. An editor keeps a draft until the file has its changes, whoever else has received them.
+// and ops/design/editing.md the protocol. carry-over.js explains epochs, and the rules that this file follows.
 
-import {splitName} from "../files/names.js";
 import {convertToUTF8, encodeDocument} from "../files/text-document.js";
 import {maxTextBytes} from "../files/text-encoding.js";
-import {applyChanges, changesBetween, rebase} from "./changes.js";
+import {changesToCarry, createCopy, epochDigits} from "./carry-over.js";
+import {applyChanges, changesBetween} from "./changes.js";
 import {Drafts, fromBase64, toBase64} from "./drafts.js";
 import {Peers, epochBytes} from "./peers.js";
 import {concatenate} from "./channel.js";
 import {ScanWait, readScanned} from "./scan-wait.js";
 import {SharedText, documentOf, textOf} from "./shared-text.js";
 import {Timers} from "./timers.js";
-import {hash, nameToRemember, parseVersion} from "./version.js";
+import {nameToRemember, parseVersion} from "./version.js";
 
 /**
  * @typedef {import("../files/text-document.js").TextDocument} TextDocument
@@ -38,11 +25,7 @@ const [saveMilliseconds, takeoverMilliseconds, maxTakeoverRank] = [2_000, 3_000,
 const scannedSaveMilliseconds = 4_000;
 const [readMilliseconds, draftMilliseconds] = [200, 300];
 const [minRetryMilliseconds, maxRetryMilliseconds] = [500, 15_000];
-/** The server forgets saves after 30 days, so their absence proves nothing about a base that is much older than this. */
-const maxBaseMilliseconds = 86_400_000;
-const [maxStateBytes, maxSaveIDs] = [4 << 20, 64];
-/** A save's ID begins with this many digits of its epoch. */
-const epochDigits = 4;
+const maxStateBytes = 4 << 20;
 /** Bounds the requests of one turn while others keep writing. */
 const maxRounds = 3;
 
@@ -174,7 +157,7 @@ export class EditingSession extends EventTarget {
     }
 
     saveCopy() {
-        return this.#copy(this.#shared.text);
+        return createCopy(this.#server, this.content, this.#shared.text);
     }
 
     /** Writes or removes the draft now. Call it before the page is unloaded. */
@@ -268,30 +251,18 @@ export class EditingSession extends EventTarget {
         this.#emit("file");
     }
 
-    /**
-     * Moves to another epoch, by rules 1 to 3.
-     *
-     * @param {string[] | null} saveIDs
-     */
+    /** Moves to another epoch, by rules 1 to 3. @param {string[] | null} saveIDs */
     #switchTo(saved, saveIDs) {
-        const [old, {content, lastSave, time}, theirs] = [this.#shared, this.#base, saved.base.content];
-        this.#leftEpochs.add(old.epoch.slice(0, epochDigits));
-        const count = lastSave === null ? saveIDs?.length ?? -1 : saveIDs?.indexOf(lastSave) ?? -1;
-        const knowsLastSave = count >= 0 && count < maxSaveIDs
-            && this.#clock.now() - time < maxBaseMilliseconds
-            && !saveIDs?.slice(0, count).some(id => this.#leftEpochs.has(id.slice(0, epochDigits)));
-        // Choosing the former encoding again would revive the old epoch, in which a peer may still hold our changes.
-        const canMerge = !old.hasInherited && theirs.encoding.name === content.encoding.name
-            && (knowsLastSave || theirs.text === content.text);
-        const changes = !old.hasOwnChanges || old.text === theirs.text ? []
-            : canMerge ? rebase(old.ownChanges(), changesBetween(content.text, theirs.text)) : null;
+        const [old, leftEpochs] = [this.#shared, this.#leftEpochs];
+        leftEpochs.add(old.epoch.slice(0, epochDigits));
+        const changes = changesToCarry(old, this.#base, saved.base.content, {saveIDs, leftEpochs, now: this.#clock.now()});
         if (!changes) {
             const conflict = {key: this.#draftKey, text: old.text};
             this.#drafts.write(conflict);
             this.#conflicts.push(conflict);
             this.#draftKey = this.#drafts.keyOf(this.#randomDigits(16));
         }
-        if (!changes?.length) this.#leftEpochs.clear();
+        if (!changes?.length) leftEpochs.clear();
         this.#begin(saved);
         this.#peers?.greet();
         this.#shared.edit(changes ?? []);
@@ -399,7 +370,7 @@ export class EditingSession extends EventTarget {
         while (this.#conflicts.length > 0 && !this.#is.closed) {
             const [conflict] = this.#conflicts;
             const discard = () => this.#drafts.remove(conflict);
-            const name = await this.#copy(conflict.text).catch(error => {
+            const name = await createCopy(this.#server, this.content, conflict.text).catch(error => {
                 if (error.isTransient !== false) throw error;
                 return null;
             });
@@ -407,16 +378,6 @@ export class EditingSession extends EventTarget {
             this.#conflicts.shift();
             this.#emit("conflict", {name, text: conflict.text, discard});
         }
-    }
-
-    /** The name follows from the text, so a retry, or another editor with the same text, creates no second copy. */
-    async #copy(text) {
-        const [stem, suffix] = splitName(this.#server.name);
-        const name = `${stem} (conflicted copy ${hash(text).slice(-10)})${suffix}`;
-        const bytes = encodeDocument(this.content, text);
-        const encoding = bytes && nameToRemember({...this.content, text});
-        await this.#server.create(name, bytes ?? new TextEncoder().encode(text), encoding);
-        return name;
     }
 
     #fail(error) {
