@@ -21,9 +21,9 @@ const opened = {
 function serveText(respond) {
     const urls = [];
     globalThis.localStorage = new Storage([[userKey, "ada"]]);
-    globalThis.fetch = async url => {
+    globalThis.fetch = async (url, options) => {
         urls.push(url);
-        return /[/?]text/.test(url) ? respond() : new Response(JSON.stringify({id: "1", size: 1}));
+        return /[/?]text/.test(url) ? respond(options) : new Response(JSON.stringify({id: "1", size: 1}));
     };
     return urls;
 }
@@ -46,7 +46,14 @@ test("an editor that has had peers doesn't fall back to plain saves", async () =
     assert.deepEqual(urls.filter(url => url.includes("/content/")), []);
 });
 
-test("a visitor gets the server's reason for a refusal", async () => {
-    serveText(() => new Response("It is locked\n", {status: 423, headers: {"Content-Type": "text/plain; charset=utf-8"}}));
-    await assert.rejects(linkServer("/s/secret", "a.txt").read(), {message: "It is locked", status: 423, isTransient: false});
+test("a visitor gets the server's reason for a refusal, and its kind", async () => {
+    const [status, detail] = [403, "It is blocked"];
+    for (const kind of ["quarantined", "not-scanned"]) {
+        // Links refuse in plain text unless the request asks for a problem document.
+        serveText(({headers}) => new Response(headers.Accept.includes("application/problem+json")
+            ? JSON.stringify({type: `https://holdfast.invalid/problems/${kind}`, detail}) : detail, {status}));
+        await assert.rejects(linkServer("/s/secret", "a.txt").read(), {message: detail, status, kind, isTransient: false});
+    }
+    serveText(() => new Response("<html>", {status: 502}));
+    await assert.rejects(linkServer("/s/secret", "a.txt").read(), {message: /error 502/, isTransient: true});
 });

@@ -222,6 +222,10 @@ package struct WebUI: EdgeAPI {
     package func refuse(_ error: any Error, _ exchange: APIExchange) async {
         let refusal = Refusal(of: error)
         exchange.extendHeaders { $0.addChecked("Content-Security-Policy", Self.policy) }
+        // The editor acts on a refusal's code, which plain text lacks.
+        if exchange.head.accepts("application/problem+json") {
+            return await exchange.refuse(withProblem: refusal)
+        }
         guard exchange.head.acceptsHTML else {
             return await exchange.refuse(refusal, contentType: "text/plain; charset=utf-8") {
                 Array("\(refusal.message)\n".utf8)

@@ -45,6 +45,11 @@ import Testing
             for target in ["files/\(file)/text", "\(link)?text"] {
                 let refusal = try await ben.expect(403, "GET \(target)")
                 expectTrue(refusal.text.contains("quarantine"), refusal.text)
+                let problem = try await ben.expect(
+                    403, "GET \(target)",
+                    headers: ["Accept": "application/json, application/problem+json"])
+                expectEqual(
+                    problem.json["type"]?.text, "https://holdfast.invalid/problems/quarantined")
             }
             let request = try await OpenRequest(
                 ben, "GET files/\(file)/relay", headers: OpenRequest.upgrade)

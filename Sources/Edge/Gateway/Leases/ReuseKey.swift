@@ -141,9 +141,12 @@ extension RequestHead {
     }
 
     /// Whether a browser is navigating, so that a share link responds with a page.
-    package var acceptsHTML: Bool {
+    package var acceptsHTML: Bool { self.accepts("text/html") }
+
+    /// Returns whether `Accept` names a media type. Wildcards don't count.
+    package func accepts(_ mediaType: String) -> Bool {
         guard let accept = self.headers.first("accept") else { return false }
-        return accept.indices.contains { accept[$0...].starts(with: "text/html".utf8) }
+        return accept.indices.contains { accept[$0...].starts(with: mediaType.utf8) }
     }
 
     /// Parts of the `User-Agent` of programs that fetch a URL to preview, check or index it.

@@ -15,14 +15,14 @@ export function linkServer(url, name) {
     const {origin, pathname} = new URL(url, location.href);
     const request = async (query, options = {}) => {
         const response = await fetch(`${origin}${pathname}?${query}`, {
-            ...options, cache: "no-store", headers: {...options.headers, Accept: "application/json"},
+            ...options, cache: "no-store", headers: {...options.headers, Accept: "application/json, application/problem+json"},
             signal: AbortSignal.timeout(requestMilliseconds),
         });
         if (response.ok) return response.json();
         const {status} = response;
-        // Links give their reasons in plain text. A proxy answers with HTML.
-        const reason = response.headers.get("Content-Type")?.startsWith("text/plain") && (await response.text()).trim();
-        throw Object.assign(new Error(reason || `Something went wrong (error ${status})`),
+        // A proxy answers with HTML.
+        const problem = await response.json().catch(() => null);
+        throw Object.assign(new Error(problem?.detail ?? `Something went wrong (error ${status})`),
             {status, kind: problem?.type?.split("/").at(-1), isTransient: [408, 429, 500, 502, 503, 504].includes(status)});
     };
     return {
