@@ -1339,7 +1339,7 @@ paths:
       summary: List users or teams by their storage or traffic. Administrators only
       description: >-
         Each entry is a drive, which has its user's or team's name. It has another `owner` once it was transferred.
-        Traffic is that of the current month in UTC
+        Traffic is that of the current month in UTC, and a team's is that of its members. Only users can be ordered by traffic
       parameters:
         - {name: kind, in: query, schema: {type: string, enum: [users, teams], default: users}}
         - {name: order, in: query, schema: {type: string, enum: [storage, traffic], default: storage}}
@@ -4546,7 +4546,9 @@ components:
         growth_per_day: {type: integer, nullable: true, description: "In bytes, over the last week"}
         days_left: {type: integer, nullable: true, description: Null beyond ten years}
     UsageDay:
-      description: The storage at the end of a day in UTC, and the traffic during it
+      description: >-
+        The storage at the end of a day in UTC, and the traffic during it. Traffic and active users are null in the report
+        of a drive that isn't the caller's own
       type: object
       required: [date, file_bytes, version_bytes, trash_bytes, bucket_bytes, uploaded_bytes, downloaded_bytes, active_users]
       properties:
@@ -4555,9 +4557,9 @@ components:
         version_bytes: {$ref: "#/components/schemas/Size"}
         trash_bytes: {$ref: "#/components/schemas/Size"}
         bucket_bytes: {$ref: "#/components/schemas/Size"}
-        uploaded_bytes: {$ref: "#/components/schemas/Size"}
-        downloaded_bytes: {$ref: "#/components/schemas/Size"}
-        active_users: {$ref: "#/components/schemas/Size"}
+        uploaded_bytes: {nullable: true, allOf: [{$ref: "#/components/schemas/Size"}]}
+        downloaded_bytes: {nullable: true, allOf: [{$ref: "#/components/schemas/Size"}]}
+        active_users: {nullable: true, allOf: [{$ref: "#/components/schemas/Size"}]}
     Scan:
       type: object
       description: What virus scanning knows about a file's content

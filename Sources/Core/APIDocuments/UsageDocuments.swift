@@ -7,9 +7,10 @@ import Primitives
     public let versionBytes: UInt64
     public let trashBytes: UInt64
     public let bucketBytes: UInt64
-    public let uploadedBytes: UInt64
-    public let downloadedBytes: UInt64
-    public let activeUsers: UInt64
+    /// This and the next two are `nil` in the report of a drive that isn't the caller's own.
+    public let uploadedBytes: UInt64?
+    public let downloadedBytes: UInt64?
+    public let activeUsers: UInt64?
 }
 
 /// What takes a drive's space. Unless it is `complete`, older files are still being counted.

@@ -24,7 +24,7 @@ enum UsageCommand {
               --json             print one JSON object per row, with the API's fields
               --csv              print all rows as CSV. The summary's rows are its days
 
-            Days are in UTC. The traffic in the list of users is that of this month.
+            Days are in UTC. The traffic of users and teams is that of this month.
 
             Connection options: holdfast help connection
 
@@ -142,16 +142,20 @@ enum UsageCommand {
     private static func summary(_ document: JSONValue) -> String {
         let days = Self.list("days", of: document).compactMap { UsageDayDocument(json: $0) }
         let period = " in " + TransferText.counted(UInt64(days.count), "day")
-        let uploaded: UInt64 = days.map(\.uploadedBytes).reduce(0, &+)
-        let downloaded: UInt64 = days.map(\.downloadedBytes).reduce(0, &+)
+        let uploaded: UInt64 = days.compactMap(\.uploadedBytes).reduce(0, &+)
+        let downloaded: UInt64 = days.compactMap(\.downloadedBytes).reduce(0, &+)
         var rows: [[String]] = [
             ["files", TransferText.size(days.last?.fileBytes ?? 0)],
             ["buckets", TransferText.size(days.last?.bucketBytes ?? 0)],
             ["versions", TransferText.size(days.last?.versionBytes ?? 0)],
             ["trash", TransferText.size(days.last?.trashBytes ?? 0)],
-            ["uploaded", TransferText.size(uploaded) + period],
-            ["downloaded", TransferText.size(downloaded) + period],
         ]
+        if days.last?.uploadedBytes == nil {
+            rows.append(["traffic", "administrators see it with --cluster"])
+        } else {
+            rows.append(["uploaded", TransferText.size(uploaded) + period])
+            rows.append(["downloaded", TransferText.size(downloaded) + period])
+        }
         if let quota = DriveUsageDocument(json: document)?.quotaBytes {
             rows.append(["quota", TransferText.size(quota) + " for files and buckets"])
         }
@@ -213,9 +217,7 @@ private enum UsageTable: String {
         case .versions: ["bytes", "modified_at", "version_id", "path"]
         case .links: ["views", "downloads", "label", "path"]
         case .users: ["name", "quota_bytes"] + Self.sizes + ["last_active"]
-        // The list of teams lacks their members' traffic.
-        case .teams:
-            ["name", "quota_bytes", "file_bytes", "bucket_bytes", "version_bytes", "trash_bytes"]
+        case .teams: ["name", "quota_bytes"] + Self.sizes
         }
     }
 }

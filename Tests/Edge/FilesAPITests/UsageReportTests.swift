@@ -31,7 +31,7 @@ import Testing
 
     @Test(.ci) func `administrators see storage, traffic and active users, but no names`() throws {
         try APIClient.run { ada, ben in
-            try await ada.createTeam((ben, "editor"))
+            try await ada.createTeam((ben, "manager"))
             try await ben.at(1).create("ben/secret.pdf", Self.large)
             try await ben.at(2).create("crew/plan.pdf", "plan")
             try await ben.at(2).get("content/ben/secret.pdf")
@@ -53,6 +53,15 @@ import Testing
             expectTrue(first.value("next_cursor") != .null && !first.text.contains("secret"))
             let teams = try await ada.get("cluster/usage/accounts?kind=teams&format=csv").text
             expectTrue(teams.contains("\"crew\",\"crew\","), teams)
+            let list = try await ada.get("cluster/usage/accounts?kind=teams")
+            expectEqual(list.rows("accounts", "name"), ["crew"])
+            expectTrue(
+                (list.list("accounts").first?["downloaded_bytes"]?.integer(as: Int.self) ?? 0)
+                    >= 20_000)
+            try await ada.expect(400, "GET cluster/usage/accounts?kind=teams&order=traffic")
+            expectTrue(
+                try await ben.get("drives/crew/usage").value("days.0.uploaded_bytes") == .null)
+            expectTrue(try await Self.sum("uploaded_bytes", "drives/ben/usage", ben) >= 20_004)
             try await ada.expect(404, "GET drives/ben/usage/largest")
             try await ada.expect(404, "GET cluster/usage?account=zoe")
         }

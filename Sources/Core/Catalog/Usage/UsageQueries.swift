@@ -160,6 +160,9 @@ extension LocatedItem {
 }
 
 /// Returns a page of the drives of users or teams, largest first, for administrators.
+///
+/// A team's entry has the monthly traffic of the team's history, which costs a row per day. The
+/// index lacks that traffic, so `byTraffic` is only meaningful for users.
 @Wire public struct AccountUsageQuery: Query {
     public static let rules = QueryRules(tag: 47, mayAnswerFromMemory: false)
 
@@ -182,8 +185,27 @@ extension LocatedItem {
         let rows = Tables.accountsByUsage.prefix(list)
         let page = try PageBudget(self.limit, in: view).page(at: rows, after: self.after?.bytes) {
             (row) throws(StoreError) -> UsageSample? in
-            try view.get(Tables.accountUsages[AccountPolicy.slot, row.fields().2])
+            let sample = try view.get(Tables.accountUsages[AccountPolicy.slot, row.fields().2])
+            return try sample?.withTeamTraffic(in: view)
         }
         return .found(page)
+    }
+}
+
+extension UsageSample {
+    private static let maxDaysPerMonth = 31
+
+    /// Returns a team's sample with the traffic of the latest month in the team's history.
+    fileprivate func withTeamTraffic(in view: CatalogView) throws(StoreError) -> UsageSample {
+        guard self.isTeam, let team = UserName(self.drive.text) else { return self }
+        let series = UsageSeries.team(team)
+        let days: [UsageDay] = try view.values(
+            Tables.usageDays.prefix(series.slot, series.name), limit: Self.maxDaysPerMonth)
+        guard let newest = days.first else { return self }
+        var sample = self
+        sample.month = UsageDay.month(of: newest.number)
+        sample.monthlyTraffic = TransferredBytes()
+        for day in days where day.number >= sample.month { sample.monthlyTraffic.add(day.traffic) }
+        return sample
     }
 }

@@ -25,7 +25,9 @@ enum UsageOperations {
         let drive = try await self.managedDrive(request)
         let space = try await request.query(
             SpaceQuery(of: drive, for: try request.subject, days: UInt16(count)))
-        let days = self.describe(space.history, count: count, request)
+        // A user's traffic covers all drives, and so does a team's, so managers get neither.
+        let isOwn = try request.subject.user.drive == drive
+        let days = self.describe(space.history, count: count, hasActivity: isOwn, request)
         let types = (space.census?.types ?? []).sorted { $0.bytes > $1.bytes }.map {
             DriveUsageDocument.FileType(type: "\($0.type)", files: $0.files, bytes: $0.bytes)
         }
@@ -135,6 +137,9 @@ enum UsageOperations {
     static func listAccounts(_ request: FilesRequest) async throws {
         let kind = try self.option("kind", among: ["users", "teams"], request)
         let order = try self.option("order", among: ["storage", "traffic"], request)
+        guard kind == "users" || order == "storage" else {
+            throw Refusal.invalid("order", "Only users can be ordered by traffic")
+        }
         try await self.requireReports(request)
         let today = UsageDay.number(at: request.drives.clusterTime)
         let columns = "name owner quota_bytes \(Self.sizeColumns) last_active"
@@ -190,16 +195,17 @@ enum UsageOperations {
         String(ISOTime.text(UsageDay.start(of: day)).prefix("YYYY-MM-DD".utf8.count))
     }
 
-    private static func describe(_ history: UsageHistory, count: Int, _ request: FilesRequest)
-        -> [UsageDayDocument]
-    {
+    private static func describe(
+        _ history: UsageHistory, count: Int, hasActivity: Bool = true, _ request: FilesRequest
+    ) -> [UsageDayDocument] {
         let today = UsageDay.number(at: request.drives.clusterTime)
         return history.series(count: count, through: today).map { day, stored in
             UsageDayDocument(
                 date: Self.date(day.number), fileBytes: stored.files, versionBytes: stored.versions,
                 trashBytes: stored.trash, bucketBytes: stored.buckets,
-                uploadedBytes: day.traffic.uploaded, downloadedBytes: day.traffic.downloaded,
-                activeUsers: day.activeUsers)
+                uploadedBytes: hasActivity ? day.traffic.uploaded : nil,
+                downloadedBytes: hasActivity ? day.traffic.downloaded : nil,
+                activeUsers: hasActivity ? day.activeUsers : nil)
         }
     }
 

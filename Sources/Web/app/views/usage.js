@@ -57,7 +57,7 @@ export class UsageView {
         return {days: Number(this.#period.value), account: this.#account};
     }
 
-    /** The list of teams lacks their members' traffic, so it shows only storage. */
+    /** Only users can be ordered by traffic. */
     get #listQuery() {
         const kind = this.#kind.value;
         return {kind, order: kind === "teams" ? "storage" : this.#order.value};
@@ -110,13 +110,13 @@ export class UsageView {
                 tile("users", "versions", format.number(today?.active_users ?? 0), "Active today")));
     }
 
-    /** @param {Account & {kind: string, order: string}} account @param {Account} first */
+    /** @param {Account & {order: string}} account @param {Account} first */
     #accountRow(account, first) {
         const {name, owner, quota_bytes: quota, last_active: active} = account;
         const amountOf = account.order === "traffic" ? trafficBytes : storedBytes;
         const details = [
             amountOf === trafficBytes ? `${format.size(storedBytes(account))} stored`
-                : account.kind === "users" && `${format.size(trafficBytes(account))} traffic this month`,
+                : `${format.size(trafficBytes(account))} traffic this month`,
             quota !== null && `${format.size(quota)} quota`, active && `active ${formatDay(active)}`,
             owner !== name && `owned by ${owner}`];
         return element("li", {}, faceOf(name),
