@@ -121,7 +121,8 @@ struct ObjectList {
         let file = item.file
         guard file.isFolder else {
             let object = RemoteObject(file, key: item.path.key)
-            return Terminal.write(self.line(object, as: text), to: .output)
+            let line = self.isJSON ? self.line(object, as: text) : self.line(file, as: text)
+            return Terminal.write(line, to: .output)
         }
         if hasHeading, !self.isJSON { OutputLine.write("\(TransferText.printable(text)):") }
         guard !self.isJSON, !self.isRecursive else {
@@ -183,8 +184,9 @@ struct ObjectList {
 
     /// Returns a line of text for a file or folder. A folder's size is that of its contents.
     func line(_ file: FileDocument, as name: String) -> String {
-        self.line(
-            time: file.updated, bytes: file.sizeBytes, name: file.isFolder ? name + "/" : name)
+        let mark = self.isLong && file.isWithheld ? "  (blocked by virus scanning)" : ""
+        return self.line(
+            time: file.updated, bytes: file.sizeBytes, name: name + (file.isFolder ? "/" : mark))
     }
 
     private func line(time: String, bytes: UInt64?, name: String) -> String {
