@@ -42,7 +42,7 @@ def test_saving_keeps_the_encoding_and_follows_a_rename_and_survives_a_deletion(
     ada.context.set_offline(False)
     ada.press("Save a copy")
     name = ada.text("Saved as “").inner_text().split("“")[1].rstrip("”")
-    assert user.send("GET", f"files?path={user.name}/{name}")["size"] == 4
+    assert user.send("GET", f"content/{user.name}/trip/{name}") == b"last"
 
 
 @pytest.mark.long
