@@ -82,7 +82,7 @@ function checkVideo(player) {
 showTimes(document);
 if (document.querySelector("[data-editable] [data-encoding]")) {
     document.querySelector(".title .button")?.after(" ",
-        button("Edit", () => edit(location.pathname, () => location.reload()), {icon: "rename"}));
+        button("Edit", () => edit({url: location.pathname, name: document.title}, () => location.reload()), {icon: "rename"}));
 }
 handleLoadErrors();
 for (const page of document.querySelectorAll("[data-cache-node]")) useCacheNode(page.dataset.cacheNode, page);

@@ -55,6 +55,19 @@ def test_a_visitor_edits_right_to_left_text_on_a_dark_phone(shared_file, visit):
     expect(reader.button("Edit")).to_have_count(0)
 
 
+def test_a_link_to_one_file_offers_to_download_and_to_edit_it(shared_file, visit):
+    file = shared_file(b"# Plan", "plan.md")
+    guest = visit(file.owner.send("POST", f"files/{file.id}/links", {"role": "editor"}, status=201)["url"], allow=EXPECTED_ERRORS)
+    expect(guest.button("Edit")).to_be_visible()
+    assert guest.download(guest.page.get_by_role("link", name="Download")).path().read_bytes() == b"# Plan"
+    start_editing(guest)
+    expect(guest.page.locator(".editor > header h2")).to_have_text("plan.md")
+    guest.key("End")
+    write(guest, " B")
+    expect(guest.page.get_by_role("region", name="Preview").get_by_role("heading")).to_have_text("Plan B")
+    file.expect_everywhere("# Plan B", guest)
+
+
 def test_two_who_open_at_the_same_instant_have_the_text_once(shared_file):
     file = shared_file(b"one\ntwo")
     editors, held = [file.view(edge) for edge in (0, 1)], []

@@ -42,9 +42,11 @@ export const source = {
 };
 
 /** Opens the editor, which is a separate bundle, and calls back once it is closed. */
-export async function edit(url, onClose) {
+export async function edit({url, name}, onClose) {
     const {editAtLink} = await loadLibraries("link-editor.js");
-    if (await editAtLink(url, pathOf(url), markdownURLs)) onClose();
+    // The URL of a link to a single file ends with the secret.
+    const path = [...pathOf(url).split("/").slice(0, -1), name].join("/");
+    if (await editAtLink(url, path, markdownURLs)) onClose();
 }
 
 async function get(url, options) {
@@ -69,7 +71,7 @@ export class LinkFolder {
         source, onShow: file => location.replace(`#${file.id}`), onClose: () => this.#close(),
         actions: (file, {isEditable}) => isEditable && document.querySelector("[data-editable]")
             ? [iconButton("rename", "Edit",
-                () => edit(file.url, () => this.#viewer.show(file, undefined, {reloads: true})))] : [],
+                () => edit(file, () => this.#viewer.show(file, undefined, {reloads: true})))] : [],
     });
     /** Counts the loads, so that a later one ends an earlier one. */
     #loads = 0;
