@@ -188,11 +188,20 @@ extension DriveWorld {
     @Test func `an hour of typing takes a change and an audit entry for each version`() throws {
         let typist = Subject(ada, origin: RequestOrigin(address: "10.0.0.1", label: "Firefox"))
         let changes = try self.spent("changes", "common", "used")
+        func budget() throws -> RowBudget {
+            let drive = Mirror(reflecting: unwrap(try self.world.group.drive(ada.drive)))
+            return unwrap(drive.descendant("changes", "common") as? RowBudget)
+        }
+        // The budget drains during the hour, so its level alone doesn't count the charges.
+        var charged: [Int] = []
         for step in 0..<360 {
+            let before = try budget()
             try self.world.change(self.world.textSave("a", UInt8(step % 250), by: typist))
+            if try budget() != before { charged.append(step) }
             self.world.group.pass(.seconds(10))
         }
-        try expectEqual(self.spent("changes", "common", "used"), changes + 6)
+        expectEqual(charged, [0, 60, 120, 180, 240, 300])
+        #expect(try self.spent("changes", "common", "used") <= changes + 6)
         let audit = try self.world.query(AuditQuery(of: ada.drive, for: ada)).found
         expectEqual(unwrap(audit).count { $0.action == .changed }, 6)
         let drive = Mirror(reflecting: unwrap(try self.world.group.drive(ada.drive)))

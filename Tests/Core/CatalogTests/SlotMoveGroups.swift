@@ -178,9 +178,10 @@ struct SlotMoveGroups {
         try self.source.send(SetIndexBuild(.start(after: nil), replacing: nil))
         try self.source.send(
             AnnounceEntries([GlobalEntry(Self.names[0], in: .buckets, of: Self.user.owner)]))
-        try self.leaveFiles(in: "files-\(number)")
         let world = try DriveWorld(self.source, owner: Self.user)
         try world.change(world.put(path("large-\(number)"), size: SizeRanking.minBytes))
+        // This leaves an idle webhook, which any later write would wake.
+        try self.leaveFiles(in: "files-\(number)")
         try world.sampleUsage()
     }
 

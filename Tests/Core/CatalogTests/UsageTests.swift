@@ -182,8 +182,11 @@ extension DriveWorld {
     }
 
     @Test func `users in many teams shorten a page, which sampling leaves as it is`() throws {
-        for number in 0..<8 {
-            let world = try DriveWorld(self.world.group, owner: user("member\(number)"))
+        // Each world restarts the stream's numbers, so commands sent before it would be replayed.
+        let worlds = try (0..<8).map {
+            try DriveWorld(self.world.group, owner: user("member\($0)"))
+        }
+        for world in worlds {
             for team in 0..<CatalogLimits.teamsPerUser {
                 try world.send(SetMembership(of: world.owner, in: user("team\(team)"), as: .editor))
             }

@@ -128,7 +128,7 @@ extension ClusterTests {
             #expect(output.contains("bad\u{FFFD}: file name is not valid UTF-8"))
             #expect(output.contains("status 3\n"))
             #expect(
-                output.contains("size") && output.contains("1 bytes")
+                output.contains("size") && output.contains("1 byte\n")
                     && output.contains("text/plain"))
         }
     }
