@@ -853,7 +853,7 @@ paths:
                           properties:
                             two_factor: {type: boolean}
                             used_bytes: {$ref: "#/components/schemas/Size"}
-                            quota_bytes: {nullable: true, allOf: [{$ref: "#/components/schemas/Size"}]}
+                            quota_bytes: {type: integer, minimum: 0, nullable: true}
                             last_sign_in_at: {type: string, format: date-time, nullable: true}
         default: {$ref: "#/components/responses/Problem"}
   /v1/users/{name}:
@@ -4557,9 +4557,9 @@ components:
         version_bytes: {$ref: "#/components/schemas/Size"}
         trash_bytes: {$ref: "#/components/schemas/Size"}
         bucket_bytes: {$ref: "#/components/schemas/Size"}
-        uploaded_bytes: {nullable: true, allOf: [{$ref: "#/components/schemas/Size"}]}
-        downloaded_bytes: {nullable: true, allOf: [{$ref: "#/components/schemas/Size"}]}
-        active_users: {nullable: true, allOf: [{$ref: "#/components/schemas/Size"}]}
+        uploaded_bytes: {type: integer, minimum: 0, nullable: true}
+        downloaded_bytes: {type: integer, minimum: 0, nullable: true}
+        active_users: {type: integer, minimum: 0, nullable: true}
     Scan:
       type: object
       description: What virus scanning knows about a file's content
