@@ -69,17 +69,8 @@ extension ClusterStatus {
             self.onEachNode { report in [report.activity?.scannerProblem].compactMap { $0 } }
         case .signOnFailing: Set(self.reports.compactMap(\.signOnProblem)).sorted()
         case .noBackup: self.absentBackup
-        case .backupIncomplete:
-            [self.backup?.missingChunks ?? 0].filter { $0 > 0 }.map {
-                self.atDestination(
-                    .backupIncomplete, "no store supplied \(Self.counted($0, "chunk"))")
-            }
-        case .backupDamaged:
-            self.backup?.secondsSinceDamage ?? .max < Self.backupDamageSeconds
-                ? [
-                    self.atDestination(
-                        .backupDamaged, "a recent backup found corrupt or missing files there")
-                ] : []
+        case .backupIncomplete: self.incompleteBackup
+        case .backupDamaged: self.damagedBackup
         case .backupForeign: self.foreignBackup
         case .backupTooOld:
             self.oldBackup + self.onEachNode { $0.isBackupFailing ? ["could not create one"] : [] }
@@ -122,6 +113,18 @@ extension ClusterStatus {
     private func atDestination(_ check: HealthCheck, _ finding: String) -> String {
         guard let place = self.backup?.places?[check.rawValue] else { return finding }
         return "\(place): \(finding)"
+    }
+
+    private var incompleteBackup: [String] {
+        guard let count = self.backup?.missingChunks, count > 0 else { return [] }
+        let finding = "no store supplied \(Self.counted(count, "chunk"))"
+        return [self.atDestination(.backupIncomplete, finding)]
+    }
+
+    private var damagedBackup: [String] {
+        guard self.backup?.secondsSinceDamage ?? .max < Self.backupDamageSeconds else { return [] }
+        let finding = "a recent backup found corrupt or missing files there"
+        return [self.atDestination(.backupDamaged, finding)]
     }
 
     private var oldBackup: [String] {

@@ -12,7 +12,7 @@ import Telemetry
 package final class TrafficMeter: Sendable {
     private struct State: Sendable {
         var total = TransferredBytes()
-        /// By the name of the tenant.
+        /// Each tenant's traffic, by its name.
         var tenants: [String: TransferredBytes] = [:]
         var links: [TokenHash: (drive: BucketName, visits: LinkVisits)] = [:]
         var isFlushScheduled = false

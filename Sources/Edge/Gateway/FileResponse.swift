@@ -49,18 +49,9 @@ package enum FileResponse {
         guard let object = found.object, let tag = ObjectETag(etag) else {
             throw Refusal(.noSuchKey)
         }
-        var response = ObjectResponse()
-        response.ranges = .several
-        response.policy = .noScripts
-        response.defaultMaxAge = 0
-        response.mayCompress =
-            mayCompress && (!isDownload || object.head.size <= Self.maxCompressedAttachmentBytes)
-        if isDownload {
-            response.overrides.append(
-                ObjectHeader(
-                    name: "content-disposition",
-                    value: HeaderText.attachment(named: found.item.name.description)))
-        }
+        var response = Self.response(
+            for: found.item, size: object.head.size, isDownload: isDownload,
+            mayCompress: mayCompress)
         var head = object.head
         var modified = head.modified
         response.changed = head.modified
@@ -90,6 +81,25 @@ package enum FileResponse {
             FoundObject(head.with(tag, modified: modified).named(found.item.name), object.manifest),
             in: drive,
             of: drives.objects, to: exchange, audit: audit)
+    }
+
+    /// Returns the options that don't depend on who may cache the file.
+    private static func response(
+        for item: Item, size: UInt64, isDownload: Bool, mayCompress: Bool
+    ) -> ObjectResponse {
+        var response = ObjectResponse()
+        response.ranges = .several
+        response.policy = .noScripts
+        response.defaultMaxAge = 0
+        response.mayCompress =
+            mayCompress && (!isDownload || size <= Self.maxCompressedAttachmentBytes)
+        if isDownload {
+            response.overrides.append(
+                ObjectHeader(
+                    name: "content-disposition",
+                    value: HeaderText.attachment(named: item.name.description)))
+        }
+        return response
     }
 
     /// Responds with a thumbnail of a file's version, or of its current one.

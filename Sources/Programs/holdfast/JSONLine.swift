@@ -21,9 +21,12 @@ enum JSONLine {
 
     static func object(_ object: Object) -> String { self.text(object) }
 
+    /// Returns a value with its members in their own order.
+    static func verbatim(_ json: JSONValue) -> String { String(decoding: json.line, as: UTF8.self) }
+
     static func text(_ value: some Encodable) -> String {
         do {
-            return String(decoding: try JSONValue(encoding: value).line, as: UTF8.self)
+            return self.verbatim(try JSONValue(encoding: value))
         } catch {
             // Unreachable: the values contain only strings, Booleans and integers.
             return "{}\n"

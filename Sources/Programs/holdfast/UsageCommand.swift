@@ -44,8 +44,7 @@ enum UsageCommand {
             if options.flag("csv") { return ExitStatus.writing(try await client.csv()) }
             let rows = try await UsageCommand.rows(report, limit: limit, options, client)
             if options.flag("json") {
-                return ExitStatus.writing(
-                    rows.map { String(decoding: $0.line, as: UTF8.self) }.joined())
+                return ExitStatus.writing(rows.map { JSONLine.verbatim($0) }.joined())
             }
             if rows.isEmpty { ErrorLine.note("nothing to show") }
             return ExitStatus.writing(

@@ -16,11 +16,11 @@ pytestmark = pytest.mark.long
 # Records when each character first appears. All browsers have this machine's clock.
 RECORD_ARRIVALS = """node => {
     window.arrivals = {};
-    node.CodeMirror.on("change", (_, {text}) => [...text.join("")].forEach(letter => arrivals[letter] ??= Date.now()));
+    node.CodeMirror.on("change", (_, {text}) => [...text.join("")].forEach(char => arrivals[char] ??= Date.now()));
 }"""
 # Inserts five characters a second, without the delays of the test's connection to the browser.
-TYPE = """(node, letters) => [...letters].forEach((letter, index) =>
-    setTimeout(() => node.CodeMirror.replaceSelection(letter), 200 * (index + Math.random() / 2)))"""
+TYPE = """(node, chars) => [...chars].forEach((char, index) =>
+    setTimeout(() => node.CodeMirror.replaceSelection(char), 200 * (index + Math.random() / 2)))"""
 
 
 class Typists:
@@ -92,14 +92,14 @@ def test_ten_editors_at_five_edges_see_keys_within_100_ms_for_a_command_a_second
         go_to_line_end(editor, line)
         fields[line].evaluate(RECORD_ARRIVALS)
     commands, start = proposed_commands(own_cluster), time.monotonic()
-    for field, letters in zip(fields, lines, strict=True):
-        field.evaluate(TYPE, letters)
+    for field, chars in zip(fields, lines, strict=True):
+        field.evaluate(TYPE, chars)
     wait_for("the last key", lambda: time.sleep(1) or len(editors[0].edited_text) == 1009, seconds=120)
     file.expect_everywhere("\n".join(lines), *editors, seconds=60)
     rate = (proposed_commands(own_cluster) - commands) / (time.monotonic() - start)
     arrivals = [editor.page.evaluate("arrivals") for editor in editors]
-    latency = statistics.median(other[letter] - own[letter] for own, letters in zip(arrivals, lines, strict=True)
-                                for letter in letters for other in arrivals if other is not own)
+    latency = statistics.median(other[char] - own[char] for own, chars in zip(arrivals, lines, strict=True)
+                                for char in chars for other in arrivals if other is not own)
     print(f"median latency: {latency} ms; Raft commands a second: {rate:.2f}")
     assert latency <= 100
     assert 0 < rate <= 1

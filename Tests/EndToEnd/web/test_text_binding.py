@@ -190,11 +190,11 @@ def test_undo_takes_back_only_ones_own_changes(field):
 
 def test_random_input_and_remote_changes_keep_every_character_once(field):
     ada, chance = field("a\tb\nשלום\n", 0), random.Random(1)
-    letters = (chr(code) for code in range(0x4E00, 0x5E00))
+    chars = (chr(code) for code in range(0x4E00, 0x5E00))
     typed = list(ada.text)
 
-    def letter():
-        typed.append(next(letters))
+    def char():
+        typed.append(next(chars))
         return typed[-1]
 
     for _ in range(60):
@@ -203,6 +203,6 @@ def test_random_input_and_remote_changes_keep_every_character_once(field):
         if chance.random() < .7:
             ada.compose("k")
         for _ in range(chance.randrange(3)):
-            ada.remote(chance.randint(0, length), letter())
-        ada.keyboard.insert_text(letter())
+            ada.remote(chance.randint(0, length), char())
+        ada.keyboard.insert_text(char())
         assert sorted(ada.text) == sorted(typed)

@@ -1,6 +1,7 @@
 import APIDocuments
 import Formats
 import HTTPSyntax
+import Primitives
 
 /// Reads one report of usage.
 package struct UsageClient: Sendable {
@@ -47,6 +48,6 @@ package struct UsageClient: Sendable {
     package func csv() async throws(FileClientError) -> String {
         let response = try await self.drives.send(
             .get, self.path, query: self.query + [("format", "csv")], about: self.subject)
-        return String(decoding: response.body, as: UTF8.self)
+        return String(repairing: response.body)
     }
 }

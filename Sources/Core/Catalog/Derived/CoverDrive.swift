@@ -107,10 +107,3 @@ import Wire
         return .workRecorded
     }
 }
-
-extension DriveView {
-    /// Returns the drive's coverage, which is the default if the drive doesn't exist.
-    func coverage() throws(StoreError) -> Coverage {
-        try self.row()?.derived.coverage ?? Coverage()
-    }
-}

@@ -76,6 +76,11 @@ extension DriveView {
         guard kind == .text else { return row }
         return try self.coverage().replaces(old, improvedIn: Coverage.textRevision) ? nil : row
     }
+
+    /// Returns the drive's coverage, which is the default if the drive doesn't exist.
+    func coverage() throws(StoreError) -> Coverage {
+        try self.row()?.derived.coverage ?? Coverage()
+    }
 }
 
 extension Manifests {

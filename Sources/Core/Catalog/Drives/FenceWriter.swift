@@ -54,12 +54,12 @@ import Wire
     let expires: Timestamp
 }
 
-extension DriveTree {
+extension FenceWriter {
     /// Rolls the running command back if its client has been fenced since sending it.
-    func checkFence() throws(StoreError) {
-        guard let subject, let token = subject.fencingToken else { return }
-        let fences = try self.entry.view.get(Tables.fences[self.name, subject.user])
+    static func check(_ tree: DriveTree) throws(StoreError) {
+        guard let subject = tree.subject, let token = subject.fencingToken else { return }
+        let fences = try tree.entry.view.get(Tables.fences[tree.name, subject.user])
         let latest = fences?.tokens.first { $0.writer == token.writer }
-        if let latest, token.epoch < latest.epoch { throw self.abort(.fenced) }
+        if let latest, token.epoch < latest.epoch { throw tree.abort(.fenced) }
     }
 }

@@ -282,7 +282,7 @@ public final class OpenEntry {
         let known = self.trees.first { $0.name == drive }
         guard let tree = try known == nil ? DriveTree(self, drive) : known else { return nil }
         if known == nil { self.trees.append(tree) }
-        try tree.checkFence()
+        try FenceWriter.check(tree)
         return tree
     }
 

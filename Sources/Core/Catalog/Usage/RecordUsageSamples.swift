@@ -75,7 +75,7 @@ import Wire
 
 extension UsageSample {
     /// The series of the owner, unless this is a user's own drive. The drive's group can't tell
-    /// whether an heir is a team, so a user who inherits gets a series too, which nobody reads.
+    /// whether a new owner is a team, so a user who inherits gets a series too, which nobody reads.
     fileprivate var team: UsageSeries? {
         guard self.isTeam || self.owner.text != self.drive.text else { return nil }
         return UserName(self.owner.text).map { UsageSeries.team($0) }

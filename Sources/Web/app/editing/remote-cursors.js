@@ -1,5 +1,5 @@
 // Shows where the others are in a text. Their cursors lie in a layer above it, because a widget inside a line would be
-// read by screen readers and phone keyboards, and would separate joined Arabic letters.
+// read by screen readers and phone keyboards, and would separate joined Arabic characters.
 
 import {element} from "../core/dom.js";
 

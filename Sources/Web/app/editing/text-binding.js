@@ -88,7 +88,7 @@ function selectionsOf(view) {
 function apply(view, changes) {
     const selections = selectionsOf(view);
     for (const {from, to, insert} of changes) view.replaceRange(insert, view.posFromIndex(from), view.posFromIndex(to));
-    // CodeMirror moves a cursor past text that is inserted at it, so two users typing there would mix their letters.
+    // CodeMirror moves a cursor past text that is inserted at it, so two users typing there would mix their text.
     // Only the start of a selection must move, or typing over the selection would delete the new text.
     const move = (end, other) => view.posFromIndex(changes.reduce((index, {from, to, insert}) =>
         index < from || (index === from && end >= other) ? index : Math.max(index - to, 0) + from + insert.length, end));
