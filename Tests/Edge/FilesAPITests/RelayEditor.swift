@@ -4,7 +4,7 @@ import SimulatedAPI
 import TestSupport
 import Testing
 
-/// A browser's end of the relay for editing together.
+/// A browser's end of the relay for editing together. Releasing it closes its socket.
 final class RelayEditor {
     struct Message: Equatable {
         let author: Int

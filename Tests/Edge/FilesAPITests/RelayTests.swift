@@ -80,8 +80,8 @@ extension APIClient {
             let link = try await ada.link(folder, ["role": "editor"]).string("path")
             try await ben.expect(200, "PATCH me", ["display_name": "B. Ray"])
             try await ada.wait(.seconds(2))
-            _ = try await RelayEditor(ada, file)
-            _ = try await RelayEditor(ben, file)
+            let users = [try await RelayEditor(ada, file), try await RelayEditor(ben, file)]
+            defer { withExtendedLifetime(users) {} }
             let visitor = try await RelayEditor(ada.anonymous, "\(link)/notes.md")
             expectEqual(visitor.names, ["Editor", "B. Ray", "Visitor"])
             expectTrue(visitor.list.list("members").allSatisfy { $0["user"]?.text == nil })
@@ -108,6 +108,7 @@ extension APIClient {
             let file = try await ada.shareNotes(with: ben).file
             let first = try await RelayEditor(ada, file)
             let second = try await RelayEditor(ben.at(1), file)
+            defer { withExtendedLifetime(second) {} }
             try await first.read { $0.names.count == 2 }
             try await second.socket.write(RelayEditor.frame([33]) + [0x88, 0x80, 0, 0, 0, 0])
             try await first.read(for: .milliseconds(300))
@@ -285,7 +286,8 @@ extension APIClient {
             try await ada.wait(.seconds(15))
             let leader = try await ada.home().leader
             let survivor = try await RelayEditor(ada.at(leader), file)
-            _ = try await RelayEditor(ben.at((leader + 1) % 5), file)
+            let lost = try await RelayEditor(ben.at((leader + 1) % 5), file)
+            defer { withExtendedLifetime(lost) {} }
             try await survivor.read { $0.names.count == 2 }
             ada.testbed[(leader + 1) % 5].crash()
             try await survivor.read(for: .seconds(5))

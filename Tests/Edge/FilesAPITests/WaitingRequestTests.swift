@@ -52,10 +52,12 @@ import Testing
             let edge = ben.anonymous.at(1)
             let probes = account.probes.filter(revocation.stops).flatMap(Self.variants)
             // Fill the caches of credentials. The next writes empty those of content.
+            var fills: [OpenRequest] = []
             for probe in probes where probe.isDownload {
-                _ = try await OpenRequest(edge, probe.line, headers: probe.headers)
+                fills.append(try await OpenRequest(edge, probe.line, headers: probe.headers))
             }
             try await ada.wait(.milliseconds(50))
+            for request in fills { try await request.close() }
             for path in ["/v1/content/\(drive)/docs/big", "/\(account.bucket)/big"] {
                 try await account.ben.send("PUT", path, body: Array("secret".utf8))
             }
@@ -124,8 +126,10 @@ import Testing
             let waiting = try await OpenRequest(edge, "GET \(links[1])")
             try await account.ben.send("PUT", "/\(bucket)/next", body: Array("secret".utf8))
             // Other requests keep the stale permission in use.
+            var others: [OpenRequest] = []
+            defer { withExtendedLifetime(others) {} }
             for _ in 1...8 {
-                _ = try await OpenRequest(edge, "HEAD \(links[0])")
+                others.append(try await OpenRequest(edge, "HEAD \(links[0])"))
                 try await ada.wait(.milliseconds(200))
             }
             ada.testbed.simulator.network.heal()
