@@ -1,5 +1,6 @@
 import Catalog
 import ClusterClient
+import Formats
 import IORuntime
 import MetaNode
 import Node
@@ -201,5 +202,42 @@ extension Testbed {
         else {
             throw Timeout(reason: "\(answer as Any)")
         }
+    }
+}
+
+// MARK: Editing together
+
+extension RareEvent {
+    static let relayEviction = RareEvent(
+        "a user who fills a file's channel loses an editor to another user",
+        "holdfast_relay_evictions_total",
+        on: {
+            var settings = SimulatedClusterSettings()
+            settings.buckets += ["ada", "ben"].compactMap { BucketName($0) }
+            return try Testbed(seed: 27, settings)
+        }
+    ) { testbed in
+        let ada = try await APIClient(testbed, "ada")
+        let ben = try await APIClient(testbed, "ben")
+        let file = try await ada.expect(201, "PUT content/ada/notes.md", text: "x").string("id")
+        try await ada.expect(
+            201, "POST files/\(file)/grants", ["username": "ben", "role": "editor"])
+        let line = "GET files/\(file)/relay"
+        // Releasing a request would close its socket.
+        var editors: [OpenRequest] = []
+        defer { withExtendedLifetime(editors) {} }
+        for _ in 0..<RelayMember.maxCount {
+            editors.append(try await OpenRequest(ada, line, headers: OpenRequest.upgrade))
+            let count = UInt64(editors.count)
+            try await testbed.wait("an editor joins") {
+                $0.sum(of: "holdfast_relay_members") == count
+            }
+        }
+        expectEqual(testbed.sum(of: "holdfast_relay_evictions_total"), 0)
+        editors.append(try await OpenRequest(ben, line, headers: OpenRequest.upgrade))
+        try await testbed.wait("an editor is evicted") {
+            $0.sum(of: "holdfast_relay_evictions_total") == 1
+        }
+        expectEqual(testbed.sum(of: "holdfast_relay_members"), UInt64(RelayMember.maxCount))
     }
 }

@@ -35,6 +35,7 @@ struct RareEvent: Sendable, CustomTestStringConvertible {
         .handoffWrite, .hedgedRead, .lateCommit, .duplicateCommand, .indexRebuilt,
         .certificateRefused, .frameRefused, .snapshotInstalled, .streamReset, .fillRefused,
         .staleSlot, .clockHandover, .revokedURL, .lostChunks, .forbiddenCall, .denial,
+        .relayEviction,
     ]
 }
 
