@@ -61,7 +61,7 @@ import Testing
 
     @Test func `each way to read obeys each verdict`() throws {
         try APIClient.run(hasAllSlots: true) { ada, _ in
-            try await ada.createTeam()
+            try await ada.createTeam((ada, "manager"))
             try await Self.turnOn(ada)
             for (number, row) in Self.cases.enumerated() {
                 let folder = try await Folder("f\(number)", ada, isFromStranger: row.isFromStranger)
@@ -162,13 +162,14 @@ import Testing
         try await ada.expect(mayRead ? 201 : 403, copy, ["path": .text("crew/\(folder.name)")])
         try await ada.expect(201, copy, ["path": .text("\(folder.path)/copy")])
         try await ada.expect(status, "GET content/\(folder.path)/copy")
-        // An upload that only names the content doesn't get it.
-        let known = try await ada.get("files/\(folder.text)")
+        // An upload that only names the content doesn't get it. A file this small is found by its
+        // fingerprint, but not by its content hash.
+        let content = Array("\(Self.secret) \(folder.name)".utf8)
         try await ada.expect(
             201, "POST uploads",
             [
-                "path": .text("\(folder.path)/named"), "size": known.value("size"),
-                "content_hash": known.value("content_hash"),
+                "path": .text("\(folder.path)/named"), "size": .integer(content.count),
+                "fingerprint": .text(Hex.encode(SHA256.hash(content))),
             ])
         try await ada.expect(mayRead ? 200 : 404, "GET content/\(folder.path)/named")
         // A new version can be read, and the old one keeps its verdict.
@@ -184,7 +185,7 @@ import Testing
     @Test(arguments: [false, true])
     func `a folder reaches another drive without its blocked file`(isMove: Bool) throws {
         try APIClient.run { ada, _ in
-            try await ada.createTeam()
+            try await ada.createTeam((ada, "manager"))
             try await Self.turnOn(ada)
             let others = ["a", "deep/b", "whole/c"]
             for path in others { _ = try await ada.create("ada/docs/\(path)", path) }

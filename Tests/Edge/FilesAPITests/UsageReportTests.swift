@@ -30,7 +30,7 @@ import Testing
     }
 
     @Test(.ci) func `administrators see storage, traffic and active users, but no names`() throws {
-        try APIClient.run { ada, ben in
+        try APIClient.run(withSlotsFor: ["zoe"]) { ada, ben in
             try await ada.createTeam((ben, "manager"))
             try await ben.at(1).create("ben/secret.pdf", Self.large)
             try await ben.at(2).create("crew/plan.pdf", "plan")
