@@ -13,6 +13,7 @@ import Wire
         let commands: [any Command] = [
             work.advance, work.report, FingerprintTests.recordHash, FingerprintTests.recordIDs,
             DerivedTests.store, DerivedTests.coverDrive, SaveTextTests.sample,
+            CoverNewDrives(with: Coverage(revision: 2, indexesText: true, checksHashes: true)),
             UsageTests.sampleDrives, UsageTests.recordSamples, UsageTests.recordTraffic,
             try ScanTests.record(), RequestRescan(), try ScanTests.release(),
             DeliverAudit([QueuedAuditTests.sample], to: ada.drive),

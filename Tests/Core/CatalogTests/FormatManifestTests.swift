@@ -30,6 +30,7 @@ import Wire
             "global-index ",
             "token-choices ",
             "command 28 ", "query 25 ", "query 26 ", "row 229", "row 230",
+            "command 47 ",
             "command 44 ", "command 45 ", "command 46 ", "result 187 ", "query 43 ", "query 44 ",
             "query 45 ", "query 46 ", "query 47 ", "row 240", "row 241", "row 242", "row 243",
             "row 244", "row 245",

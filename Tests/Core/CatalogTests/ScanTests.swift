@@ -79,6 +79,19 @@ import Wire
         try expectEqual(self.world.dueContent(of: item)?.content, first)
     }
 
+    @Test func `a visitor's upload from before the setting arrived is blocked too`() throws {
+        let world = try DriveWorld()
+        let cover = CoverDrive(ada.drive, with: Coverage(checksHashes: true))
+        _ = try world.group.apply(operation: AnyCommand(cover))
+        var visitor = Subject(ada)
+        visitor.link = UsersTests.token(3)
+        let put = world.put(path("a"))
+        try world.change(PutFile(put.file, put.content, to: put.path, in: ada.drive, by: visitor))
+        try world.setScanning(ScanPolicy())
+        let found = try world.query(ItemQuery(path("a"), in: ada.drive, for: ada)).found
+        expectEqual(found?.scan, ScanStatus(.pending, mayRead: false))
+    }
+
     @Test func `an upload through a link is blocked until it is clean`() throws {
         var visitor = Subject(ada)
         visitor.link = UsersTests.token(3)

@@ -46,6 +46,12 @@ struct DriveRulesSync: LeaderDuty {
         let coverage = Coverage(
             revision: Coverage.usableRevision(isConfirmed: isConfirmed),
             indexesText: rules.searchesContents, checksHashes: isConfirmed, scan: rules.scan)
+        let initial = try await self.lead.read { (view) throws(StoreError) in
+            try view.coverageOfNewDrives()
+        }
+        if isConfirmed, let initial, initial != coverage {
+            _ = await self.lead.propose([AnyCommand(CoverNewDrives(with: coverage))])
+        }
         return try await self.coverDrives(with: coverage) ? Self.busyPause : nil
     }
 

@@ -86,9 +86,8 @@ import Wire
         let old = tree.drive.derived.coverage
         let isNewer = self.coverage.revision > old.revision
         tree.drive.derived.coverage = old.updated(to: self.coverage)
-        if self.coverage.checksHashes { entry.put(Tables.coverage.key, self.coverage) }
         if self.coverage.checksHashes, tree.drive.census == nil {
-            // A group's first drives are created without a census.
+            // The drive is older than `CoverNewDrives`, so it was created without a census.
             var left = Self.maxCounted
             try tree.census.resume(&left)
         }
@@ -104,6 +103,21 @@ import Wire
                 (cursor.woken, cursor.backlog.isScanning) = (entry.version, true)
             }
         }
+        return .workRecorded
+    }
+}
+
+/// Sets the `Coverage` with which a group's drives are created. Without it, a new drive would go
+/// unscanned until the leader's next pass. It needs `ClusterVersion.thirdRelease`.
+@Wire public struct CoverNewDrives: Command {
+    public static let rules = CommandRules(
+        tag: 47, scope: .dataGroups, proposer: .leader, isIdempotent: true)
+    public typealias Outcome = AdvanceWork.Outcome
+
+    @Label("with") public let coverage: Coverage
+
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        entry.put(Tables.coverage.key, self.coverage)
         return .workRecorded
     }
 }

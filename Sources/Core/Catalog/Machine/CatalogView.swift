@@ -207,7 +207,7 @@ public struct CatalogView: Sendable {
         try self.get(Tables.thumbnails[drive, manifest])
     }
 
-    /// Returns the coverage that the group last gave to a drive, once that includes `checksHashes`.
+    /// Returns the coverage of the last `CoverNewDrives`.
     public func coverageOfNewDrives() throws(StoreError) -> Coverage {
         try self.get(Tables.coverage.key) ?? Coverage()
     }

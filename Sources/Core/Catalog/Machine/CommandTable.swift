@@ -134,6 +134,7 @@ public enum CommandTable {
         StoreThumbnail.self,
         StoreDerived.self,
         CoverDrive.self,
+        CoverNewDrives.self,
         RecordScan.self,
         RequestRescan.self,
         ReleaseFinding.self,

@@ -18,17 +18,22 @@ struct DriveScans {
     var policy: ScanPolicy? { self.tree.drive.derived.coverage.scan }
 
     /// Notes that a file gets some content, as its current or an old version. In a drive that was
-    /// never scanned, it reads no row.
+    /// never scanned, a user's write reads no row.
     func admit(_ file: StoredFile, to item: ItemNumber) throws(StoreError) {
-        guard let policy = self.policy else { return }
+        // A visitor's upload is marked even while the drive has no policy. The policy may be on its
+        // way, and the content would then count as a user's own for ever. `checksHashes` shows that
+        // all replicas know the row.
+        let isByVisitor = self.tree.subject?.link != nil
+        guard self.policy != nil || (isByVisitor && self.tree.drive.derived.coverage.checksHashes)
+        else { return }
         let key = Tables.scans[self.tree.name, file.head.manifest]
         let known = try self.entry.view.get(key)
         var row = known ?? ScanRow.assumed(for: file, of: item)
         // A visitor who copies or moves a file hasn't supplied its content.
         let isReuse = self.entry.command is CopyFile || self.entry.command is MoveItem
-        if known == nil, self.tree.subject?.link != nil, !isReuse { row.isFromStranger = true }
+        if known == nil, isByVisitor, !isReuse { row.isFromStranger = true }
         if known == nil, row.isFromStranger { try self.entry.set(key, to: row) }
-        guard row.isDue(under: policy) else { return }
+        guard let policy = self.policy, row.isDue(under: policy) else { return }
         let (work, task) = (self.work, WorkTask(item: item, revision: self.entry.version))
         try work.update(in: self.entry) { (cursor) throws(StoreError) in
             try work.setTask(of: item, to: task, &cursor, in: self.entry)
