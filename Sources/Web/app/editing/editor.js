@@ -19,6 +19,7 @@ const previewDelayMilliseconds = 150;
 const closeTimeoutMilliseconds = 5_000;
 const blobLifetimeMilliseconds = 10_000;
 const maxFaces = 4;
+const listFormat = new Intl.ListFormat("en");
 
 /** @type {Record<Editing.State, string>} */
 const problems = {
@@ -76,7 +77,7 @@ class Editor {
     #problem = element("div", {class: "problem-bar", role: "alert"});
     #preview = element("section", {class: "live-preview", "aria-label": "Preview", hidden: true});
     #footer = element("div");
-    #cursorFrame;
+    #peersFrame;
     #previewTimer;
     #previewMilliseconds = 0;
     #isChangingEncoding = false;
@@ -131,7 +132,7 @@ class Editor {
         const on = (target, name, listener) => target.addEventListener(name, listener, {signal: ending.signal});
         on(session, "status", () => this.#showStatus());
         on(session, "file", () => this.#showFile());
-        on(session, "peers", () => this.#showPeers());
+        on(session, "peers", () => this.#schedulePeers());
         on(session, "conflict", ({detail}) => this.#showConflict(detail));
         on(session, "close", () => this.#dialog.close("keep"));
         on(document, "visibilitychange", () => document.hidden && this.#field.commitComposition());
@@ -141,7 +142,7 @@ class Editor {
         });
         this.#field.view.on("changes", () => {
             this.#schedulePreview();
-            this.#showCursors();
+            this.#schedulePeers();
         });
         return new Promise(resolve => on(this.#dialog, "close", () => {
             // Browsers close a dialog without asking at the second press of Android's Back button.
@@ -199,21 +200,21 @@ class Editor {
     #showPeers() {
         const {peers} = this.#session;
         const names = [...new Set(peers.map(({name}) => name))];
-        const text = names.length > 0 ? visible(`Editing with ${new Intl.ListFormat("en").format(names)}`) : "";
+        const text = names.length > 0 ? visible(`Editing with ${listFormat.format(names)}`) : "";
         if (text !== this.#names.textContent || Math.min(peers.length, maxFaces) !== this.#faces.childElementCount) {
             this.#faces.title = this.#names.textContent = text;
             this.#faces.replaceChildren(...peers.slice(0, maxFaces).map(({id, user, name}) => avatar(user ?? id, name, "small")));
         }
-        this.#showCursors();
+        if (this.#field.isComposing) return;
+        this.#field.readSelection();
+        this.#cursors.show(peers.flatMap(({id, user, name, selection}) =>
+            selection ? [{name, color: colorOf(user ?? id), ...selection}] : []));
     }
 
-    #showCursors() {
-        this.#cursorFrame ??= requestAnimationFrame(() => {
-            this.#cursorFrame = undefined;
-            if (this.#field.isComposing) return;
-            this.#field.readSelection();
-            this.#cursors.show(this.#session.peers.flatMap(({id, user, name, selection}) =>
-                selection ? [{name, color: colorOf(user ?? id), ...selection}] : []));
+    #schedulePeers() {
+        this.#peersFrame ??= requestAnimationFrame(() => {
+            this.#peersFrame = undefined;
+            this.#showPeers();
         });
     }
 

@@ -21,6 +21,8 @@ export class Peers {
     /** The latest `hello` or `welcome` of each member that isn't answered yet. */
     #requests = new Map();
     #cursors = new Map();
+    /** The cursor that all members have. It refers to the next character, so typing doesn't change it. */
+    #sentCursor = "";
     /** We have read the file since the members up to this ID joined. */
     #clearedID = 0;
 
@@ -76,6 +78,7 @@ export class Peers {
     /** Starts an exchange with everyone, after which both sides have each other's changes. */
     greet() {
         this.#cursors.clear();
+        this.#sentCursor = "";
         this.#send(types.hello, this.#session.shared().stateVector);
     }
 
@@ -96,8 +99,11 @@ export class Peers {
     }
 
     sendCursor() {
-        this.#timers.start("cursor", batchMilliseconds,
-            () => this.#send(types.cursor, encoder.encode(JSON.stringify(this.#session.cursor()))));
+        this.#timers.start("cursor", batchMilliseconds, () => {
+            const cursor = JSON.stringify(this.#session.cursor());
+            if (cursor !== this.#sentCursor) this.#send(types.cursor, encoder.encode(cursor));
+            this.#sentCursor = cursor;
+        });
     }
 
     sendSaved(save, update) {
@@ -153,6 +159,7 @@ export class Peers {
             }
             if (isHello) this.#send(types.welcome, shared.stateVector, member);
         }
+        this.#sentCursor = "";
         this.sendCursor();
     }
 }

@@ -36,12 +36,17 @@ export class RemoteCursors {
 
     #drawCursors() {
         const width = this.#view.getScrollInfo().clientWidth;
-        this.#layer.replaceChildren(...this.#cursors.map(({name, color, head}) => {
-            const {left, top, bottom} = this.#view.cursorCoords(this.#view.posFromIndex(head), "local");
-            const node = element("span", {class: `remote-cursor ${color}${left > width / 2 ? " flipped" : ""}`},
-                element("span", {}, name));
+        // Measuring after each write would lay out the page again, and new nodes would all need their styles computed.
+        const places = this.#cursors.map(({head}) => this.#view.cursorCoords(this.#view.posFromIndex(head), "local"));
+        const nodes = /** @type {HTMLElement[]} */ ([...this.#layer.children]);
+        for (const node of nodes.slice(places.length)) node.remove();
+        this.#cursors.forEach(({name, color}, index) => {
+            const {left, top, bottom} = places[index];
+            const node = nodes[index] ?? this.#layer.appendChild(element("span"));
+            const className = `remote-cursor ${color}${left > width / 2 ? " flipped" : ""}`;
+            if (node.className !== className) node.className = className;
+            if (node.textContent !== name) node.replaceChildren(element("span", {}, name));
             Object.assign(node.style, {left: `${left}px`, top: `${top}px`, height: `${bottom - top}px`});
-            return node;
-        }));
+        });
     }
 }
