@@ -4,9 +4,11 @@ import base64
 import contextlib
 import json
 import secrets
+import statistics
 import time
 
 import pycrdt
+import pytest
 from playwright.sync_api import expect
 from websockets.exceptions import ConnectionClosed
 from websockets.sync.client import connect
@@ -37,10 +39,10 @@ class Peer:
         self.members = json.loads(self.socket.recv(20))["members"]
         self.send(HELLO, self.doc.get_state())
 
-    def receive(self):
+    def receive(self, seconds=20):
         """Returns a frame, or None after a reset, as when a new cluster moves its leaders."""
         try:
-            return self.socket.recv(20)
+            return self.socket.recv(seconds)
         except ConnectionClosed as error:
             self.resets += 1
             if not error.rcvd or error.rcvd.code != RESET or self.resets > MAX_RESETS:
@@ -71,6 +73,15 @@ class Peer:
                 if not frame[5]:
                     self.handle(message[0], message[1:17], message[17:])
                     message = b""
+
+    def poll(self):
+        """Handles the messages that have arrived, each of which must fit in one frame."""
+        with contextlib.suppress(TimeoutError):
+            while frame := self.receive(0):
+                if isinstance(frame, str):
+                    self.members = json.loads(frame)["members"]
+                else:
+                    self.handle(frame[6], frame[7:23], frame[23:])
 
     def handle(self, kind, epoch, body):
         assert epoch == self.epoch
@@ -116,3 +127,34 @@ def test_pycrdt_exchanges_edits_with_a_browser_and_saves_for_the_next_one(own_cl
         write(bob, "two ")
         peer.receive_until(lambda: str(peer.text) == f"two one {long}seed 🐍{long}end")
         file.expect_everywhere(str(peer.text), bob)
+
+
+@pytest.mark.long
+def test_ten_peers_at_five_edges_get_keys_within_100_ms(own_cluster, sign_in):
+    """Each types five characters a second. Unlike ten browsers, they leave the processors to the cluster."""
+    file = SharedFile(own_cluster, sign_in, b"", "plan.txt")
+    ada, users = file.edit(0), [file.invite().at(edge) for edge in [*range(5)] * 2]
+    write(ada, ">")
+    file.expect_everywhere(">", ada)
+    ada.key("Escape")
+    expect(ada.field("Text")).to_have_count(0)
+    with contextlib.ExitStack() as sockets:
+        peers = [Peer(user, file, sockets) for user in users]
+        keys, sent, delays = [chr(0x4E00 + key) for key in range(1_000)], {}, []
+        seen, start = [{">"} for _ in peers], time.monotonic() + 2
+        while len(delays) < 9 * len(keys):
+            assert time.monotonic() < start + 120
+            while len(sent) < len(keys) and time.monotonic() >= start + len(sent) / 50:
+                key, typist = keys[len(sent)], len(sent) % 10
+                sent[key] = time.monotonic()
+                seen[typist].add(key)
+                peers[typist].append(key)
+            for peer, known in zip(peers, seen, strict=True):
+                peer.poll()
+                if fresh := set(str(peer.text)) - known:
+                    delays += [time.monotonic() - sent[key] for key in fresh]
+                    known |= fresh
+            time.sleep(0.002)
+        assert len({str(peer.text) for peer in peers}) == 1
+    print(f"median latency: {1000 * statistics.median(delays):.0f} ms")
+    assert statistics.median(delays) <= 0.1
