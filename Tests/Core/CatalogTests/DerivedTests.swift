@@ -53,7 +53,9 @@ import Wire
     @Test(arguments: [false, true])
     func `a new drive needs no command once the upgrade is confirmed`(isConfirmed: Bool) throws {
         let coverage = Coverage(revision: 1, indexesText: true, checksHashes: isConfirmed)
-        try self.world.group.apply(operation: AnyCommand(CoverDrive(ada.drive, with: coverage)))
+        if isConfirmed {
+            try self.world.group.apply(operation: AnyCommand(CoverNewDrives(with: coverage)))
+        }
         let name = user("more")
         try self.world.group.own([name.slot])
         _ = try DriveWorld(self.world.group, owner: name)
