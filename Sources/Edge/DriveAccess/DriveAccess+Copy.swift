@@ -4,6 +4,27 @@ import ObjectAccess
 import Primitives
 
 /// Copying folders, and copying and moving between drives.
+///
+/// Two drives have different encryption keys, and may be in different groups, so no single command
+/// can move an item between them. A move is a copy followed by a deletion. Between the steps the
+/// edge can crash, another user can edit the source, and the mover can lose access.
+///
+/// Invariants of a move:
+///
+/// - The source is deleted only after the copy is complete, so a failure leaves at least one of
+///   them. Old versions are copied only as far as the target accepts them.
+/// - It is deleted only if its change number, which also covers everything below a folder, is still
+///   the one from before the copy. An edit that the copy may have missed keeps it in place.
+/// - It goes to the trash, so whatever the copy lacks can still be restored.
+/// - Each step runs with the mover's own permissions.
+///
+/// For example, ada moves plan.txt, whose change number is 500, over a file in a team's drive.
+/// While its bytes are copied, ben saves it, which makes that 507. `deleteMoved` asks for 500 and
+/// is refused, so ada gets `DriveRefusal.changed` and ben's edit survives. Without his edit,
+/// plan.txt would go to her trash, and its share links would be revoked.
+///
+/// Folders, and moves that must not replace a file, are run by `DriveJobs`. It walks the tree,
+/// cleans up after a failure, and calls the steps in this file.
 extension DriveAccess {
     /// The source, target and options of a copy or move.
     @Memberwise package struct Copy: Sendable {
@@ -46,10 +67,12 @@ extension DriveAccess {
         guard !source.item.isFolder, copy.precondition != .absent else {
             return try await DriveJobs(self, for: copy.subject, on: loop).finish(copy, of: source)
         }
+        // The deletion would notice a lock too, but only after the target was overwritten.
         try await self.drive(copy.sourceDrive, for: copy.subject)
             .checkLocks(toRemove: copy.source)
         let file = try await self.copy(file: source.item, copy, on: loop)
         let original = DriveItem(source.item.number, in: copy.sourceDrive)
+        // Only a new file takes over the old versions. One that was replaced has its own history.
         if file.item.created == file.item.updated {
             try await self.copyVersions(
                 of: original, to: DriveItem(file.item.number, in: copy.targetDrive),
@@ -67,13 +90,18 @@ extension DriveAccess {
     ) async throws {
         let path = ItemPath(from: source.number)
         var subject = try await mover.current(deadline: self.stepDeadline)
+        // Each version comes with the users and teams that may read it, and the import records
+        // them.
         let versions = try await self.all(
             FileVersionsQuery(of: path, in: source.drive, for: subject, includesReaders: true),
             deadline: self.stepDeadline)
         for (rank, version) in versions.enumerated() {
+            // A long history takes time. A mover who is disabled or leaves a team meanwhile must
+            // not go on reading with the old memberships.
             subject = try await mover.current(deadline: self.stepDeadline)
             var upload = Upload(to: ItemPath(from: target.number), in: target.drive, by: subject)
             upload.details = version.file.details
+            // The imported version's ID follows from these, so a repeated move adds no duplicates.
             upload.imported = ImportedVersion(version, rank: UInt16(rank))
             let found: FoundItem
             do {
@@ -89,6 +117,8 @@ extension DriveAccess {
             do {
                 _ = try await self.transfer(object, from: source.drive, as: upload, on: loop)
             } catch {
+                // An import evicts nothing from the target. The older versions stay with the
+                // source.
                 if error as? DriveRefusal == .trashFull { return }
                 // An edge that failed during this move has already copied it.
                 guard error as? DriveRefusal == .nameTaken else { throw error }
@@ -104,9 +134,12 @@ extension DriveAccess {
         _ source: DriveItem, unchangedSince change: VersionID, by subject: Subject
     ) async throws {
         var subject = subject
+        // Moving many files out of one's own drive isn't reported as a suspicious mass change.
         subject.isHarmless = source.drive == subject.user.drive
         try await self.drive(source.drive, for: subject)
             .delete(ItemPath(from: source.number), precondition: .change(change))
+        // Links would work again if the source were restored from the trash, and give access that
+        // its owner believes has ended. One command revokes a page of them.
         var start: [UInt8] = []
         repeat {
             let outcome = try await self.submit(
@@ -145,13 +178,15 @@ extension DriveAccess {
     private func copy(file item: Item, _ copy: Copy, on loop: any EventLoop) async throws
         -> LocatedItem
     {
+        // Within a drive the key is the same, so one command lets the copy share the chunks.
         guard copy.sourceDrive != copy.targetDrive else {
             return try await self.drive(copy.sourceDrive, for: copy.subject)
                 .copyFile(
                     copy.source, to: copy.target, createsParents: copy.createsParents,
                     precondition: copy.precondition)
         }
-        // The target drive's audit log records the new files.
+        // Content is leaving the source drive, whose audit log must show that, once for a whole
+        // folder. The target drive's log records the new files.
         if !copy.isPart {
             self.reads.noteCopy(of: item, in: copy.sourceDrive, by: copy.subject, on: loop)
         }
@@ -174,6 +209,7 @@ extension DriveAccess {
     ) async throws -> LocatedItem {
         var upload = upload
         upload.attributes = object.head.attributes
+        // With a declared size, a body that ends early fails instead of becoming a shorter file.
         upload.declared.sizeBytes = object.head.size
         let body = ObjectBody(
             try await self.objects.read(

@@ -5,9 +5,26 @@ import Primitives
 
 /// Cleans up after a failed folder copy.
 ///
-/// The partial copy goes to the trash as a whole, so that users never see an incomplete folder. It
-/// is then permanently deleted, unless it contains something that the source doesn't.
+/// A job copies a folder item by item, so a failure leaves a folder that looks like the original
+/// but lacks files. It should go, and shouldn't keep using quota in the trash. But it was an
+/// ordinary folder while the job ran: users may have saved work in it, or deleted originals that
+/// they saw copied. Deleting it blindly could destroy the only copy of a file.
+///
+/// Invariants:
+///
+/// - The source is never changed. If it is gone, the copy isn't touched either.
+/// - The copy goes to the trash as a whole, in one command, so users never see it half deleted.
+/// - It is permanently deleted only if each of its items is also in the source, with the same name
+///   and, for a file, the same content. That is tested when the copy can no longer change.
+///
+/// For example, ada copies Photos, with a.jpg, b.jpg and c.jpg, to a team's drive, which is full
+/// after b.jpg. `remove` moves the new folder to the trash, finds both its files in the source, and
+/// deletes it permanently: `.gone`. If ben had added notes.txt to it, or ada had deleted the
+/// original a.jpg, it would stay in the trash, from which it can be restored: `.inTrash`.
+///
+/// Only present items and their current content are compared, and not old versions or properties.
 @Memberwise struct FailedCopy {
+    /// What became of the copy. The description is appended to the job's error message.
     enum Outcome: CustomStringConvertible {
         case gone
         case inTrash(of: BucketName)
@@ -30,6 +47,7 @@ import Primitives
     @Label("_") private let drives: DriveAccess
     @Label("by") private let subject: Subject
 
+    /// Removes the copy as far as that is safe. After an error it is in place or in the trash.
     func remove() async throws -> Outcome {
         let (source, target) = (self.job.source, self.job.target)
         let left = Outcome.left(self.job.name, in: target.drive)
@@ -38,10 +56,13 @@ import Primitives
         else { return left }
         let place = ItemPath(from: target.number, [self.job.name])
         guard let copy = try await self.item(place, in: target.drive) else { return .gone }
+        // The folder was found by its name. If another user created it or put it there, it isn't
+        // the job's, and the owner's permissions that are used below would delete it anyway.
         guard copy.updatedBy == self.job.user else { return left }
         let drive = try await self.drive(target.drive)
         try await drive.delete(ItemPath(from: copy.number))
-        // In the trash, its contents can no longer change.
+        // Compare only now: in the trash, its contents can no longer change. In the other order, a
+        // file that was saved between the comparison and the deletion would be lost.
         guard try await self.isCovered(copy, by: original) else {
             return .inTrash(of: target.drive)
         }
@@ -56,13 +77,16 @@ import Primitives
         var rest = [(copy, original)]
         while let (copy, original) = rest.popLast() {
             guard copy.isFolder, original.isFolder else {
+                // Equal names aren't enough, since either file may have been edited. A file in
+                // place of a folder fails here too.
                 guard let file = copy.file, let wanted = original.file, file.hasBytes(of: wanted)
                 else { return false }
                 continue
             }
             var copies = try await self.children(of: copy, in: self.job.target.drive)
             var originals = try await self.children(of: original, in: self.job.source.drive)
-            // Both are sorted by name key.
+            // Both are sorted by name key, so one pass over each suffices. Originals that the job
+            // didn't reach are skipped, but a copy without an original ends the comparison.
             while let child = try await copies.next() {
                 var match = try await originals.next()
                 while let other = match, other.name.key.lexicographicallyPrecedes(child.name.key) {
@@ -99,9 +123,11 @@ import Primitives
         let owner = try await self.drives.open(drive, deadline: self.drives.stepDeadline)
             .bucket.owner
         var subject = Subject(self.subject.user)
+        // Act as a manager of the drive's owner, but under the user's name, for the audit log.
         subject.teams = UserName(owner.text).map { [Membership(.manager, in: $0)] } ?? []
         subject.origin = RequestOrigin(
             address: self.subject.origin?.address ?? "", label: "failed copy")
+        // Otherwise deleting many files at once could be reported as a suspicious mass change.
         subject.isHarmless = true
         return self.drives.drive(drive, for: subject)
     }
@@ -109,13 +135,17 @@ import Primitives
 
 extension StoredFile {
     /// Returns whether two files have the same content, judging by size and hashes.
+    ///
+    /// A wrong `true` can delete the only copy of a file, whereas a wrong `false` keeps a
+    /// duplicate. So every hash that both files have must agree.
     func hasBytes(of other: StoredFile) -> Bool {
         guard self.head.size == other.head.size else { return false }
         let hashes = [
             (self.head.sha256, other.head.sha256),
             (self.details.contentHash, other.details.contentHash),
         ].filter { $0.0 != nil && $0.1 != nil }
-        // Without a common hash, compare ETags, which a copy within a drive keeps.
+        // Without a common hash, the test below would pass for any two files of one size. Compare
+        // ETags then, which a copy within a drive keeps.
         guard !hashes.isEmpty else { return self.head.etag == other.head.etag }
         return hashes.allSatisfy { $0.0 == $0.1 }
     }

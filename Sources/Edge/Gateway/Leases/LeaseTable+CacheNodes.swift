@@ -11,6 +11,33 @@ import Synchronization
 import Wire
 
 /// The calls by which cache nodes fetch the content of their leases, and follow their drops.
+///
+/// A cache node isn't trusted, and can't read metadata. It must get only the content that a client
+/// was authorized for. And once it has cached a file it sends it without the edge, so it must learn
+/// when to stop. For that it polls its *feed*, which reports three things:
+///
+/// - A lease is *dropped* when anything that it was based on changes, or the edge evicts it. It
+///   serves no new requests. A lease that is reusable and not dropped is *watched*.
+/// - A lease is *revoked* when the checks that authorized its request fail. Its *transfers*, the
+///   responses in progress, stop too. Replacing a file only drops; deleting its link also revokes.
+/// - A group is *confirmed* as of a time: the feed has the drops for all changes acknowledged
+///   before then. Without recent confirmations the node stops serving, so silence is safe.
+///
+/// Invariants:
+///
+/// - A call gets frames or keys only with the lease's secret, from the node that it was issued to,
+///   within that version's content, and while its checks pass.
+/// - A response never confirms a time without the drops up to that time.
+/// - Each transfer that a poll lists is covered: by invalidations while its lease is watched and
+///   hasn't expired, and otherwise by `monitor`.
+///
+/// For example, ben downloads 2 GiB through ada's link, from node 9's cache. Each poll lists his
+/// lease, and is held for up to 500 ms. Ada deletes the link. The invalidation drops the lease and
+/// ends the waiting poll, so node 9 stops reusing it. The next poll finds the lease no longer
+/// watched, and starts `monitor`. Its check fails, which wakes that poll, and the response lists
+/// the lease as revoked. Node 9 ends ben's download.
+///
+/// Here a *block* is 1 MiB of a chunk, and a *run* is a list of consecutive chunks with their keys.
 extension LeaseTable {
     /// A file up to this size comes with its lease.
     private static let maxAttachedBytes: UInt64 = 256 << 10
@@ -37,6 +64,7 @@ extension LeaseTable {
             case CachePath.frames:
                 let request: FramesRequest = try await Self.read(exchange)
                 let lease = try self.authenticate(request.lease, of: node)
+                // The node chooses the count, so it must not decide how much is reserved.
                 try await exchange.memory.reserve(
                     min(request.frames.count * FrameCodec.frameBytes, Self.maxFramesBytes),
                     for: .response, by: exchange.deadline)
@@ -93,6 +121,8 @@ extension LeaseTable {
         let plan = try ReadPlan(.get, headers, head, changed: settings.changed)
         let run = try await source.run(at: 0, deadline: exchange.deadline)
             .limited(from: 0, maxChunks: Self.maxChunks)
+        // Attaching a small file saves the node a round trip. It is optional, so it never waits for
+        // memory.
         guard head.size <= Self.maxAttachedBytes, plan != .notModified,
             let request = run.wholeRequest,
             self.lacks(request.chunk.name, of: head, exchange),
@@ -123,6 +153,7 @@ extension LeaseTable {
         _ request: FramesRequest, of lease: IssuedLease, _ exchange: APIExchange
     ) async throws -> SealedFrames {
         let (source, run) = try await self.run(at: request.position, of: lease)
+        // The node names an offset and never a chunk, so it can't reach another file's.
         guard let frames = run.request(request.frames, at: request.position) else {
             throw Self.outOfRange
         }
@@ -147,6 +178,8 @@ extension LeaseTable {
         guard case .chunks(let source) = lease.content, position < lease.response.head.size else {
             throw Self.outOfRange
         }
+        // A node may ignore its feed. This is what keeps further frames and keys from it once
+        // access has ended, so it comes before the remembered run.
         do { try await lease.access.validate() } catch {
             self.denials.recordRevocation(of: lease)
             throw error
@@ -169,9 +202,11 @@ extension LeaseTable {
         guard let lease else { return nil }
         let overdue =
             now - lease.issued - (lease.options.map { $0.lifetime + $0.staleIfError } ?? .zero)
+        // Without this limit, a node could keep a lease forever by listing it in every poll.
         guard overdue < Self.maxTransferTime else { return nil }
         let isReusable = isWatched && overdue < .zero
         return lease.transfers.withLock { transfers in
+            // A dropped lease still serves the download that has begun, unless that has gone quiet.
             guard isReusable || now - transfers.lastActive < Self.idleTimeout else { return nil }
             transfers.lastActive = now
             return lease
@@ -202,6 +237,8 @@ extension LeaseTable {
         }
     }
 
+    /// Answers a poll of the feed. It records the node's hits in the audit log, has its transfers
+    /// checked, and waits up to 500 ms for a drop.
     private func poll(
         _ request: FeedRequest, _ node: NodeID, _ exchange: APIExchange
     ) async -> FeedResponse {
@@ -212,6 +249,7 @@ extension LeaseTable {
             guard let lease, lease.options != nil else { continue }
             lease.audit?(exchange.auditAddress(of: address), hit.count, loop)
         }
+        // This comes before `transfer`, which overwrites the time of the last activity.
         let isResuming = request.active.contains { token in
             let lease = self.state.withLock { $0.index.find(.token(token, node)) }
             return lease?.transfers.withLock { began - $0.lastActive > Self.pollTick * 8 } == true
@@ -223,20 +261,24 @@ extension LeaseTable {
             state.polls[node] = waiters
             return (waiters, state.index.position(of: node))
         }
-        // A transfer that begins meanwhile is checked only from the next poll on.
+        // A node that is behind gets its answer at once. Otherwise the wait is short, because a
+        // transfer that begins meanwhile is checked only from the next poll on.
         let ticks = position == request.position ? 2 : 0
         for _ in 0..<ticks {
             let next = LogIndex(position.sequence).next
             if await waiters.wait(for: next, atMost: Self.pollTick, on: loop) { break }
             _ = self.headCache.confirmedTime(of: self.allGroups)
         }
-        // The response confirms what it doesn't revoke, and after an outage the last check is old.
+        // The node takes a transfer that isn't revoked as confirmed. After a gap of over 2 s in its
+        // polls, the last check is too old for that, so give the new one a moment to finish.
         while isResuming, loop.now - began < Self.pollTick,
             active.contains(where: { $0.lease?.transfers.withLock { $0.isValidating } == true })
         {
             do { try await loop.sleep(for: Self.pollTick / 50) } catch { break }
         }
-        // Read the confirmations first, so that the drops are at least as recent.
+        // Read the confirmations before the drops. In the other order, a change could arrive
+        // between them, and the response would confirm a time after it but lack its drop. The times
+        // are relative, because the node has another clock.
         let confirmations = self.allGroups.compactMap { group in
             self.headCache.confirmedTime(of: [group]).map {
                 FeedResponse.Confirmation(group: group, offset: $0 - began)
@@ -252,8 +294,9 @@ extension LeaseTable {
 
     /// Repeats a transfer's checks in the background, unless invalidations still cover its lease.
     ///
-    /// A check may use a credential that is half a second old, so P2 leaves no time to wait for
-    /// the next poll.
+    /// A revocation must take effect within a second (P2), and a check may use a credential that is
+    /// half a second old. That leaves no time to wait for the next poll, so a task checks every 250
+    /// ms. A lease has one such task, which ends after a second without activity.
     private func monitor(
         _ lease: IssuedLease, _ id: LeaseID, _ node: NodeID, on loop: any EventLoop
     ) {
@@ -281,6 +324,7 @@ extension LeaseTable {
                 }
                 guard isGranted else {
                     self.denials.recordRevocation(of: lease)
+                    // The lease may be in the feed already. Adding it again wakes the waiting poll.
                     return self.update { $0.announce(id, to: node) }
                 }
                 do { try await loop.sleep(for: Self.pollTick) } catch { return }
@@ -295,7 +339,8 @@ extension LeaseTable {
 
     private static func isGranted(_ access: Authorization, at now: Instant) async -> Bool {
         do { try await access.recheck(by: now + MetadataOutage.timeout) } catch {
-            // Only an outage has a grace period.
+            // `recheck` throws both for a denial and for an outage. `validate` repeats a denial,
+            // but lets a transfer continue through a short outage, such as an election.
             do { try await access.validate() } catch { return false }
         }
         return true

@@ -16,7 +16,33 @@ import Wire
 /// Issues an edge's leases, and drops them when the groups invalidate what they depend on.
 ///
 /// A cache node gets a lease in place of a download. The edge reuses leases for its own clients
-/// too, so that a hot URL skips its API. `ops/design/cdn.md` explains why no change is missed.
+/// too, so that a hot URL skips its API. Either way, a response is repeated for up to a day without
+/// authorizing the request again. So one missed change would keep serving a revoked link or a
+/// replaced file.
+///
+/// Each group streams *invalidations* to the edge: hashes that name what a log entry has changed. A
+/// lease's *targets* are the hashes in its basis, and its groups as a whole, which are invalidated
+/// when a stream is reset or a slot moves. A group is *confirmed* as of a time once its stream has
+/// delivered every change that was acknowledged before then.
+///
+/// The invariant is that a lease is reused only if no target was invalidated since it was read, and
+/// the edge would know if one had been. There are four cases:
+///
+/// 1. The invalidation arrives after the lease is added. `heard` drops the lease.
+/// 2. It arrives between the read and the lease, and finds nothing to drop. The index remembers its
+///    time, and `add` doesn't let the lease be reused.
+/// 3. It doesn't arrive, because the edge is cut off. The confirmations grow old, and `find` stops
+///    returning the lease: after 1 s in a drive, and by default after 5 s in a bucket.
+/// 4. There is none, because the URL merely expires. `find` checks the clocks.
+///
+/// For example, a request reads ada's share link at 0 ms. She revokes the link, and the
+/// invalidation arrives at 20 ms. At 30 ms the request calls `add`, which finds an invalidation
+/// later than the read. This request is served, since it began before the revocation, but the next
+/// one goes to the API and is refused. Had the invalidation arrived at 40 ms, it would have dropped
+/// the lease.
+///
+/// Dropping a lease ends only its reuse. Downloads in progress repeat the request's checks, and
+/// stop when those fail. `ops/design/cdn.md` has the whole design.
 package final class LeaseTable: Sendable {
     struct State: Sendable {
         var index: LeaseIndex
@@ -44,7 +70,8 @@ package final class LeaseTable: Sendable {
     /// The lifetime of a lease whose URL and object don't limit it.
     static let maxLifetime: Duration = .seconds(86_400)
     /// How recently the groups must have been confirmed for the edge itself to reuse a lease in a
-    /// drive (P2). Otherwise the API decides, by its rules for outages.
+    /// drive, where a revocation is promised to take effect within a second (P2). Otherwise the API
+    /// decides, by its rules for outages.
     private static let maxStaleness: Duration = .seconds(1)
 
     let access: ObjectAccess
@@ -65,6 +92,8 @@ package final class LeaseTable: Sendable {
         self.access = access
         self.denials = denials
         self.headCache = access.headCache
+        // The epoch tells cache nodes that this is another table, which knows none of their leases.
+        // It is never 0, which is that of a node that hasn't polled yet.
         let epoch = access.environment.randomNumber() | 1
         self.state = Mutex(State(index: LeaseIndex(capacityBytes: capacityBytes, epoch: epoch)))
         self.issued = registry.counter(
@@ -87,6 +116,8 @@ package final class LeaseTable: Sendable {
             exchange.cacheForRedirect(in: self.access.metadata.cluster) == nil
         else { return false }
         if hit.needsReadIndex {
+            // A share link must see every acknowledged change, even one of a moment ago. So wait
+            // until the streams have delivered those, and see whether the lease has survived.
             for group in hit.lease.options?.groups ?? [] {
                 guard await self.headCache.catchUp(with: group) else { return false }
             }
@@ -104,8 +135,8 @@ package final class LeaseTable: Sendable {
             let confirmed = self.headCache.confirmedTime(of: options.groups)
         else { return nil }
         let use = LeaseUse(.reused, age: now - lease.issued, staleness: now - confirmed)
-        // Hits let the API's caches go cold, so it would make the URLs of buckets wait in an
-        // outage.
+        // A bucket's lease is used for longer in an outage than a drive's. Hits let the API's
+        // caches go cold, so falling back on the API would make a bucket's hottest URLs wait.
         guard use.age < options.lifetime, use.staleness < self.headCache.boundedAge,
             options.isInBucket || use.staleness < Self.maxStaleness,
             self.allows(request, options.limits)
@@ -125,6 +156,8 @@ package final class LeaseTable: Sendable {
     package func serve(_ hit: Hit, to exchange: APIExchange) async throws {
         let lease = hit.lease
         TenantContext.current.identify(as: hit.tenant)
+        // No API has run, so the request has no checks of its own. Without the lease's, a long
+        // download would continue after its access was revoked.
         exchange.authorization.adoptChecks(of: lease.access)
         let reader = ObjectReader(
             head: lease.response.head, content: lease.content, blocks: self.access.blocks,
@@ -132,6 +165,8 @@ package final class LeaseTable: Sendable {
         try await lease.response.serve(reader, to: exchange, as: hit.use)
     }
 
+    /// Checks what differs between requests with the same key: the time, the client's address, and
+    /// whether the client refuses a cached response. A wrong clock can't judge an expiry.
     private func allows(_ request: HTTPRequest, _ limits: Authorization.Limits) -> Bool {
         if let until = limits.expires {
             guard self.access.metadata.cluster.clock.isSynchronized,
@@ -161,7 +196,8 @@ package final class LeaseTable: Sendable {
         var settings = settings
         if !exchange.bucketPrefix.isEmpty { settings.policy = .unrestricted }
         let rules = exchange.cacheNode == nil ? [] : await self.rules(at: delivery.bucketPath)
-        // The response is decided. What is read from here on only finds its bytes.
+        // The response is decided, so take the basis now. What is read from here on only finds its
+        // bytes, and must not keep the lease from being reused.
         let (reads, now) = (delivery.basis?.reads, self.access.environment.wallClock)
         let own = settings.isPublic ? reader.head.cacheControl(at: now)?.lifetime : nil
         let expiry = exchange.authorization.limits.expires.map { $0 - now }
@@ -187,6 +223,8 @@ package final class LeaseTable: Sendable {
             }
             return try await response.send(reader, to: exchange, as: LeaseUse(.issued))
         }
+        // The ID names the lease in the feed, which is the list of drops that the node polls. Only
+        // this response has the secret, so the node's identity alone fetches no content.
         let id = LeaseID(rawValue: self.access.environment.randomNumber())
         let token = LeaseToken(
             id, secret: self.access.environment.randomBytes(LeaseToken.secretBytes))
@@ -225,8 +263,11 @@ package final class LeaseTable: Sendable {
         let (control, limits) = (head.cacheControl(at: now), exchange.authorization.limits)
         let limit = min(limits.expires.map { $0 - now } ?? Self.maxLifetime, Self.maxLifetime)
         let lifetime = min(control?.lifetime ?? limit, limit)
+        // Serving stale content in an outage must not outlast the URL either.
         let stale = min(control?.staleIfError ?? .zero, limit - lifetime)
         let known = reads.compactMap(self.group)
+        // With no reads, nothing would ever drop the lease. And if the group of one is unknown, the
+        // edge can't tell which stream must be confirmed.
         guard lifetime + stale > .zero, !reads.isEmpty, known.count == reads.count else {
             return nil
         }
@@ -260,7 +301,9 @@ package final class LeaseTable: Sendable {
         _ make: (IssuedLease.Options?) -> IssuedLease
     ) -> FeedPosition? {
         let groups = reads.map(self.group)
-        // One lock covers both steps, so an invalidation either is in the history or drops it.
+        // One lock covers the test and the insertion. Otherwise an invalidation could arrive
+        // between them: too late for the test, and too early to find the lease. The position is
+        // read under it too, so that the lease's drop has a later one.
         let position = self.update { index in
             let isCurrent = zip(reads, groups).allSatisfy { read, group in
                 group.map {
@@ -270,6 +313,7 @@ package final class LeaseTable: Sendable {
                     ?? false
             }
             let options = isCurrent ? options : nil
+            // A cache node needs even a lease that isn't reusable, to fetch this response's frames.
             if options != nil || node != nil { index.insert(make(options)) }
             return options == nil ? nil : node.map(index.position)
         }
@@ -278,7 +322,8 @@ package final class LeaseTable: Sendable {
         return position
     }
 
-    /// See `Basis.History`.
+    /// Returns whether any of the reads was invalidated since a time. A cache of sessions or keys
+    /// then loads its value again, which would otherwise cost the request its lease.
     @Sendable func hasChanged(_ reads: [Basis.Read], since start: Instant) -> Bool {
         let targets = Self.targets(of: reads, in: reads.compactMap(self.group))
         return self.state.withLock { $0.index.wasInvalidated(targets, since: start) }
@@ -293,6 +338,7 @@ package final class LeaseTable: Sendable {
         }
     }
 
+    /// Drops the leases that depend on access to a bucket, without waiting for its group's stream.
     func drop(in bucket: BucketName) {
         let now = self.access.environment.now
         self.update { $0.invalidate(.name(NameHash(.access(bucket))), at: now) }

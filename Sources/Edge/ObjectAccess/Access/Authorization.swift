@@ -7,11 +7,31 @@ import Synchronization
 
 /// Why one request may proceed: the checks that it has passed, which are repeated while it runs.
 ///
-/// Only the gateway creates one, and an API reaches drives and buckets only through services that
-/// are bound to it. It has the check of the request's credential, and one for each permission that
-/// a transfer needs. Bodies in both directions call `validate` as they flow. The response, and
-/// every attempt to send a command, first call `confirm`. A request that finishes within `period`
-/// runs no check a second time.
+/// A revocation must take effect within a second, but a download can last hours, and a command can
+/// wait through an election. One check at the start is therefore too little, and one for every
+/// write to the socket would be too slow. So the request keeps its checks as closures: that of its
+/// credential, and one for each permission that a transfer needs. Only the gateway creates an
+/// authorization, and an API reaches drives and buckets only through services bound to it.
+///
+/// There are two ways to repeat the checks. They differ in what happens if metadata doesn't answer:
+///
+/// - Bodies in both directions call `validate` as they flow. The transfer was allowed when it
+///   began, so it continues for a grace period of 5 s, and an election doesn't break it.
+/// - The response, and every attempt to send a command, first call `confirm`. They reveal or change
+///   something new, so there is no grace period.
+///
+/// Invariants:
+///
+/// - A denial is final for the request, even if access is granted again.
+/// - A check without an answer is neither a denial nor a confirmation.
+/// - A request that finishes within `period` runs no check a second time. Nothing runs in the
+///   background: the checks are repeated only when the request calls for it.
+///
+/// For example, ben starts a download at 0 s, and `validate` runs his checks at 0.5 s and 1 s. At
+/// 1.2 s ada removes his grant. A check fails at 1.5 s, or at 2 s if it still saw a cached value,
+/// and the download ends. Suppose instead that the group becomes unreachable at 1.2 s. The last
+/// confirmation is then that of 1 s, and bytes flow until about 6 s. After that `validate` waits up
+/// to 30 s for an answer, and otherwise fails with `.unavailable`.
 package final class Authorization: Sendable {
     /// Returns if access is still granted. It throws a `Denial` or a `DriveRefusal` if it isn't,
     /// and any other error if that is unknown at the deadline.
@@ -34,8 +54,13 @@ package final class Authorization: Sendable {
         var permissions: [(name: Requirement, check: Check)] = []
         var requirementCount = 0
         var gracePeriod = Authorization.defaultGracePeriod
+        /// When the last round of checks began in which all passed. The grace period counts from
+        /// it.
         var confirmed: Instant
+        /// When `validate` is due.
         var nextCheck: Instant
+        /// When `confirm` is due. `validate` never postpones it, because its checks may have passed
+        /// on stale values, or not at all.
         var nextConfirmation: Instant
         var lastReceived: Instant
         var denial: Denial?
@@ -80,6 +105,7 @@ package final class Authorization: Sendable {
         self.state.withLock { state in
             (state.credential, state.limits) = (check, limits)
             guard servesStale else { return }
+            // Otherwise the check's 5 s on stale values and the grace period would add up to 10 s.
             state.gracePeriod = .zero
             state.nextConfirmation = self.loop.now + Self.period
         }
@@ -104,6 +130,8 @@ package final class Authorization: Sendable {
     }
 
     /// Takes over the checks of another request with the same credentials, which have just passed.
+    ///
+    /// A request that is served from a lease skips its API, and would otherwise have none.
     package func adoptChecks(of other: Authorization) {
         let known = other.state.withLock { $0 }
         self.state.withLock { state in
@@ -122,6 +150,8 @@ package final class Authorization: Sendable {
         let now = self.loop.now
         let due = self.state.withLock { $0.denial != nil || now >= $0.nextCheck ? $0 : nil }
         guard let due else { return }
+        // Within the grace period, wait only briefly for an answer, and continue without one. Once
+        // even that wait would reach past it, no byte may flow until the checks have passed.
         let mayContinue = now + MetadataOutage.timeout < due.confirmed + due.gracePeriod
         let deadline = now + (mayContinue ? MetadataOutage.timeout : Self.stallTimeout)
         let failure = try await self.run(due, Lookups(.cached, by: deadline))
@@ -130,7 +160,11 @@ package final class Authorization: Sendable {
         }
         let (end, isConfirmed) = (self.loop.now, failure == nil)
         self.state.withLock { state in
+            // Only an answer renews the grace period, or an outage would extend it forever. It
+            // counts from the start of the checks, since access may have ended while they ran.
             if isConfirmed { state.confirmed = max(state.confirmed, now) }
+            // This counts from their end. In an outage they take a whole period, so they would
+            // otherwise be due again at once, and the transfer would hardly move.
             state.nextCheck = end + Self.period
         }
     }
@@ -164,6 +198,7 @@ package final class Authorization: Sendable {
 
     /// Runs checks until one fails, and returns the error of one that had no answer.
     private func run(_ due: State, _ lookups: Lookups) async throws(Denial) -> (any Error)? {
+        // A denial is final, even if the checks would pass now. Some come from `revoke` alone.
         if let denial = due.denial { throw denial }
         var failure: (any Error)?
         for case let check? in [due.credential] + due.permissions.map(\.check) {
@@ -174,6 +209,7 @@ package final class Authorization: Sendable {
                 case DriveRefusal.noSuchItem: throw self.revoke(.invisibleItem)
                 case DriveRefusal.forbidden: throw self.revoke(.role)
                 case let refusal as DriveRefusal: throw self.revoke(.failed(refusal.description))
+                // Go on, because a later check may still deny, which ends the grace period.
                 case _: failure = error
                 }
             }
@@ -217,6 +253,10 @@ package final class Authorization: Sendable {
 
     /// Checks that somebody still waits for the request's first change. A client that has given up
     /// may have written again at another edge, and a late command would undo that.
+    ///
+    /// For example, ada's PUT of version 1 waits for a leader. Her client gives up, retries at
+    /// another edge, and then saves version 2. If the first edge sent its command now, version 1
+    /// would replace version 2.
     ///
     /// - Throws: `ClusterError.unavailable` if the client has disconnected.
     package func requireClient() throws(ClusterError) {

@@ -8,8 +8,36 @@ import Telemetry
 /// Reads a byte range of one version sequentially. The caller pulls one part at a time, and each
 /// part is authenticated before it is returned.
 ///
-/// A part is at most one block. It belongs to the cache or to a `BlockLoad`, and the reader refers
-/// to it weakly. So it can be taken from a slow client, and is then fetched again.
+/// In this file a *block* is 1 MiB of a chunk, the unit of the caches, and not a drive's 4 MiB. A
+/// *part* is a block or some of its frames. A *load* (`BlockLoad`) fetches a part once for all
+/// readers that want it. From its start to its end, it has a *ticket*: its share of the node's read
+/// memory, which is 96 MiB by default.
+///
+/// The problem is that a fast download needs megabytes fetched ahead, but a client can stop reading
+/// at any time. If readers owned their buffers, a few dozen stalled clients would use up the read
+/// memory and stop all other downloads. So a reader refers to its part only weakly, and fetches it
+/// again if it is gone. Four things can keep a part in memory, each for another need:
+///
+/// - The block cache, for later requests. It evicts without asking the reader.
+/// - `held`, for this reader's next calls. A timer empties it if the client is slow.
+/// - `whileFilled`, while the caller waits for the cluster, which has deadlines.
+/// - `lent`, for a caller of `next`. That can't be taken back, so all such *loans* together have a
+///   small budget of their own.
+///
+/// Invariants:
+///
+/// - What the caller has yet to get is `rest`, whichever buffers exist. Losing one costs a second
+///   fetch, but never skips or repeats a byte.
+/// - A reader never waits for memory while it holds loads that have some.
+/// - A reader isn't refused because another reader of the same part has lost access.
+///
+/// For example, ada downloads 100 MiB that aren't cached. `fill` fetches block 0 and starts on
+/// blocks 1 and 2, so `held` has 3 MiB. The caller sends 200 KiB of `available` and calls
+/// `advance`. Then ada's laptop sleeps. After 10 s, or 250 ms if memory is low, the timer drops the
+/// three loads, and `block` becomes `nil`. When she returns, `available` is empty, and `fill`
+/// fetches only the frame from 192 to 256 KiB. The steps grow again if she keeps up.
+///
+/// One task uses a reader at a time.
 package final class ObjectReader {
     /// The number of blocks that `warm` fetches at a time, enough for 400 Mbit/s at 80 ms.
     private static let warmWindow = 4
@@ -31,12 +59,18 @@ package final class ObjectReader {
     private var rest: Range<UInt64>
     /// The cursor over the current run of chunks, or `nil` before the first run is loaded.
     private var cursor: BlockCursor?
-    /// The current part, and where it is from.
+    /// The bytes of the current part. A strong reference would let a stalled client keep them after
+    /// their ticket was released, so that no budget would count them.
     private weak var block: CachedBlock?
+    /// The current part's range in the object, and the means to fetch it. It outlives `block`.
     private var part: (range: Range<UInt64>, fetch: BlockFetch)?
-    /// The offset up to which parts have been counted as hits or misses.
+    /// The offset up to which parts have been counted as hits or misses. Bytes that are fetched
+    /// again for a slow client must not look like a second request, which would admit them to the
+    /// disk tier.
     private var countedEnd: UInt64 = 0
+    /// Tells the loads that this reader has started from those that it has joined.
     private let id: UInt64
+    /// The loads of the current part and of the prefetched ones, between calls of `fill`.
     private let held = HeldLoads()
     /// The load whose bytes the caller of `next` has.
     private var lent: BlockLoad?
@@ -90,7 +124,9 @@ package final class ObjectReader {
         }
         var bytes = try await self.fill()
         if let (range, fetch) = self.part {
-            // The caller may keep the bytes for long, and a slice retains its whole block.
+            // The caller may keep the bytes for long, and a slice retains its whole block. So the
+            // block must count as a loan, and have a ticket even if it came from the cache, which
+            // may evict it meanwhile.
             let frames = fetch.location.frames(covering: range)
             let load = self.blocks.memory.load(frames, of: fetch.location)
             if !self.blocks.isLowOnMemory, load.hasStarted || fetch.cachedBlock != nil,
@@ -99,6 +135,8 @@ package final class ObjectReader {
             {
                 self.lent = load
             } else {
+                // Without a loan, the caller gets a copy of at most 64 KiB, which retains nothing
+                // else.
                 bytes = bytes.prefix(SealedLayout.frameBytes).withUnsafeBytes { Array($0) }[...]
             }
         }
@@ -146,8 +184,12 @@ package final class ObjectReader {
         // Blocks from the page cache never suspend the reader, which must not keep the loop.
         if self.part != nil { await LoopAccount.awaitTurn() }
         let fetch = self.fetch(try await self.location(at: position, in: source), source)
+        // Take the loads away from the timer, since it isn't the client that is slow now. Those
+        // that have been read to their end release their memory.
         var loads = self.held.take().filter { $0.end > position }
         let (block, range) = try await self.load(fetch, &loads)
+        // Offsets come from the manifest. With another size, the client would get bytes at the
+        // wrong positions, or too few.
         guard block.plain.count == range.count else {
             throw AccessError.broken(
                 "chunk \(fetch.location.key.chunk) differs in size from its manifest")
@@ -159,6 +201,8 @@ package final class ObjectReader {
             maxBlocks: self.usesCache ? Self.maxWindow.cached : Self.maxWindow.streamed)
         self.held.keep(loads, of: self.blocks, on: self.loop)
         (self.block, self.part) = (block, (range, fetch))
+        // `available` reads the weak reference. If an eviction freed the block first, the result
+        // would be empty although the range hasn't ended.
         return withExtendedLifetime(block) { self.available }
     }
 
@@ -166,6 +210,7 @@ package final class ObjectReader {
     /// `body` may wait for the cluster, but not for a client.
     package func whileFilled<Value>(_ body: () async throws -> Value) async throws -> Value {
         try await self.fill()
+        // The block keeps the bytes, and its load keeps them charged to the read memory.
         let kept = (self.block, self.held.load(endingAt: self.part?.range.upperBound))
         defer { withExtendedLifetime(kept) {} }
         return try await body()
@@ -237,12 +282,16 @@ package final class ObjectReader {
             let (range, isJoining) = (fetch.location.bytes(of: load.key.frames), load.hasStarted)
             if !loads.contains(where: { $0.load === load }) {
                 if isJoining { self.blocks.counters.blocksCoalesced.add() }
-                // Readers that waited for memory while they held some could deadlock.
+                // If this load must wait for memory, give up the prefetched ones. Otherwise readers
+                // could fill the budget with later blocks, and each wait for the others to release
+                // some.
                 loads = [(range.upperBound, load)] + (fetch.startNow(load) ? loads : [])
             }
             if load.hasStarted { self.prefetch(after: fetch, into: &loads) }
             do { return (try await fetch.block(of: load), range) } catch {
-                // Another reader's loss of access says nothing about this one's.
+                // A shared load fetches with the access of the reader that started it. If ben
+                // started it and his link is revoked, ada must not fail too. The failed load is no
+                // longer shared, so the next round gets a new one.
                 guard error is Denial, load.starter != fetch.reader else {
                     throw error
                 }
@@ -262,7 +311,8 @@ package final class ObjectReader {
     private func plan(_ fetch: BlockFetch) -> BlockLoad {
         let (location, hasStalled) = (fetch.location, self.ahead.hasStalled)
         var wanted = self.rest.clamped(to: location.range)
-        // The cache keeps a whole block for a slow client.
+        // Fetch no more than the client is likely to read before it is dropped. The exception is a
+        // whole block that the cache will keep for a stalled client, at no cost in read memory.
         if !(fetch.isCaching && hasStalled && wanted == location.range) {
             wanted = wanted.prefix(self.ahead.stepBytes)
         }
@@ -285,6 +335,7 @@ package final class ObjectReader {
             }
             guard !isNeedless, self.cachedBlock(fetch, &loads) == nil else { continue }
             let load = self.plan(fetch)
+            // Prefetching never waits for memory, because this reader already holds some.
             guard fetch.startNow(load) else { return }
             loads.append((end, load))
         }

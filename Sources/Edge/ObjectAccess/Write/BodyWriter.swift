@@ -11,7 +11,30 @@ import Telemetry
 /// Stores bodies, and submits the commands that reference them.
 ///
 /// Every kind of object is stored the same way: `write` returns once the body is durable on enough
-/// stores. The caller then passes its own command to `submit`, which makes the body visible.
+/// stores. The caller then passes its own command to `submit`, which makes the body visible. A
+/// *row* is the list of at most 64 chunks in one such command. To *seal* is to compress and
+/// encrypt.
+///
+/// The danger lies between those two steps. The metadata doesn't know the chunks yet, so repair
+/// doesn't replace a lost copy, and a *drain*, which empties a store before its removal, doesn't
+/// move them. Committing the holders that once acknowledged a chunk could thus report success for a
+/// file whose copies are gone, or soon will be.
+///
+/// Invariants:
+///
+/// - Bytes are durable before a command names them. A crash in between leaves only *orphans*,
+///   chunks without a reference, which the stores delete after 6 hours.
+/// - No new chunk is committed on a *retired* store, one that is removed or being drained. The
+///   bucket's group enforces that with its `HolderRule`, in the order of its log: a commit either
+///   precedes the rule, and the drain finds its chunks, or it is refused.
+/// - The holders of a chunk that was stored over 5 s ago are asked whether they still have it.
+/// - A chunk that fails these tests is replaced by one with a new name and the same content.
+///
+/// For example, ada's upload stores chunk A on the stores 1, 2 and 3 under layout 7. The operator
+/// drains store 3, which makes layout 8, and the group hears of it before this edge does. So it
+/// refuses the command. `agreeOnLayout` fetches layout 8, and `misplaced` now finds A. `storeAgain`
+/// reads A and writes it as B to the stores 1, 2 and 4. The second command names B and succeeds. A
+/// is an orphan, and ada notices only a delay.
 package struct BodyWriter: Sendable {
     let environment: any Environment
     let cluster: ClusterClient
@@ -65,6 +88,7 @@ package struct BodyWriter: Sendable {
     /// Returns whether others wait for memory because of a tenant's bodies.
     package func blocksOthers(_ tenant: Tenant) -> Bool { self.budget.blocks(tenant) }
 
+    /// Waits for upload memory. While the network is slow, it waits past the deadline.
     func takeMemory(_ size: Int, on loop: any EventLoop, by deadline: Instant) async throws
         -> FairBudget.Ticket
     {
@@ -105,6 +129,8 @@ package struct BodyWriter: Sendable {
         return self.written(content, digests, source.verifiedChecksums, deadline: deadline)
     }
 
+    /// Describes a stored body. Its commit gets time for a call even if the transfer has used up
+    /// the request's deadline, or a long upload would fail at its last step.
     func written(
         _ content: WrittenBody.Content, _ digests: BodyDigests.Finished,
         _ verified: [ObjectChecksum], deadline: Instant
@@ -153,20 +179,27 @@ package struct BodyWriter: Sendable {
         var chunks: [StoredChunk]
         switch row {
         case .inline(let content):
+            // The bytes are in the command itself, so there are no holders to lose.
             return try await self.metadata.submit(command(content), deadline: deadline)
         case .chunks(let stored): chunks = stored
         }
+        // Bytes that were sent but not committed take up the stores' space without being in any
+        // quota, so `discard` reports them to the upload meter. It deletes nothing: after an
+        // unknown outcome, the chunks may belong to an object.
         var isStored = false
         defer {
             let bytes = chunks.reduce(0) { $0 + UInt64($1.reference.plainLength) }
             if !isStored { self.discard(bytes, sentTo: bucket.bucket) }
         }
+        // The group can't know that a holder has lost its disk since it acknowledged a chunk.
         let degraded = try await self.degraded(chunks, in: bucket.bucket.name.slot, on: loop)
-        // The group has the last word, but it has no rule until an upgrade is confirmed.
+        // The edge applies the rule too. That saves a refused command, and a group has no rule
+        // until the upgrade that introduced it is confirmed.
         var (refused, deadline) = (Set(self.misplaced(chunks) + degraded).sorted(), deadline)
         for _ in 0...Self.maxLayoutChanges {
             for place in refused {
                 let old = chunks[place]
+                // The content is the same, so the hashes of the block that it ends carry over.
                 chunks[place] = try await self.storeAgain(
                     old, of: bucket, on: loop, deadline: deadline
                 ).ending(old.reference.block)
@@ -176,6 +209,8 @@ package struct BodyWriter: Sendable {
             let content = ObjectContent(chunks, sealedFor: bucket.bucket.version)
             let outcome = try await self.metadata.submit(command(content), deadline: deadline)
             isStored = outcome.isStored
+            // Only the refusal of a chunk is retried, since then nothing was committed. It names
+            // just the first such chunk, so all are tested again with the new layout.
             guard outcome.markedChunk != nil else { return outcome }
             try await self.agreeOnLayout(for: bucket.bucket.name, on: loop, by: deadline)
             refused = self.misplaced(chunks)
@@ -212,6 +247,8 @@ package struct BodyWriter: Sendable {
             let rule = try await self.cluster.query(
                 RepairLedgerQuery(), in: group, freshness: .linearizable, deadline: deadline
             ).found?.holderRule
+            // Wait only while the group is behind this edge, and still refuses a store that is in
+            // use again. Until it catches up, it could refuse each attempt for that store.
             guard let rule, rule.layout < own.layout, !rule.draining.allSatisfy(own.isRetired)
             else { return }
             guard loop.now + Self.rulePollInterval < deadline else { throw self.lateCommit() }
@@ -228,6 +265,9 @@ package struct BodyWriter: Sendable {
     }
 
     /// Reads a chunk and stores its content under a new name.
+    ///
+    /// The edge no longer has the bytes, so they come from a remaining holder. A chunk's key
+    /// derives from its name, and so the content is decrypted and sealed again.
     private func storeAgain(
         _ chunk: StoredChunk, of bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
     ) async throws -> StoredChunk {
@@ -278,6 +318,8 @@ package struct BodyWriter: Sendable {
     func store(
         all chunks: [SealedChunk], in slot: Slot, on loop: any EventLoop, by deadline: Instant
     ) async -> [Result<StoredChunk, any Error>] {
+        // Read the clocks before sending. A store's copy ages from its arrival, so a later time
+        // would make the chunk seem further from deletion as an orphan than it is.
         let (since, sealed) = (loop.now, self.cluster.clock.time)
         let payloads = chunks.map { chunk -> ChunkWriter.Payload in
             (PutChunkRequest(name: chunk.name, slot: slot, frames: chunk.frames), chunk.sealed)
