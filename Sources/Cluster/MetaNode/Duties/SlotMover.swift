@@ -6,8 +6,35 @@ import OrderedStorage
 import Primitives
 import Telemetry
 
-/// Moves slots from a data group to others, one move at a time. `SlotMove` describes the steps, and
-/// why an attempt can safely stop after any of them.
+/// Moves slots from a data group to others, one move at a time. It runs on the old group's leader.
+///
+/// **The problem.** A slot's rows must get from one Raft group to another while clients keep
+/// changing them. No command spans two groups, copying can take minutes, and this leader can fail
+/// at any point while its commands are still in the network. So it copies while the old group
+/// serves requests, and stops them only for the last few changes: the *gap*, in which no group owns
+/// the slots. Each attempt gets two new epochs from group 0. The old group owns the slots in the
+/// first (`move.attempt`), and the new group adopts them in the second (`move.adoption`).
+///
+/// **Invariants.** `SlotMove` has the full argument.
+///
+/// - A slot never has two owners. The old group releases it before the new one adopts it, and takes
+///   it back only after the new one is *fenced*, here meaning that it refuses earlier epochs.
+/// - The new group adopts only after it has every write that the old one applied.
+/// - The old rows are dropped only after the adoption.
+/// - An attempt may stop anywhere. The record of changed rows is only in this leader's memory, so
+///   the next attempt copies everything again, unless the slots were adopted.
+///
+/// **Example.** Slots 100–199 move from group 1 to group 2, in an attempt with the epochs 7 and 8.
+///
+/// 1. Group 2 erases what earlier attempts have imported, and group 1 retains the slots in epoch 7.
+/// 2. The rows are copied. Anna renames a file whose row was already sent, so the changes follow.
+/// 3. Group 1 releases the slots, the last changes are sent, and group 2 adopts them in epoch 8.
+/// 4. Group 0 records the new owner, and group 1 drops its rows.
+///
+/// Suppose that the leader dies in step 3, with its `AdoptSlots` delayed. Its successor finds the
+/// slots not adopted, and begins an attempt with the epochs 9 and 10. It fences group 2 first,
+/// which therefore refuses the late command. Had group 1 taken the slots back first, that command
+/// could still succeed, and both groups would accept writes.
 struct SlotMover: LeaderDuty {
     static let name = "slot moves"
     /// Attempts that keep failing sooner than this make no progress, whatever they copy.
@@ -44,6 +71,8 @@ struct SlotMover: LeaderDuty {
     func defaultPause() -> Duration { self.settings.period }
 
     mutating func step() async throws(StoreError) -> Duration? {
+        // Without a replica of group 0, this node has only a cached table. If that lacks the move,
+        // released slots would stay without an owner until the cache is refreshed.
         if self.isInDoubt, !self.lead.meta.followsSystemGroup {
             await self.lead.meta.refreshTables()
         }
@@ -84,6 +113,8 @@ struct SlotMover: LeaderDuty {
     private func perform(_ move: SlotMove) async throws {
         var move = move
         if move.stage == .moving {
+            // After an adoption the new group may have accepted writes, so the move can only go
+            // forward.
             if try await !self.hasAdopted(move) {
                 move = try await self.begin(move)
                 try await self.attempt(move)
@@ -101,6 +132,7 @@ struct SlotMover: LeaderDuty {
             ])
     }
 
+    /// Reports progress to the health checks, unless the last attempt has failed only recently.
     private func noteBatch() {
         if let failure = self.failure, self.lead.now - failure.time < Self.minAttempt { return }
         self.lead.reports.noteBatch(from: self.lead.group)
@@ -132,11 +164,15 @@ struct SlotMover: LeaderDuty {
     // MARK: An attempt
 
     private func attempt(_ move: SlotMove) async throws {
-        // Fence the target first, so that it adopts no rows of an earlier attempt.
+        // Fence the target first, so that it adopts no rows of an earlier attempt. Its first answer
+        // suffices for that. Erasing can take many more commands, and slots that an earlier attempt
+        // released shouldn't stay unavailable for so long.
         var isClear = try await self.clear(move)
         try await self.retain(move)
         while !isClear { isClear = try await self.clear(move) }
         guard let state = self.lead.state else { throw MoveError.over }
+        // The watch records the keys that commands write. It begins before the first read, so that
+        // no write falls between the two.
         let ticket = state.watch.begin(move.slots)
         defer { state.watch.end(ticket) }
         var copy = SlotCopy(of: move.slots)
@@ -145,7 +181,8 @@ struct SlotMover: LeaderDuty {
         while true {
             let rows = try await self.read(&copy, state, ticket)
             if !rows.isEmpty { try await self.copy(rows, of: move, &batch) }
-            // No group owns the slots while the last rows are sent, so there must be few.
+            // No group owns the slots while the last rows are sent, so there must be few. A busy
+            // slot may never get there, so the rounds are limited, and `gapBytes` bounds the gap.
             if copy.hasScannedAll {
                 roundsBehind += 1
                 let areFew = rows.count <= self.settings.fewRows
@@ -156,6 +193,8 @@ struct SlotMover: LeaderDuty {
         // batch.
         try await self.importBatch(
             [], of: move, &batch, isAfterRelease: false, timeout: self.settings.timeout)
+        // The gap begins. The rows can no longer change, so an empty batch now means that all were
+        // sent. The new group numbers its versions above `floor`, so that they keep increasing.
         let floor = try await self.release(move)
         let given = self.lead.now
         var gapBytes = 0
@@ -177,8 +216,11 @@ struct SlotMover: LeaderDuty {
             ])
     }
 
-    /// Reads the next batch. It collects the written keys before it takes the snapshot, so that the
-    /// snapshot contains them.
+    /// Reads the next batch.
+    ///
+    /// It collects the written keys before it takes the snapshot, so that the snapshot contains
+    /// them. In the other order, a write between the two would be sent with its old value, and
+    /// never again.
     private func read(
         _ copy: inout SlotCopy, _ state: GroupState, _ ticket: SlotWatch.Ticket
     ) async throws -> [ImportedRow] {
@@ -235,6 +277,8 @@ struct SlotMover: LeaderDuty {
         return isDone
     }
 
+    /// Sends a batch. Batches are numbered, and the attempt fails unless the target has imported
+    /// exactly those sent so far.
     private func importBatch(
         _ rows: [ImportedRow], of move: SlotMove, _ batch: inout UInt64, isAfterRelease: Bool,
         timeout: Duration
@@ -251,6 +295,9 @@ struct SlotMover: LeaderDuty {
         self.lead.reports.slotMoves.rows.add(UInt64(rows.count))
     }
 
+    /// Ends the gap. It passes on the old group's state that protects the rows: its clock, so that
+    /// they keep their ages, its backup hold, its retired stores, and its build of the global
+    /// index.
     private func adopt(_ move: SlotMove, above floor: UInt64) async throws {
         let found = try await self.lead.read { (view) throws(StoreError) in
             (

@@ -4,8 +4,38 @@ import Primitives
 
 /// Decides when to split a group, and which set of voters has it. See `ops/design/groups.md`.
 ///
-/// It ends: a split takes at least an eighth of the limit out of a group that exceeds the limit,
-/// and each move between sets lowers the sum of the squares of the sets' loads.
+/// **The problem.** Each voter of a group stores all of its rows, so a group that grows without
+/// limit fills their disks. It must be *split*: some of its slots move to a new group. And if one
+/// set has far more metadata than another, a whole group is *relocated* to the lighter set. Both
+/// take many steps, during which any node can fail. So the plan is a pure function of group 0's
+/// table and the nodes' latest reports. `GroupGrowth`, on the leader of group 0, builds it afresh
+/// for each step, and commits the step only if the table is unchanged. A new leader simply
+/// continues.
+///
+/// A group's *weight* is its size in bytes, within the rules of `weight(of:)`. A set's *load* is
+/// the sum of its groups' weights. A set is *complete* if five of its nodes are active and have
+/// reported. A group is *settled* if its Raft configuration has the voters that the table names.
+///
+/// **Invariants.**
+///
+/// - Slots move only to a group that has reported that it works. Until then it is the table's
+///   `newGroup`, which gets no requests and can be abandoned without loss.
+/// - A group's ID is never reused, since nodes may still have replicas of an abandoned group.
+/// - A new group never creates a set that overlaps another. The more combinations of nodes vote
+///   together, the more combinations of three failures cost some group its quorum.
+/// - Unless the metadata grows or nodes change, the steps come to an end. Splits end because each
+///   takes at least an eighth of the limit out of a group that exceeds the limit. Relocations end
+///   because each lowers the sum of the squares of the sets' loads, which can't fall below zero.
+///
+/// **Example.** The limit is 16 GiB. Nodes 1–5 have group 0 and group 1, which has grown to 20 GiB.
+///
+/// 1. The plan records group 2 as `newGroup`, on nodes 1–5.
+/// 2. Group 2 reports that it is ready. The plan lists it, and starts moves of 9 GiB of slots. The
+///    set's load becomes 4 + 11 + 9 = 24 GiB, as group 0 weighs a quarter of the limit.
+/// 3. Later the operator adds nodes 6–10 and asks for two sets. Since 24 ≥ 0 + 2 × 11, group 1 is
+///    relocated. Its `voters` become 6–10, and its `formerVoters` 1–5.
+/// 4. Group 1 is settled, so `formerVoters` is cleared. The loads are 13 and 11, and the sum of
+///    their squares has fallen from 576 to 290. No further group qualifies.
 package struct GroupPlan {
     /// The next table, and the moves that start in the same log entry.
     package struct Step: Sendable {
@@ -35,11 +65,14 @@ package struct GroupPlan {
         _ table: GroupTable, _ nodes: [NodeRecord], _ reports: [NodeID: GroupSizes],
         limitBytes: UInt64, maySplit: Bool = true, minSets: Int = 1
     ) {
+        // One split at a time: while slots move, the sizes are about to change.
         self.maySplit = maySplit && table.moves.isEmpty
         (self.table, self.nodes, self.reports, self.limitBytes) = (
             table, nodes, reports, limitBytes
         )
         for (_, report) in reports.sorted(by: { $0.key < $1.key }) {
+            // A size from before a split includes slots that have left, and would split the group
+            // again.
             for size in report.groups where size.isCurrent(in: table) {
                 self.sizes[size.group] = size
             }
@@ -62,11 +95,15 @@ package struct GroupPlan {
 
     /// Returns the next step, or `nil` if there is nothing to do now.
     ///
+    /// The five phases are in order of priority: what has begun is finished or undone before more
+    /// begins. "Move" in a summary means either a move of slots or a relocation.
+    ///
     /// - Parameter isOverdue: Whether to give up waiting for `awaited`.
     package func next(isOverdue: Bool = false) -> Step? {
         var step = Step(table: self.table)
         step.table.version += 1
         let groups = self.table.groups
+        // 1. Give the group that is being founded its slots, wait for it, or abandon it.
         if let new = self.table.newGroup {
             step.table.newGroup = nil
             // If their set has changed meanwhile, the founders would become one that overlaps it.
@@ -81,25 +118,30 @@ package struct GroupPlan {
             step.summary = "abandoning the empty group \(new.id)"
             return isOverdue || !isSet ? step : nil
         }
+        // 2. Finish a relocation whose new voters have taken over.
         if let place = groups.firstIndex(where: { !$0.formerVoters.isEmpty && self.isSettled($0) })
         {
             step.table.groups[place].formerVoters = []
             step.summary = "group \(groups[place].id) has moved"
             return step
         }
+        // 3. Undo a relocation that waits in vain for a node of the new set.
         if isOverdue, let (place, home) = self.stranded {
             let group = groups[place]
             step.table.groups[place] = self.descriptor(group.id, on: home)
-            // The leader may still complete the move before it learns of this.
+            // The group's leader may still complete the relocation before it learns of this, so the
+            // abandoned set stays in the table, as the former one.
             step.table.groups[place].formerVoters =
                 home == group.formerVoters ? group.voters : group.formerVoters
             step.summary = "returning group \(group.id) to nodes \(home)"
             return step
         }
-        // A move that waits for a node to come back doesn't hold up splits.
+        // Wait for running moves and relocations, but not for those that are stuck: slots that lack
+        // disk space need phase 5, and a node that is down must not hold up splits.
         guard self.table.moves.isEmpty || self.blockedMove != nil,
             !groups.contains(where: { !$0.formerVoters.isEmpty && self.isComplete($0.voters) })
         else { return nil }
+        // 4. Begin a split. `lastFounded` also covers the IDs of abandoned groups.
         if let split = self.split(among: self.sets), let last = groups.last?.id {
             let id = GroupID(max(last, self.table.lastFounded ?? last).rawValue + 1)
             (step.table.newGroup, step.table.lastFounded) = (
@@ -108,6 +150,7 @@ package struct GroupPlan {
             step.summary = "founding group \(id) on nodes \(split.voters)"
             return step
         }
+        // 5. Begin a relocation.
         guard let (place, voters) = self.relocation else { return nil }
         step.table.groups[place] = self.descriptor(groups[place].id, on: voters)
         step.table.groups[place].formerVoters = groups[place].voters
@@ -139,7 +182,10 @@ package struct GroupPlan {
         return nil
     }
 
-    /// A group that can't finish its move, and its former set, which may have changed since.
+    /// A group that can't finish its relocation, and the set to which it should return.
+    ///
+    /// That set may have replaced a node since, so it is recognized by a majority of the former
+    /// voters. `place` is the group's index in the table.
     private var stranded: (place: Int, home: [NodeID])? {
         for (place, group) in self.table.groups.enumerated() where !group.formerVoters.isEmpty {
             let former = group.formerVoters
@@ -158,6 +204,8 @@ package struct GroupPlan {
             .filter { self.maySplit && self.isSettled($0) && self.weight(of: $0) > self.limitBytes }
             .sorted { self.weight(of: $0) > self.weight(of: $1) }
             .compactMap { group in
+                // A slot can't be divided. Without the minimum, a group with one huge slot would
+                // shed its tiny ones into ever more groups.
                 let slots = self.sizes[group.id]?.half(minBytes: self.limitBytes / 8) ?? []
                 return slots.isEmpty ? nil : (group, slots)
             }
@@ -169,6 +217,7 @@ package struct GroupPlan {
     )? {
         for (group, slots) in self.oversized {
             let voters = sets.first {
+                // The group's own set may lack a node, as the rows depend on that set already.
                 ($0 == group.voters || self.isComplete($0)) && self.fits(group, on: $0)
             }
             if let voters { return (group.id, slots, voters) }
@@ -176,9 +225,14 @@ package struct GroupPlan {
         return nil
     }
 
-    /// A group whose set would still have at least the load of the set to which it moves.
+    /// The next group to relocate, and its new set. The heaviest sets and groups are tried first.
+    ///
+    /// The old set must keep at least the load that the new one reaches, hence twice the group's
+    /// weight. Otherwise the two could swap roles, and pass the group back and forth.
     private var relocation: (place: Int, voters: [NodeID])? {
         let groups = self.table.groups.enumerated().filter { $0.element.id != .system }
+        // Loads can be trusted only if all groups are measured and at rest. A running backup reads
+        // from a view on the present set, which it would lose.
         guard groups.allSatisfy({ self.isSettled($0.element) }),
             !self.sizes.values.contains(where: \.isBackingUp)
         else { return nil }
@@ -195,7 +249,10 @@ package struct GroupPlan {
         return nil
     }
 
-    /// A small group counts as a quarter of the limit, and one of unknown size as a full one.
+    /// Returns a group's size for balancing.
+    ///
+    /// A small group counts as a quarter of the limit, so that a set with many of them doesn't look
+    /// idle. One of unknown size counts as a full one, so that silence doesn't attract groups.
     private func weight(of group: GroupDescriptor) -> UInt64 {
         let size = group.id == .system ? 0 : self.sizes[group.id]?.sizeBytes ?? self.limitBytes
         return max(size, self.limitBytes / 4, 1)
@@ -224,6 +281,8 @@ package struct GroupPlan {
         self.obstacle(to: group, on: voters) == nil
     }
 
+    /// Returns why a set can't take a group or its half, or `nil` if it can.
+    ///
     /// Twice the size of the rows leaves space for their indexes and for compaction.
     private func obstacle(to group: GroupDescriptor, on voters: [NodeID]) -> String? {
         let size = self.sizes[group.id]?.sizeBytes ?? .max
@@ -235,6 +294,7 @@ package struct GroupPlan {
         return nil
     }
 
+    /// Describes a group whose preferred leader is the voter that is preferred least often so far.
     private func descriptor(_ id: GroupID, on voters: [NodeID]) -> GroupDescriptor {
         func led(by node: NodeID) -> Int { self.table.groups.count { $0.preferredLeader == node } }
         return GroupDescriptor(
