@@ -6,6 +6,34 @@ import PeerTransport
 import Placement
 import Primitives
 
+/// Removal of a node, and the checks that keep it from losing data by accident.
+///
+/// **The problem.** A removal can't be undone: the node's copies stop counting, and it never votes
+/// again. Operators remove nodes when the cluster is already in trouble, so the node may have the
+/// last copy of a chunk, or a vote that a group needs. The chunks' rows alone can't rule that out,
+/// because they may list a copy on a store that has just lost a disk and not reported it yet. So
+/// the census counts a copy as safe only on a *reliable* store: one that reports, has no disk
+/// trouble or unreported loss, and has finished its holdings check.
+///
+/// **Invariants.**
+///
+/// - Doubt counts as loss. An incomplete census refuses the removal, whatever the operator accepts.
+/// - If chunks may be lost, the operator must name their exact number. Unlike a `--force` flag, a
+///   number from an earlier run or in a script doesn't cover a loss that has grown since.
+/// - A node that responds isn't lost, and a node that isn't lost must be drained first.
+/// - The removal itself is the last step, so a refusal changes nothing.
+///
+/// The checks take no lock. They don't cover a failure between the census and the removal.
+///
+/// **Example.** Store 3 has burned, and the operator runs `holdfast node remove 3 --lost`. Store 1
+/// is reliable, and store 2 has just restarted. Three chunks list store 3:
+///
+/// - Chunk A, on stores 1, 2 and 3, is safe on store 1.
+/// - Chunk B, on stores 2 and 3, is `unconfirmed`, since store 2 may have lost it.
+/// - Chunk C, only on store 3, is one of the `lastCopies`.
+///
+/// The verdict is unknown, so the census is repeated. Store 2 finishes its holdings check, and B is
+/// safe. The command refuses because of C, and succeeds if repeated with `--accept-loss 1`.
 extension ClusterOperator {
     /// How long to wait for a supposedly lost node to respond.
     private static let probeTimeout: Duration = .seconds(3)
@@ -27,9 +55,13 @@ extension ClusterOperator {
         let members = try await self.memberships(skipping: skipped)
         guard let member = members.first(where: { $0.record.id == node })
         else { throw .noSuchNode(node) }
+        // A repeated command succeeds, as the first one's answer may have been lost.
         if member.record.isRemoved { return }
+        // A group that hasn't learned of the last removal still accepts uploads that count on that
+        // store. Their only real copy could be on this one, and arrive after the census.
         if member.record.roles.contains(.store) { try await self.awaitEarlierRemovals() }
         if isLost {
+            // `isLost` skips the drain and the quorum check, so a mistyped number must not pass.
             guard await !self.cluster.responds(node, by: self.environment.now + Self.probeTimeout)
             else {
                 throw .refused(
@@ -52,6 +84,7 @@ extension ClusterOperator {
         {
             found = try await self.loss(without: member.record, isLost: isLost)
         }
+        // `acceptedLoss` overrides neither a risk to the metadata nor a count that may be too low.
         if let risk = found.quorumRisk { throw .refused("node \(node) \(risk)") }
         guard found.census.isComplete else {
             throw .busy("slots are being moved; run this again when that has finished")
@@ -114,12 +147,16 @@ extension ClusterOperator {
         // A lost node's votes are gone anyway, and only its removal lets another take them.
         var risk = isLost || !record.roles.contains(.meta) ? nil : loss.metadata.reason
         let report = status.reports.first { $0.node == record.id.rawValue }
+        // A replica that a majority has contradicted may be the only record of acknowledged writes.
+        // The operator must look at it and dismiss it first.
         if let name = report?.activity?.setAside?.first {
             risk = "it has set aside the replica \(name); see runbooks.md#replica_set_aside"
         }
         return (loss.chunks, risk.map { "may still be needed: \($0)" }, census)
     }
 
+    /// Throws `OperatorError.refused` if the node still has a replica of a group, or copies that
+    /// are needed.
     private func checkIsDrained(_ member: NodeMembership) async throws(OperatorError) {
         let node = member.record.id
         let groups = (member.votesIn + member.learnsIn).map(\.description)
@@ -138,6 +175,7 @@ extension ClusterOperator {
     private func census(of node: NodeID, relyingOn reliable: Set<UInt32>)
         async throws(OperatorError) -> ChunkCensus
     {
+        // Rows may still list stores that were removed earlier, so those are discounted too.
         let (table, gone) = (self.cluster.groupTable, self.removedNodes.union([node]))
         let confirmed = Set(reliable.map { NodeID($0) }).subtracting(gone)
         // Restored rows have no owner until the restore ends, so the queries below omit them.
@@ -153,6 +191,8 @@ extension ClusterOperator {
                 let keys = Set(page.items.map { $0.with(nil) }).sorted()
                 for case .present(let row) in try await self.read(ChunkStatesQuery(keys), in: group)
                 where row.references > 0 {
+                    // A negative margin means that the chunk can't be read. Each test counts fewer
+                    // holders: all, those that remain, and the reliable ones among those.
                     if row.margin < 0 {
                         census.unreadable += 1
                     } else if row.margin(counting: { !gone.contains($0) }) < 0 {
@@ -164,6 +204,8 @@ extension ClusterOperator {
                 after = page.next
             } while after != nil
         }
+        // The groups are read one after another. A slot that moves from a later group to an earlier
+        // one is seen in neither, and only an up-to-date table reveals such a move.
         try await self.refreshTables()
         census.isComplete = self.cluster.groupTable?.hasSameOwners(since: table) == true
         if wasRestoring || self.cluster.isRestoring { census.isComplete = false }
