@@ -5,9 +5,28 @@ import Primitives
 
 /// Deletes old backups, and the blobs that no remaining backup needs.
 ///
-/// It may stop at any point. Backups are deleted before their packs, and a pack only after its
-/// needed blobs are durable in another. The hold keeps new backups out, and `BackupHistory` warns
-/// later ones of a deletion that outlasts the hold.
+/// **The problem.** A backup repository stores *blobs*: chunks, and *pages* of metadata rows.
+/// Backups share them, and many blobs are stored together in one immutable file, a *pack*. So
+/// deleting a backup frees almost nothing by itself. The prune *marks* every blob that a kept
+/// backup needs, in a local table (`IndexStore.work`), and then *sweeps* the packs. Whatever it
+/// fails to mark is deleted permanently. It can crash at any point, and the repository may already
+/// be damaged.
+///
+/// **Invariants.**
+///
+/// - Nothing is swept unless marking has finished for all kept backups.
+/// - Backups are deleted before their packs, so a crash leaves no backup that has lost its blobs.
+/// - A pack is deleted only after its needed blobs are durable in another.
+/// - Of a blob in several packs, copies are dropped only in favor of a pack that was read and found
+///   intact, its *keeper*. Without one, all copies stay.
+/// - No backup runs meanwhile, as it could reuse an unmarked blob. The caller's backup hold keeps
+///   new ones out, and `BackupHistory` warns later ones of a deletion that outlasts the hold.
+///
+/// **Example.** Monday's backup needs the blobs a, b and c, and Tuesday's needs c and d. All are 4
+/// MiB. Pack P has a, Q has b and c, and R has d. Only Tuesday's is kept, so c and d are marked,
+/// and Monday's is deleted. P is deleted outright. Q is half garbage, so c is written to a new pack
+/// S, and then Q is deleted. R stays. After a crash between those two steps, c is in both Q and S,
+/// and the next prune picks one as its keeper.
 package struct RepositoryPrune {
     package struct Summary: Equatable, Sendable {
         package var deletedBackups: [String] = []
@@ -33,8 +52,12 @@ package struct RepositoryPrune {
         (self.blobs, self.history, self.progress) = (blobs, history, progress)
     }
 
+    /// Deletes the backups that `retention` doesn't keep.
+    ///
     /// - Parameter freesSpace: Whether to delete blobs too, which takes reading every backup. It
     ///   may be `false` only just after a backup, because the newest isn't checked then.
+    /// - Throws: `.damaged`, before any backup is deleted, if marking can't read a kept backup's
+    ///   metadata or finds that the newest has lost data.
     mutating func run(
         keeping retention: BackupRetention, freesSpace: Bool
     ) async throws(BackupError) -> Summary {
@@ -43,11 +66,15 @@ package struct RepositoryPrune {
         var isWhole = true
         if freesSpace {
             try await history.refresh(&self.blobs)
+            // An interrupted run has left marks. With them, `markChunks` would skip pages whose
+            // chunks were never marked.
             try await self.blobs.store.clearWork()
-            // This is first, so that old backups aren't deleted in favour of unreadable ones.
+            // This is first, so that old backups aren't deleted in favor of unreadable ones. It
+            // begins with the newest, because a shared page's missing chunks are counted only once.
             for name in names.reversed() where kept.contains(name) {
                 let backup = try await self.repository.backup(named: name)
                 let missing = try await self.mark(backup)
+                // `missingCount` is what the backup lacked when it was made. More is new damage.
                 if missing > backup.missingCount { try await history.recordDamage() }
                 guard name != names.last || missing <= backup.missingCount else {
                     throw .damaged("the newest backup has lost some data; create another one first")
@@ -61,7 +88,8 @@ package struct RepositoryPrune {
             self.summary.deletedBackups.append(name)
         }
         guard freesSpace else { return self.summary }
-        // An unreadable pack may have what a backup lacks.
+        // A pack with an unreadable header may have what a backup lacks, so it goes only if no kept
+        // backup lacks anything.
         for pack in self.blobs.survey.unreadable where isWhole {
             try await history.deletePack(RepositoryFormat.copies(of: pack))
         }
@@ -73,6 +101,9 @@ package struct RepositoryPrune {
 
     /// While the newest backup lacks files, returns the last backup before each loss. It may have
     /// the only readable version of such a file.
+    ///
+    /// If five backups, oldest first, lack 0, 0, 2, 2 and 5 chunks, these are the second and the
+    /// fourth.
     private func lastBeforeLosses(in names: [String]) async throws(BackupError) -> [String] {
         var (kept, later): ([String], UInt64?) = ([], nil)
         for name in names.reversed() where later != 0 {
@@ -109,9 +140,12 @@ package struct RepositoryPrune {
         return missing
     }
 
+    /// Marks the chunks that a page's rows reference, and returns how many of the group's own are
+    /// missing. Backups share most pages, so each is read only once.
     private mutating func markChunks(
         in page: BackupPage, of group: BackupRecord.Group
     ) async throws(BackupError) -> Int {
+        // The extra byte keeps this note apart from the mark of a blob with the same ID.
         let key = page.digest.indexKey + [0]
         guard try await self.blobs.store.use({ try $0.get(IndexStore.work, key) == nil }) else {
             return 0
@@ -120,7 +154,9 @@ package struct RepositoryPrune {
         var chunks = try await self.blobs.rows(of: page).referencedChunks()
         let owned = chunks.partition { group.owns($0.key.slot) }
         let ids = chunks.map { BlobID($0.key.name, checksum: $0.checksum) }
-        // Another backup may have the same page, and own the other slots.
+        // The chunks before `owned` are in slots that this group didn't own, so their absence is no
+        // loss. But another backup may have the same page and own those slots, and the page won't
+        // be read again.
         _ = try await self.mark(Array(ids[..<owned]))
         return try await self.mark(Array(ids[owned...]))
     }
@@ -146,6 +182,8 @@ package struct RepositoryPrune {
         return missing
     }
 
+    /// Returns whether a pack is intact, and so may be a keeper.
+    ///
     /// An intact blob isn't enough: only this process's cache may still have the pack's header.
     private mutating func isSound(_ pack: String) async throws(BackupError) -> Bool {
         if let known = self.soundness[pack] { return known }
@@ -171,6 +209,8 @@ package struct RepositoryPrune {
         let needed = try await self.blobs.store.use { store in
             try entries.filter { entry in
                 let keeper = try store.get(IndexStore.work, entry.id.indexKey)
+                // No mark means garbage. An empty mark keeps the blob in every pack that has it,
+                // and a pack's name keeps it only there.
                 return keeper == [] || keeper == Array(pack.utf8)
             }
         }
@@ -187,6 +227,7 @@ package struct RepositoryPrune {
             if use.needed.isEmpty { try await self.rewrite([use]) }
         }
         let freeBytes = try await self.repository.storage.freeBytes() ?? .max
+        // A batch exists twice until its old packs are deleted, so it must fit the free space.
         let maxBytes = min(PackWriter.packBytes, Int(freeBytes / 4))
         var (batch, batchBytes): ([PackUse], Int) = ([], 0)
         try await blobs.forEachPack { pack throws(BackupError) in
@@ -216,10 +257,12 @@ package struct RepositoryPrune {
             {
                 try await self.repository.tolerate(error)
             }
+            // A pack stays unless all that is needed of it can be copied.
             guard needed.isSubset(of: intact.map(\.id)) else { continue }
             for blob in intact where needed.contains(blob.id) { try await writer.add(blob) }
             emptied.append(use)
         }
+        // Until this returns, the copied blobs may be only in memory.
         try await writer.flush()
         self.history.destination.packCount += writer.packCount
         for use in emptied {
