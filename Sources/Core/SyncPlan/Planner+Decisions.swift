@@ -36,6 +36,27 @@ import Primitives
 //
 // A deletion that loses is *unsynced*: the entry forgets its synced state. It then looks new on the
 // side that still has it, and the first row above brings it back to the other.
+//
+// For example, `plan.txt` is synced as A. Ben's edit C of 10:00 is on the server when Ada's laptop
+// comes online with her edit B of 10:05. Each line is one plan on her laptop:
+//
+//   synced   local   remote   step
+//   A        ?       C        hash the local file: it may only have been touched
+//   A        B       C        check the history: C might be an edit of her own B
+//   A        B       C        it isn't, and B is later, so copy C on the server, as a conflict copy
+//   A        B       C        the copy exists, so upload B, provided that the server still has C
+//
+// The words used here:
+//
+// - An *entry* is one file or folder in all three trees, and its *place* is its folder and name.
+//   The *agent* is the sync process, and a *viewer* a user who may not write.
+// - `sent` lists the requests whose outcome the agent hasn't seen, and `incoming` is a download
+//   that it has begun. Both survive a crash.
+// - An *excluded* entry is one that the user's rules keep off this device. A *placeholder* is a
+//   remote item whose name the server has withheld for now.
+// - `.run` asks for an operation. `.record` changes only the trees, after which all entries are
+//   decided again. `.wait` names the entry that must change first, so that cycles can be found and
+//   broken. `.nothing` leaves the entry until something else changes.
 extension Planner {
     /// Returns the one thing to do next about an entry that isn't settled.
     func decide(_ entry: SyncEntry) -> Decision {
@@ -105,6 +126,7 @@ extension Planner {
         if side == .local {
             return .run(entry.isFolder ? .createFolder(.local) : .download(keepsLocal: false))
         }
+        // The hash is noted in `sent`, by which an upload without a response is recognized later.
         if let content = node.content, content.hash == nil { return .run(.hash(.local)) }
         return self.audienceObstacle(toWriting: node.place.parent)
             ?? .run(entry.isFolder ? .createFolder(.remote) : .upload)
@@ -138,6 +160,8 @@ extension Planner {
         // The agent itself removes what selective sync excludes, and that must not reach the
         // server.
         let isByUser = !entry.isExcluded && !entry.wasExcluded
+        // A viewer's deletion loses too, and so does one of an item that somebody has edited or
+        // moved since: the user hasn't seen that change.
         guard self.context.isWritable, isByUser, !entry.hasChangedRemotely else {
             return .record(.unsynced(entry.id))
         }
@@ -291,6 +315,8 @@ extension Planner {
         if local.content == remote.content, local.content?.hash != nil {
             agreed.content = local.content
         }
+        // Record the agreement first: the steps below take any difference from `synced` for a
+        // change.
         guard agreed == entry.synced else { return .record(.synced(entry.id, agreed)) }
 
         // A move that has to wait doesn't hold up the content, and may even be waiting for it.
@@ -317,9 +343,11 @@ extension Planner {
     private func mergeContent(
         _ entry: SyncEntry, _ local: TreeNode, _ remote: TreeNode, _ synced: TreeNode
     ) -> Decision? {
+        // A folder has only attributes.
         guard let ours = local.content, let theirs = remote.content else {
             return self.mergeAttributes(local, remote, synced).map(Decision.run)
         }
+        // Without a hash, a file that was only touched can't be distinguished from an edit.
         guard ours.hash != nil else { return .run(.hash(.local)) }
         if let change = self.mergeAttributes(local, remote, synced) { return .run(change) }
         if ours == theirs { return nil }
@@ -339,6 +367,7 @@ extension Planner {
         let mayBeApplied = entry.sent.contains {
             $0.content != nil && $0.baseVersion != entry.remoteStamp?.version
         }
+        // Otherwise, if the server still has the content that the user edited, only we changed it.
         if entry.isBasedOnRemote, !mayBeApplied, self.context.isWritable { return .run(.upload) }
         // Both sides seem to have changed. But if ours is among the versions since the synced one,
         // the server has already had it and moved on, and a conflict copy would be false.
@@ -381,6 +410,7 @@ extension Planner {
         // file has the time of the original or of the copying, and must not win by that.
         let isSuspect =
             base?.hash == nil && (size < base?.sizeBytes ?? 0 || ours.modified == theirs.modified)
+        // Unless the local edit is later and not suspect, it becomes the conflict copy.
         guard !isSuspect, min(ours.modified, self.context.now.nanoseconds) > theirTime else {
             return .run(.download(keepsLocal: true))
         }
@@ -412,6 +442,8 @@ extension Planner {
 
 extension SyncEntry {
     /// Whether the remote item was moved or edited since it was synced.
+    ///
+    /// A file without a hash counts as edited, since an equal size proves nothing.
     fileprivate var hasChangedRemotely: Bool {
         self.isMoved(on: .remote) || self.remote?.content != self.synced?.content
             || (!self.isFolder && self.remote?.content?.hash == nil)
