@@ -1,4 +1,31 @@
-/// Derives the long operations from one round of reports: how far each is, and why it waits.
+/// Derives the long operations from one round of the nodes' reports: how far each is, and why it
+/// waits.
+///
+/// A repair, a drain or a slot move can take hours. An operator must be able to tell one that is
+/// slow from one that will never end, and must not be alerted for one that waits on purpose. No
+/// node knows that alone: a drain may be stuck because another store is full. So this type looks at
+/// all reports together. It has no memory, and controls nothing.
+///
+/// `OperationWatch` compares the lists of consecutive rounds. It calls an operation *stalled* after
+/// 90 s in which `steps` didn't change, `left` didn't fall, `isAdvancing` was false, and no wait
+/// was expected. So a *blocked* wait isn't a stall by itself: it is the reason that is shown.
+///
+/// What must stay true:
+///
+/// - An entry's name is unique, and the same in each round, since the watch matches by name. A name
+///   with a count in it would restart the 90 s whenever that changed.
+/// - `steps` and `left` count work that the operation needs. Unrelated activity would hide a stall.
+/// - A wait is expected only if it is deliberate, ends by itself, or can't be judged. An expected
+///   wait never causes an alert, however long it lasts.
+/// - Of several reasons only the first is shown, and it decides whether the wait is expected. So
+///   the order of the checks matters.
+///
+/// For example, node 4 is being drained, and 1,200 copies are left. In the next round 1,150 are,
+/// which is progress. Then store 2 goes down, and copying stops at 900. If nothing else is in the
+/// way, both "repair and rebalancing" and "drain of node 4" now wait because "node 2 is down". For
+/// the repair that is expected, since an absent store gets time to come back. The drain is blocked,
+/// and is stalled once it has shown no progress for 90 s. Had the operator paused node 2, both
+/// waits would be expected.
 struct OperationList {
     struct Entry: Sendable {
         let name: String
@@ -8,7 +35,7 @@ struct OperationList {
         var wait: Wait?
         /// Any change of this number is progress.
         var steps: UInt64 = 0
-        /// A decrease of this number is progress.
+        /// A decrease of this number is progress. An increase is not: it only means more work.
         var left: UInt64 = 0
         /// Whether the reports themselves show recent progress.
         var isAdvancing = false
@@ -54,6 +81,9 @@ struct OperationList {
     }
 
     /// What the monitors have found stalled.
+    ///
+    /// A monitor is a node that asks for reports all the time. One that asks only on demand hasn't
+    /// watched for 90 s, and relies on these.
     var reportedStalls: [String] {
         self.metaNodes.flatMap { self.activity(of: $0.id)?.stalls ?? [] }
     }
@@ -65,6 +95,8 @@ struct OperationList {
         return self.copying("repair and rebalancing", self.copyWait(awaitsStores: true))
     }
 
+    /// A drain has three phases: the layout stops assigning chunks to the store, the chunks are
+    /// copied elsewhere, and a count of all chunks confirms that no copy is missing.
     private func drain(of store: ClusterStatus.Member) -> Entry? {
         guard store.isDraining, store.share != nil else { return nil }
         let name = "drain of node \(store.id)"
@@ -78,6 +110,8 @@ struct OperationList {
         if self.repairs.copiesPending > 0 {
             return self.copying(name, self.copyWait(awaitsStores: false))
         }
+        // That no copy is pending proves nothing until all groups have counted, so the drain stays
+        // listed while anything prevents that.
         let wait: Wait? =
             if self.activities.isEmpty {
                 Wait.expected("it can't finish before holdfast upgrade confirm")
@@ -89,6 +123,7 @@ struct OperationList {
         return wait.map { self.copying(name, $0) }
     }
 
+    /// Returns the entry of a repair or drain. All share one count of pending copies.
     private func copying(_ name: String, _ wait: Wait?) -> Entry {
         let (left, isCounted) = (self.repairs.copiesPending, self.status.hasCountedCopies)
         let count = ClusterStatus.counted(left, "copy", "copies")
@@ -108,6 +143,8 @@ struct OperationList {
             secondsLeft: isCounted ? self.repairs.secondsLeft : nil)
     }
 
+    /// Returns why pending copies aren't being made, or `nil` if no reason is known.
+    ///
     /// - Parameter awaitsStores: Whether to give an absent store or disk its time to come back.
     private func copyWait(awaitsStores: Bool) -> Wait? {
         if let obstacle = self.status.repairObstacles.first { return .blocked(obstacle) }
@@ -116,6 +153,8 @@ struct OperationList {
         if let obstacle = self.status.stuckFragments.first ?? self.status.coding?.obstacle {
             return .blocked(obstacle)
         }
+        // The remaining reasons explain only a standstill. While bytes flow, one chunk without a
+        // copy isn't what the others wait for.
         guard self.repairs.bytesPerSecond == nil else { return nil }
         if self.repairs.chunksWithoutCopy > 0 {
             return .blocked("some chunks have no readable copy; see holdfast damage")
@@ -123,6 +162,8 @@ struct OperationList {
         return self.countWait ?? self.upgradeWait
     }
 
+    /// The change between whole copies and erasure coding. Without a configured code, every chunk
+    /// that is still coded has yet to be converted back.
     private var conversion: Entry? {
         let (repairs, isDecoding) = (self.repairs, self.status.coding == nil)
         let left = max(repairs.chunksConverting, isDecoding ? repairs.chunksCoded : 0)
@@ -144,12 +185,14 @@ struct OperationList {
         if let obstacle = self.status.conversionObstacle, self.repairs.bytesPerSecond == nil {
             return .blocked(obstacle)
         }
+        // With no chunk under way there is nothing whose progress could be measured.
         guard self.repairs.chunksConverting == 0 else { return self.upgradeWait }
         return .expected("the groups are looking for the next chunks")
     }
 
     // MARK: - One store
 
+    /// Returns the indexing of a disk that is being opened, or its drain to the node's other disks.
     private func work(on disk: NodeReport.ChunkDisk, of store: ClusterStatus.Member) -> Entry? {
         let node = "node \(store.id)"
         if disk.state == .opening {
@@ -232,6 +275,9 @@ struct OperationList {
             name: "voter change of group \(plan.id)",
             progress: "\(plan.voters.count - joining.count) of \(plan.voters.count) voters",
             performer: "the leader of group \(plan.id)", wait: absence ?? self.upgradeWait)
+        // A new voter catches up by a snapshot and then by the log, so both count as progress. But
+        // not while a needed node is absent: another new voter applies every write of the clients,
+        // which would hide the stall.
         guard absence == nil else { return entry }
         for report in self.status.reports where joining.contains(report.node) {
             entry.steps &+= report.activity?.snapshotBytes ?? 0
@@ -240,6 +286,8 @@ struct OperationList {
         return entry
     }
 
+    /// A rotation has two phases: all voters get the new key, and then the secrets are encrypted
+    /// with it (*rewrapped*), after which the former key is retired.
     private var keyRotation: Entry? {
         let (name, performer) = ("master key rotation", "each meta node")
         let keys = self.status.reports.compactMap(\.masterKeys)
@@ -273,7 +321,8 @@ struct OperationList {
 
     // MARK: - Backups
 
-    /// A backup watches its own progress, and loses its hold without any.
+    /// A backup watches its own progress, and loses its hold without any. So its entries always
+    /// count as advancing, and only `hasGivenUp` makes one stalled.
     private var backups: [Entry] {
         var entries: [Entry] = []
         var (isHeld, isScheduled) = (false, false)
@@ -289,6 +338,7 @@ struct OperationList {
                     performer: "node \(node.id)", wait: activity.backupStall.map(Wait.blocked),
                     isAdvancing: true, hasGivenUp: activity.backupStall != nil))
         }
+        // A backup hold that no scheduled backup explains belongs to a command run by hand.
         guard isHeld, !isScheduled else { return entries }
         let manual = Entry(
             name: "backup or prune", progress: "running; its command shows how far",
@@ -296,6 +346,8 @@ struct OperationList {
         return entries + [manual]
     }
 
+    /// The restoring command sends no report, so its progress is inferred from the bytes in the
+    /// stores and the entries in the data groups' logs.
     private var restore: Entry? {
         guard self.status.isRestoring == true else { return nil }
         let bytes = self.status.reports.reduce(UInt64(0)) { $0 &+ ($1.store?.usedBytes ?? 0) }
@@ -315,11 +367,14 @@ struct OperationList {
 
     private var dataGroups: [UInt32] { self.status.groups.map(\.id).filter { $0 != 0 } }
 
+    /// Returns a node's activity, unless it is silent: its last report may describe work that has
+    /// long ended.
     private func activity(of node: UInt32?) -> NodeActivity? {
         self.status.nodes.first { $0.id == node && $0.isResponding }?.report?.activity
     }
 
-    /// Without `NodeActivity`, slow work can't be told from stalled work that has no known reason.
+    /// Nodes report no `NodeActivity` until an upgrade is confirmed. Without it, slow work looks
+    /// like stalled work that has no known reason, and would cause false alerts.
     private var upgradeWait: Wait? {
         guard self.activities.isEmpty else { return nil }
         return .expected("unknown until holdfast upgrade confirm")
@@ -346,6 +401,8 @@ struct OperationList {
         store.hasUnavailableChunks ? Wait.expected("node \(store.id) waits for a disk") : nil
     }
 
+    /// Names a node that is down. One that the operator has paused comes last, or its expected wait
+    /// would hide another node's failure.
     private func absence(among nodes: [UInt32]) -> Wait? {
         let absent = self.status.nodes.filter { $0.state == .down && nodes.contains($0.id) }
         if let node = absent.first(where: { $0.pausedSeconds == nil }) {
