@@ -4,10 +4,35 @@ import IORuntime
 import Primitives
 import SyncPlan
 
-// A program can write to a file between the last check and its replacement. So a file is never
-// overwritten or unlinked in place. It is moved to the temporary folder, under a name that lists
-// the states in which it may be discarded or go to the trash. In any other state it goes back to
-// the user, also after a crash. In another subvolume, it gets such a name in its own folder.
+// Replaces and deletes the user's files without losing an edit that is made at that very moment.
+//
+// A program can write to a file between the agent's last check and its replacement, and no system
+// call replaces a file only if it is unchanged. So a file is never overwritten or unlinked in
+// place. It is first *displaced*: renamed to a temporary name, where no program looks for it. Only
+// then does `release` examine it and decide.
+//
+// The agent may die in between, so the temporary name itself lists the *states* in which the file
+// may be discarded or go to the local trash. A state is "inode.size.modification time". (The
+// functions named `fingerprint` return a state, not the glossary's SHA-256.)
+//
+// What must stay true:
+//
+// - A displaced file is discarded or trashed only in a state that its name lists, and only if no
+//   program is known to have it open for writing. Otherwise it goes back to the user.
+// - After each rename, `release` is right for whichever file has the temporary name. So recovery
+//   from a crash is just `release` again, called by `cleanUp`.
+// - A file is displaced by a rename, never a copy, which would miss later writes. So in another
+//   subvolume it gets the temporary name in its own folder.
+//
+// For example, entry 7 is `notes.txt`, in state 41.120.1000, and its download is in 52.130.2000:
+//
+// 1. The download is renamed to `old_7_52.130.2000_t41.120.1000_h<hash>`. That says: discard the
+//    download; trash ("t") the old file if it still has this hash ("h"). After a crash here, the
+//    download is discarded, and `notes.txt` is untouched.
+// 2. That name and `notes.txt` are exchanged atomically.
+// 3. `release` finds 41.120.1000 and the hash, and moves the file to the trash. Had Ada saved just
+//    before step 2, it would find, say, 41.125.3000, which isn't listed. Her file would come back
+//    as a conflict copy beside the download.
 extension LocalFolder {
     /// How many names a conflict copy tries. If all are taken, it stays in the temporary folder.
     private static let maxCopyNames = 1_000
@@ -21,6 +46,7 @@ extension LocalFolder {
     ///
     /// - Parameters:
     ///   - content: The downloaded version, which may no longer be the current one.
+    ///   - keepsLocal: Whether the local file must become a conflict copy.
     ///   - clock: The file system's time before this call.
     func install(
         _ entry: SyncEntry, _ content: Content, _ attributes: NodeAttributes, keepsLocal: Bool,
@@ -29,16 +55,20 @@ extension LocalFolder {
         guard let place = (entry.local ?? entry.remote)?.place else { return }
         let text = try entry.local == nil ? self.path(to: place) : self.path(of: entry)
         let (path, download) = (Array(text.utf8), StatePath.download(entry.id))
+        // A program that has the file open would go on writing to the displaced one.
         if entry.local != nil, self.tree.isOpenForWriting(path) { throw .inUse }
+        // With no state listed for it, the old file comes back as a conflict copy.
         let old = entry.local == nil || keepsLocal ? [] : [try self.willDisplace(entry, at: text)]
         let (new, installed) = try onItem { () throws(FileError) in
             try self.willChange(text)
+            // Permissions come before the rename, so that a private file is never readable.
             if !content.isLink, let model = self.permissionSource(for: entry, at: place) {
                 try self.tree.copyPermissions(from: model, to: download)
             }
             try self.setFlags(attributes, at: download, mayOpen: false)
             guard let new = try self.tree.status(download) else { throw .notFound(path: text) }
             if entry.local == nil {
+                // This throws if the user has just created a file of that name.
                 try self.tree.move(download, to: path)
             } else {
                 try self.replace(path, of: entry.id, discarding: old)
@@ -74,6 +104,7 @@ extension LocalFolder {
         return Array(path.utf8)
     }
 
+    /// Deletes a file by displacing it. If it was edited meanwhile, it gets its name back.
     func removeFile(_ entry: SyncEntry, at path: [UInt8]) throws(ItemError) {
         if self.tree.isOpenForWriting(path) { throw .inUse }
         let text = String(repairing: path)
@@ -131,6 +162,7 @@ extension LocalFolder {
     func cleanUp(_ path: [UInt8]) throws(FileError) {
         let name = Self.name(of: path)
         if name.hasBytePrefix("old_") { return self.release(path) }
+        // A download whose entry still has work to do is kept, since it may yet be needed.
         let isOwn =
             path.starts(with: "\(StatePath.temporary)/".utf8) || name == "new"
             || name.hasBytePrefix("copy.")
@@ -139,19 +171,27 @@ extension LocalFolder {
         }
     }
 
+    /// Puts an entry's download at `path`, and releases the file that was there.
+    ///
+    /// - Parameter discarding: The conditions from `willDisplace`, or none to keep that file.
     private func replace(_ path: [UInt8], of id: EntryID, discarding: [String]) throws(FileError) {
         let prefix = try self.temporary(for: path)
         var download = StatePath.download(id)
+        // A rename can't cross subvolumes, so the download is first brought beside the file.
         if !download.starts(with: prefix) {
             download = prefix + "new".utf8
             try self.cleanUp(download)
             try self.tree.move(StatePath.download(id), to: download)
         }
         let new = try self.tree.status(download).map(Self.fingerprint) ?? ""
+        // The download's own state is listed too. Otherwise a crash or error before the exchange
+        // would give it to the user as a conflict copy.
         let displaced = prefix + Self.displacedName(id, [new] + discarding)
         try self.tree.rename(download, to: displaced)
         defer { self.release(displaced) }
         guard try !self.tree.exchange(displaced, path) else { return }
+        // This file system can't exchange. Three renames do the same, though `path` is missing for
+        // a moment. None of them overwrites a file that has appeared meanwhile.
         try self.tree.rename(displaced, to: download)
         try self.tree.rename(path, to: displaced)
         try self.tree.rename(download, to: path)
@@ -170,6 +210,7 @@ extension LocalFolder {
         let isOpen = self.tree.isOpenForWriting(path)
         do throws(FileError) {
             guard let status = try self.tree.status(path) else { return }
+            // An open file may still be written, so no state allows its removal.
             let states = isOpen ? [] : name.splitBytes(separator: "_").map(String.init)
             let entry = self.entry(inName: name)
             let state = try self.state(of: path, status, among: states, entry)
@@ -207,6 +248,7 @@ extension LocalFolder {
         _ path: [UInt8], _ status: EntryStatus, in state: String, among states: [String],
         _ entry: SyncEntry?
     ) throws(FileError) -> Bool {
+        // The hash is last in the name, and applies only to the state just before it.
         guard let expected = states.last, expected.hasBytePrefix(Self.hashMark),
             [state, Self.trashMark + state].contains(states.dropLast().last)
         else { return false }
@@ -214,8 +256,11 @@ extension LocalFolder {
         return Self.label(ofHash: hash) != expected && hash != entry?.incoming?.content?.hash
     }
 
-    /// Returns a displaced file's fingerprint. If a remount has changed only its inode number, it
-    /// is recognized by its content, and gets the one that it had.
+    /// Returns a displaced file's state.
+    ///
+    /// Some file systems, such as exFAT, renumber inodes when they are mounted. An unchanged file
+    /// would then match no state after a restart, and become a false conflict copy. So if only the
+    /// inode differs, it is recognized by its content, and gets the state that it had.
     private func state(
         of path: [UInt8], _ status: EntryStatus, among states: [String], _ entry: SyncEntry?
     ) throws(FileError) -> String {
@@ -230,6 +275,7 @@ extension LocalFolder {
         return hash == entry.incoming?.content?.hash ? new : state
     }
 
+    /// Hashes a file's blocks, or a symbolic link's target, as the trees' hashes were computed.
     func contentHash(of path: [UInt8], _ status: EntryStatus) throws(FileError) -> [UInt8] {
         guard status.kind == .file else {
             return BlockHashes(bytes: try self.tree.readLink(path)).contentHash
@@ -243,6 +289,8 @@ extension LocalFolder {
         return BlockHashes(sizeBytes: status.sizeBytes, blocks: blocks).contentHash
     }
 
+    /// Returns a displaced file to the user: under its own name if that is free, and otherwise as a
+    /// conflict copy. If its folder is gone, it goes to the top of the synced folder.
     private func giveBack(_ path: [UInt8], _ status: EntryStatus, of entry: SyncEntry?)
         throws(FileError)
     {
@@ -268,11 +316,14 @@ extension LocalFolder {
                     time: time, number: number)
             let copy = Place(number == 0 ? place.parent : site.parent, name)
             let target = self.trees.path(to: copy, on: .local) ?? name
+            // A name that the server has would cause another conflict.
             if number > 0, self.trees.entry(at: copy, on: .remote) != nil { continue }
+            // Outside its folder, that folder's permissions no longer protect it.
             if copy.parent != place.parent {
                 self.keepPrivate(path, isFolder: status.kind == .directory)
             }
-            // A program would go on writing to the original of a copy.
+            // Across subvolumes `move` copies, and a program that has the file open would go on
+            // writing to the deleted original. `rename` fails instead, so the file is tried later.
             let move = self.tree.isOpenForWriting(path) ? self.tree.rename : self.tree.move
             do { try move(path, Array(target.utf8)) } catch .exists { continue }
             self.didChange(Array(target.utf8))
