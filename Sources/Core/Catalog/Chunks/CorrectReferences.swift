@@ -2,8 +2,29 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Applies the differences found by a reference recount. Additions commute, so commands applied
-/// since the recount don't matter. Repeating the command has no effect.
+/// Applies the differences that a recount has found between chunks' rows and the manifests.
+///
+/// A chunk's row counts the references to it, and the chunk is deleted some time after the count
+/// reaches zero. If a bug leaves the count too low, a file loses its content; if too high, space is
+/// never freed. A recount (`ReferenceScan`) finds both. But it reads a snapshot, possibly for
+/// hours, while commands go on changing the counts. So it sends differences, not totals.
+///
+/// For example, at log index 500 two manifests reference chunk C, but its row says 1. The recount
+/// finds a `delta` of +1. At 520 a third manifest references C, and the row says 2. At 530 this
+/// command makes that 3. Setting the recounted total of 2 would have left it too low again.
+///
+/// What must stay true:
+///
+/// - An error is corrected once. Adding a difference twice would cause the opposite error, so the
+///   row records the index of its last correction, 530, and refuses any from an older snapshot,
+///   such as a retry or another leader's recount as of 510.
+/// - A count that falls to zero only makes the chunk `unreferenced`. Its deletion takes the usual
+///   steps: it is marked, and after a grace period, stores are authorized to delete it.
+/// - A marked chunk can be revived, but one whose deletion is authorized can't, since stores may be
+///   deleting it already. The verdict `.lost` makes the leader log that.
+///
+/// Removing a reference from a count of zero does nothing. If that happens after the snapshot, the
+/// corrected count is too high. That is the safe direction, and the next recount finds it.
 @Wire public struct CorrectReferences: Command {
     public static let rules = CommandRules(
         tag: 133, scope: .dataGroups, proposer: .leader, isIdempotent: true)
@@ -38,9 +59,12 @@ import Wire
     ) throws(StoreError) -> ChunkVerdict {
         let before = try entry.view.chunk(key)
         var row = before ?? Self.unknownRow(for: correction, at: entry.now)
+        // A correction after the snapshot may have fixed the same error already.
         guard row.corrected <= self.asOf else { return .outdated }
         let (count, overflows) = Int64(clamping: row.references)
             .addingReportingOverflow(correction.delta)
+        // A negative count shows that the difference doesn't fit this row. Since a marked row
+        // counts 0, only a positive difference gets past this to revive one.
         guard !overflows, count >= 0, correction.delta != 0 else { return .outdated }
         switch row.lifecycle {
         case .referenced, .unreferenced: break
@@ -53,7 +77,10 @@ import Wire
             repair.instructedAt = entry.index
             repair.isUnplaced = true
             row.repair = repair
+            // A holder counts as a verified copy. Listing unverified ones could make a chunk look
+            // safe that has no good copy.
             row.holders = []
+            // A row that was created for a stray has neither length nor checksum.
             row.sealedLength = correction.sealedLength
             row.checksum = correction.checksum
         case .authorized, .deleted: return .lost
@@ -64,7 +91,8 @@ import Wire
         return .done
     }
 
-    /// Returns a row for a referenced chunk that had none. Its holders are unknown.
+    /// Returns a row for a referenced chunk that had none. Its holders are unknown, so `isUnplaced`
+    /// has the leader check it against the layout. The caller replaces the count of 0.
     private static func unknownRow(for chunk: Correction, at time: Timestamp) -> ChunkRow {
         ChunkRow(
             lifecycle: .referenced(0), sealedLength: chunk.sealedLength, checksum: chunk.checksum,

@@ -2,6 +2,32 @@ import OrderedStorage
 import Primitives
 import Wire
 
+// Finds the chunks whose reference count differs from the number of references in manifests.
+//
+// Garbage collection trusts the count in a chunk's row. If a bug leaves it too low, the chunk is
+// deleted while a file needs it; if too high, it is never deleted. So the leader recounts now and
+// then (`ReferenceRecount`). A table of all chunks might not fit into memory, so it has two phases,
+// each of which runs a `ReferenceScan` over the same snapshot:
+//
+// 1. `ReferenceSums` finds out in 4 KiB which of 256 *parts* of the chunks have a wrong count.
+//    Normally none has, and the recount ends.
+// 2. For each such part, `ReferenceTally` counts chunk by chunk, and returns the corrections.
+//
+// For example, three manifests reference chunk C, whose row says 2. C is in part 90, and has the
+// hash h. The manifests add 3h to one sum of that part, and the row adds 2h to the other. Every
+// correct chunk adds the same to both, so only part 90 differs. Its tally finds 3 references and a
+// count of 2 for C, and so a difference of +1, which `CorrectReferences` applies.
+//
+// What must stay true, since a false correction can itself delete a chunk that is needed:
+//
+// - All steps of a scan read one snapshot. Otherwise a file that is stored between the manifests
+//   and the chunk rows would have a count without a reference, which would be "corrected" to zero.
+// - Each row is visited exactly once, and only if the group owns its slot.
+// - A tally that has dropped anything returns no corrections.
+//
+// This doesn't find every error in a very large group. If a part has too many chunks for a tally,
+// only its first sixteenth is counted (`ReferencePart.narrowed`), in every recount.
+
 /// A resumable scan of all manifest rows, which hold references, and then of all chunk rows, which
 /// count them. It reads one snapshot in bounded steps, and keeps only its position.
 public struct ReferenceScan: Sendable {
@@ -15,10 +41,10 @@ public struct ReferenceScan: Sendable {
     private var stage = Stage.manifests(next: [])
     private var owned = OwnedSlots()
 
-    /// Tracks which slots the group owns. Rows of other slots are in transit and may be incomplete,
-    /// so they must not be corrected.
+    /// Tracks which slots the group owns. Rows of other slots are in transit and may be incomplete:
+    /// a chunk's row without its manifests would look unreferenced, and lose its count.
     private struct OwnedSlots: Sendable {
-        /// The slot of the previous row.
+        /// The slot of the previous row. Rows are sorted by slot, so this saves most lookups.
         private var known: (slot: Slot, isOwned: Bool)?
 
         mutating func contains(_ slot: Slot, by view: CatalogView) throws(StoreError) -> Bool {
@@ -44,7 +70,8 @@ public struct ReferenceScan: Sendable {
     ) throws(StoreError) {
         switch self.stage {
         case .manifests(let next):
-            // This reads roots and parts alike.
+            // A long manifest has several rows. Leaving the rest of the key unparsed reads them
+            // all.
             let table = Table<Key2<Slot, TrailingBytes>, ManifestRow>(kind: Tables.manifests.kind)
             let next = try self.scan(table.all.from(next), of: view, limit) { key, row in
                 for chunk in row.chunks { count.addReference(to: chunk, in: key.0) }
@@ -68,6 +95,7 @@ public struct ReferenceScan: Sendable {
     ) throws(StoreError) -> [UInt8]? {
         let cursor = view.scan(rows)
         var last: [UInt8] = []
+        // With no row read, `last` would be empty, and the scan would start over.
         for _ in 0..<max(1, limit) {
             guard let row = try cursor.next() else { return nil }
             let (key, value) = (try row.fields(), try row.value())
@@ -76,6 +104,7 @@ public struct ReferenceScan: Sendable {
             }
             last = row.key.bytes
         }
+        // The smallest key after `last`. Continuing at `last` would count that row twice.
         return last + [0]
     }
 }
@@ -127,6 +156,8 @@ public struct ReferenceSums: ReferenceCounting, Equatable, Sendable {
         Int(key.name.partition(partitionBits: Self.partBits).rawValue)
     }
 
+    /// Returns a chunk's weight in the sums. With equal weights, one count that is too high would
+    /// hide another that is too low.
     private static func hash(of key: ChunkKey) -> UInt64 {
         StableHash.mix(
             StableHash.mix(StableHash.mix(key.name.high) &+ key.name.low)
@@ -184,6 +215,8 @@ public struct ReferenceTally: ReferenceCounting, Sendable {
     public mutating func addRow(_ key: ChunkKey, _ row: ChunkRow) {
         self.change(key) {
             $0.counted = Int64(clamping: row.references)
+            // Manifests are scanned first, and their length wins: a row that was created for a
+            // stray has none.
             if $0.referenced == 0 { $0.sealedLength = row.sealedLength }
         }
     }
@@ -193,6 +226,8 @@ public struct ReferenceTally: ReferenceCounting, Sendable {
         body(&self.entries[key, default: Entry()])
         guard self.entries.count > self.limit else { return }
         self.isOverfull = true
+        // The scan isn't finished, so these entries lack references or counts. They would look like
+        // errors.
         self.entries = [:]
     }
 
