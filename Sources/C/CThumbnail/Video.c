@@ -89,6 +89,7 @@ static bool is_untagged_hd(struct bytes tags) {
 }
 
 struct color_space frame_color_space(struct bytes tags) {
+    // Known bug: ops/reference/known-bugs.md#dolby-vision-thumbnails
     return (struct color_space){
         contains(tags, " color_primaries:bt2020") ? primaries_bt2020
             : contains(tags, " color_primaries:smpte432") ? primaries_p3 : 0,

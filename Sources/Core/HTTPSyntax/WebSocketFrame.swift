@@ -52,6 +52,7 @@ import Primitives
         _ bytes: UnsafeRawBufferPointer, isFromClient: Bool = true
     ) -> Parsed {
         guard bytes.count >= 2 else { return .needMore }
+        // Known bug: ops/reference/known-bugs.md#fragmented-websocket-messages
         guard bytes[0] & 0xf0 == 0x80, let kind = Kind(rawValue: bytes[0] & 0x0f),
             (bytes[1] & 0x80 != 0) == isFromClient
         else { return .refused }

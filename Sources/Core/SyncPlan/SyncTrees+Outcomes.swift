@@ -267,6 +267,7 @@ extension SyncTrees {
             entry.remote = nil
             entry.unsync()
         }
+        // Known bug: ops/reference/known-bugs.md#owner-only-folders
         // A umask would have made a folder's contents private too, so this mode is the user's.
         let protectsContents =
             old.isFolder && self[id]?.local?.attributes.isOwnerOnly == true

@@ -135,6 +135,7 @@ extension SyncTrees {
     /// Returns a placeholder's last known name, so that the same rules apply to it, or else one
     /// that other users can't predict.
     private func placeholderName(for old: SyncEntry, in parent: EntryID) -> String {
+        // Known bug: ops/reference/known-bugs.md#leftover-exclusion
         guard let name = (old.remote ?? old.synced)?.place.name,
             self.entry(at: Place(parent, name), on: .remote) == nil
         else { return "withheld \(self.position.writer ^ old.id.rawValue)" }

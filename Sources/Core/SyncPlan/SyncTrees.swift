@@ -225,6 +225,7 @@ public final class SyncTrees {
 
     /// Returns whether an entry is an unreadable folder, or is in one, or would be created in one.
     public func isUnreadable(_ id: EntryID) -> Bool {
+        // Known bug: ops/reference/known-bugs.md#unreadable-renamed-folder
         !self.unreadable.isEmpty
             && sequence(first: id) { (self[$0]?.local ?? self[$0]?.remote)?.place.parent }
                 .prefix(Self.maxDepth).contains(where: self.unreadable.contains)

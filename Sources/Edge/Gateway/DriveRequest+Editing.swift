@@ -34,6 +34,7 @@ extension DriveRequest {
             return await self.drives.environment.blocking(.compute) { Base64.encode(bytes) }
         }
         var state: String?
+        // Known bug: ops/reference/known-bugs.md#unreadable-editing-state
         if let stored = edited.state { state = try await base64(stored) }
         return OpenedTextDocument(
             etag: "\"\(edited.file.item.etag)\"", versionID: object.head.version.description,

@@ -126,6 +126,7 @@ package struct TransferText: Sendable {
             unit *= 1000
             names.removeFirst()
         }
+        // Known bug: ops/reference/known-bugs.md#rounding-of-sizes
         let tenths = bytes / (unit / 10)
         return "\(tenths / 10).\(tenths % 10) \(names.first ?? "")"
     }

@@ -107,6 +107,7 @@ package struct PeerLinkHealth: Equatable, Sendable {
     /// The peers whose links lose packets in either direction, sorted. A node that is starved of
     /// CPU time names none, because its own late heartbeats look like loss to its peers.
     package var lossyPeers: [NodeID] {
+        // Known bug: ops/reference/known-bugs.md#packet-loss-on-a-starved-node
         guard self.lag.quality != .lossy else { return [] }
         return self.links.filter { $0.value.quality == .lossy }.keys.sorted()
     }

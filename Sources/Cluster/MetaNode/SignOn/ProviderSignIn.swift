@@ -182,6 +182,7 @@ struct ProviderSignIn {
             // Read last, because those keys and buckets may belong to the identity's new account.
             let existing = try await self.find(UserQuery(name))
             guard existing.map({ $0.identity?.id == self.id }) ?? isFree else { continue }
+            // Known bug: ops/reference/known-bugs.md#spare-account
             try await self.claim(for: name, replacing: previous)
             previous = name
             let key = try await self.cluster.generateBucketKey(

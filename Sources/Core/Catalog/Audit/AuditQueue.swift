@@ -43,6 +43,7 @@ struct AuditQueue {
         guard self.isRevocation else { throw self.entry.abort(with: .refused(.auditQueueFull)) }
         let sender = ItemQuota.sender(new.event.user, kind: new.event.action.rawValue)
         let last = try self.entry.view.get(Tables.queuedAudit[new.slot, new.drive, (sender, .max)])
+        // Known bug: ops/reference/known-bugs.md#audit-event-counted-twice
         let summary = QueuedAudit(
             slot: new.slot, drive: new.drive, position: sender, ordinal: .max,
             event: new.event.replacing(last?.event))

@@ -57,6 +57,7 @@ struct DriveLocks {
     func release(below items: [Item], where isReleased: (Lock) -> Bool) throws(StoreError) {
         for row in try self.view.rows(below: items)
         where row.locks.isEmpty || row.locks.contains(where: isReleased) {
+            // Known bug: ops/reference/known-bugs.md#late-changes-to-locks
             // Many locks in deep folders must not push a revocation over its budget.
             try self.update(row.key, announces: self.tree.entry.hasSpareRows) { locks in
                 locks.filter { !isReleased($0) }

@@ -20,6 +20,7 @@ struct DriveScans {
     /// Notes that a file gets some content, as its current or an old version. In a drive that was
     /// never scanned, a user's write reads no row.
     func admit(_ file: StoredFile, to item: ItemNumber) throws(StoreError) {
+        // Known bug: ops/reference/known-bugs.md#text-typed-by-visitors
         // A visitor's upload is marked even while the drive has no policy. The policy may be on its
         // way, and the content would then count as a user's own for ever. `checksHashes` shows that
         // all replicas know the row.

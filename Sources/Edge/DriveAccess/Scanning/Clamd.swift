@@ -51,6 +51,7 @@ struct Clamd: Sendable {
     ///
     /// - Throws: `Failure` for an error, or anything unknown.
     static func verdict(of reply: String) throws -> ScanVerdict {
+        // Known bug: ops/reference/known-bugs.md#joined-zip-files
         if reply == "OK" { return .clean }
         let isAlert = reply.hasByteSuffix(" FOUND")
         if reply.utf8.starts(with: "INSTREAM size limit exceeded".utf8)

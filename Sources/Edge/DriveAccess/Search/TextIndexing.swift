@@ -37,6 +37,7 @@ enum TextIndexing {
             content.encoding = chosen
             return content
         }
+        // Known bug: ops/reference/known-bugs.md#memory-for-indexing
         var start: [UInt8] = []
         if format.text == .plain {
             let reader = try await drive.read(file, on: loop)
@@ -115,6 +116,7 @@ enum TextIndexing {
         let corrected = chosen?.hint.flatMap {
             DecodedText(bytes, isComplete: isComplete, hint: $0)?.utf8
         }
+        // Known bug: ops/reference/known-bugs.md#encodings-of-copies
         // The byte order mark overrules a charset that the file itself names.
         let source = corrected.map { Array("\u{feff}".utf8) + $0 } ?? bytes
         // Snippets are cut from the stored text, or from the file if there is none.

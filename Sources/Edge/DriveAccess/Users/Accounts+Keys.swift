@@ -31,6 +31,7 @@ extension Accounts {
         for key in keys where key.isRevoked(by: user) {
             _ = try await self.submit(DeleteOwnAccessKey(key.id, of: owner))
         }
+        // Known bug: ops/reference/known-bugs.md#too-many-access-keys
         guard keys.count(where: { !$0.isRevoked(by: user) }) < Self.maxKeys else {
             throw AccountError.tooManyKeys(Self.maxKeys)
         }

@@ -148,6 +148,7 @@ struct ShareDocuments {
     }
 }
 
+// Known bug: ops/reference/known-bugs.md#short-ids-in-nextcloud-apps
 /// Returns a stable ID of 31 bits, which is what the Android app can parse.
 private func shortID(_ text: String) -> UInt64 { StableHash.of(text.utf8) & 0x7fff_ffff }
 

@@ -35,6 +35,7 @@ struct DetailsDialog {
 
     /// Waits for a new dialog, and returns its numeric file ID, or `nil` if none opens in time.
     func claimFileID() async throws -> UInt64? {
+        // Known bug: ops/reference/known-bugs.md#activity-of-another-file
         let request = self.device.request
         let start = request.drives.environment.wallClock
         let end = request.exchange.loop.now + Self.window

@@ -76,6 +76,7 @@ import Primitives
             return found.isEmpty ? nil : Self.text(found)
         }
         let (list, keys) = (Self.digest(of: self.peers), founders.map { $0.key })
+        // Known bug: ops/reference/known-bugs.md#first-founder-without-data
         if let lost = names(where: { $0.former != nil }) {
             return .wait(
                 "a cluster's identity is on \(lost), but no node has its data. Mount the data "

@@ -1,5 +1,6 @@
 // Unsaved text in the browser's storage. Each open editor writes its own key, so two tabs never overwrite each other.
 
+// Known bug: ops/reference/known-bugs.md#drafts-of-visitors
 const prefixOf = (/** @type {string} */ user) => `holdfast.draft/${encodeURIComponent(user)}/`;
 
 /**

@@ -24,6 +24,7 @@ export async function createPDF(file, {readCached, locate, readPage, signal}) {
         // only Firefox looks in the fragment instead.
         const name = encodeURIComponent(`${file.name.replace(/(.)\.[^.]*$/, "$1")}.pdf`);
         const cached = await readCached();
+        // Known bug: ops/reference/known-bugs.md#titles-of-cached-pdfs
         // The type is fixed, so the content can't be treated as HTML.
         const src = cached ? `${objectURL(new Blob([cached], {type: "application/pdf"}), signal)}#filename=${name}`
             // An edge of release 0.2.0 has no such URL. Any other reason for a 404 holds for the first page too.
