@@ -180,6 +180,8 @@ extension LocalFolder {
         // A rename can't cross subvolumes, so the download is first brought beside the file.
         if !download.starts(with: prefix) {
             download = prefix + "new".utf8
+            // An earlier replacement in this folder may have left `new` behind, if it crashed or
+            // failed while its download had that name. It is never the user's file.
             try self.cleanUp(download)
             try self.tree.move(StatePath.download(id), to: download)
         }

@@ -82,6 +82,9 @@ package enum GarbagePlan {
                 return mayGo ? .orphaned : .surplus
             // The chunk is dead, so age doesn't matter. The row must list this store, or nobody
             // would ever tell it to delete its record.
+            // `authorized` names the nodes that have yet to delete their whole copy, and `deleted`
+            // means that all have. Authorizing empties the lists behind `isListed` for whole
+            // copies, so only fragments can still go by it.
             case .authorized(let holders) where fragment == nil:
                 return holders.contains(node) ? .expected : .orphaned
             case .deleted where fragment == nil: return .orphaned

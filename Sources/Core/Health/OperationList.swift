@@ -216,6 +216,8 @@ struct OperationList {
         guard store.state == .up, let report = store.report,
             report.store?.isCheckingHoldings == true || report.hasLostChunks
         else { return nil }
+        // `hasLostChunks` means that the groups haven't yet counted the store's lost chunks as
+        // missing. The check restarts once they have, so the groups checked so far don't count.
         let checked = report.hasLostChunks ? 0 : report.activity?.checkedGroups ?? 0
         let wait = self.leaderless(self.dataGroups) ?? Self.diskWait(of: store)
         // A store may have to wait for the end of a scan that others have asked for.

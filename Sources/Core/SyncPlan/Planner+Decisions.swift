@@ -384,6 +384,8 @@ extension Planner {
     private func mergeAttributes(_ local: TreeNode, _ remote: TreeNode, _ synced: TreeNode)
         -> Operation?
     {
+        // A symbolic link has no permissions of its own. A file's flags can't be set on it, and its
+        // lack of them must not be applied to the file as if the user had cleared them.
         guard local.content?.isLink == remote.content?.isLink else { return nil }
         let merged = (self.context.isWritable ? local : synced).attributes
             .applying(changesFrom: synced.attributes, to: remote.attributes)

@@ -73,6 +73,9 @@ extension DiskSet {
         var (last, left): (ChunkName?, Int) = (nil, 0)
         var unreadable: Set<ChunkName> = []
         do throws(ChunkStoreError) {
+            // `isDraining` is the mode in which the pass began: a drain copies chunks to other
+            // disks, while a suspect disk only drops duplicates. If the disk's mode changes, the
+            // pass no longer does the right job, so it ends unfinished.
             while !Task.isCancelled, disk.isDraining == isDraining {
                 let rows = try await disk.attempt { [last] store throws(ChunkStoreError) in
                     try await store.inventory(after: last, limit: Self.chunksPerMove)

@@ -168,6 +168,9 @@ struct SlotMover: LeaderDuty {
         // suffices for that. Erasing can take many more commands, and slots that an earlier attempt
         // released shouldn't stay unavailable for so long.
         var isClear = try await self.clear(move)
+        // `release` succeeds only if this group owns the slots in this attempt's epoch, which
+        // `retain` ensures. It also reclaims slots that an earlier attempt released, and makes the
+        // group refuse that attempt's delayed release.
         try await self.retain(move)
         while !isClear { isClear = try await self.clear(move) }
         guard let state = self.lead.state else { throw MoveError.over }

@@ -153,6 +153,8 @@ package struct GroupPlan {
         // 5. Begin a relocation.
         guard let (place, voters) = self.relocation else { return nil }
         step.table.groups[place] = self.descriptor(groups[place].id, on: voters)
+        // `formerVoters` is the set that the group is leaving. It keeps serving until the new
+        // voters have caught up, so requests must still find it. Phase 2 clears it.
         step.table.groups[place].formerVoters = groups[place].voters
         step.summary = "moving group \(groups[place].id) to nodes \(voters)"
         return step

@@ -74,6 +74,8 @@ import Wire
         case .markedForDeletion:
             var repair = row.repair ?? ChunkRepair(since: entry.now)
             repair.pendingCopies = Set(repair.pendingCopies + row.holders).sorted()
+            // Only confirmations from nodes that have seen this log index count. A delayed one for
+            // an earlier instruction must not pass for the verification that is asked for here.
             repair.instructedAt = entry.index
             repair.isUnplaced = true
             row.repair = repair

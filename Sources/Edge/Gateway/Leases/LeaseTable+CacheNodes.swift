@@ -138,6 +138,8 @@ extension LeaseTable {
     private func lacks(_ chunk: ChunkName, of head: ObjectHead, _ exchange: APIExchange) -> Bool {
         let have = exchange.head.headers.text("holdfast-have")
         guard have != "*", let node = exchange.cacheNode?.node else { return false }
+        // A node doesn't cache `no-store` or `private` content, so it lacks the chunk however often
+        // it was sent. Any time will do here: it affects only `lifetime`, not `mayStore`.
         guard head.cacheControl(at: head.modified)?.mayStore != false else { return true }
         let key = StableHash.of(Array("\(node) \(chunk)".utf8))
         let path = StableHash.of(exchange.head.path)

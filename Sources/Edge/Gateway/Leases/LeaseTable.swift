@@ -194,6 +194,9 @@ package final class LeaseTable: Sendable {
     ) async throws {
         try settings.checkVersion(of: reader.head)
         var settings = settings
+        // `policy` sandboxes stored content, so that its scripts can't act as a signed-in user.
+        // `bucketPrefix` is non-empty only on a bucket's own host name. That is a separate origin
+        // from the one where users sign in, so it needs no sandbox.
         if !exchange.bucketPrefix.isEmpty { settings.policy = .unrestricted }
         let rules = exchange.cacheNode == nil ? [] : await self.rules(at: delivery.bucketPath)
         // The response is decided, so take the basis now. What is read from here on only finds its

@@ -208,6 +208,8 @@ package struct BodyWriter: Sendable {
             }
             let content = ObjectContent(chunks, sealedFor: bucket.bucket.version)
             let outcome = try await self.metadata.submit(command(content), deadline: deadline)
+            // If this stays false, the meter counts the bytes as the sender's discarded uploads.
+            // These have their own, lower limit, beyond which it refuses the sender's uploads.
             isStored = outcome.isStored
             // Only the refusal of a chunk is retried, since then nothing was committed. It names
             // just the first such chunk, so all are tested again with the new layout.

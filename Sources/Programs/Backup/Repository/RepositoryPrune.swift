@@ -187,6 +187,8 @@ package struct RepositoryPrune {
     /// An intact blob isn't enough: only this process's cache may still have the pack's header.
     private mutating func isSound(_ pack: String) async throws(BackupError) -> Bool {
         if let known = self.soundness[pack] { return known }
+        // An irregular pack has the wrong size, lacks its second copy, was overwritten, or is being
+        // deleted. Even if it reads well now, it must not become a blob's only pack.
         guard !self.blobs.survey.irregular.contains(pack) else { return false }
         var isSound = false
         do throws(BackupError) {
