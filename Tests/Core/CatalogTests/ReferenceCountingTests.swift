@@ -61,16 +61,15 @@ import Testing
         let tally = try group.recount(ReferenceTally(whole, limit: 5))
         #expect(tally.isOverfull)
         expectEqual(tally.corrections, [])
-        expectEqual(whole.narrowed, ReferencePart(bits: 5, value: 0))
-        expectEqual(ReferencePart(bits: 5, value: 3).narrowed, ReferencePart(bits: 9, value: 48))
-        expectNil(ReferencePart(bits: 17, value: 0).narrowed)
-        // The narrowed parts together cover exactly the original part.
+        expectTrue(ReferencePart(bits: 16, value: 0).isDivisible)
+        expectTrue(!ReferencePart(bits: 24, value: 0).isDivisible)
+        try expectEqual(group.recount(ReferenceSums(within: whole)).differing, [])
+        // The narrower parts that differ have every wrong count of the original part, and no other.
         var narrow: [ChunkKey] = []
         for counter in 1...40 as ClosedRange<UInt64> {
             try self.miscount(counter, by: 1, in: group)
         }
-        for value in 0..<16 as Range<UInt32> {
-            let part = ReferencePart(bits: 5, value: value)
+        for part in try group.recount(ReferenceSums(within: whole)).differing {
             narrow += try group.recount(ReferenceTally(part, limit: 100)).corrections.map(\.key)
         }
         let wide = try group.recount(ReferenceTally(whole, limit: 1_000)).corrections.map(\.key)

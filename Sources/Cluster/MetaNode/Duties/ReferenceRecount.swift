@@ -67,12 +67,7 @@ struct ReferenceRecount: LeaderDuty {
         let asOf = try await self.lead.blocking { () throws(StoreError) in
             try view.applied()?.index ?? .zero
         }
-        let sums = try await self.scan(view, of: state, ReferenceSums())
-        var corrections: [CorrectReferences.Correction] = []
-        for part in sums.differing where corrections.count < Self.correctionsPerRecount {
-            corrections += try await self.differences(in: part, view, of: state)
-        }
-        corrections = Array(corrections.prefix(Self.correctionsPerRecount))
+        let corrections = try await self.differences(in: view, of: state)
         let verdicts = corrections.isEmpty ? [] : await self.correct(corrections, asOf: asOf)
         let counters = self.lead.reports.recount
         counters.recounts.add()
@@ -80,17 +75,22 @@ struct ReferenceRecount: LeaderDuty {
         counters.lost.add(UInt64(verdicts.count { $0 == .lost }))
     }
 
-    /// Recounts a partition's chunks, narrowing it until the tally fits in memory.
+    /// Recounts the parts whose sums differ, and divides those whose tally doesn't fit in memory.
     private func differences(
-        in part: ReferencePart, _ view: CatalogView, of state: GroupState
+        in view: CatalogView, of state: GroupState
     ) async throws -> [CorrectReferences.Correction] {
-        var part = part
-        while true {
+        var parts = try await self.scan(view, of: state, ReferenceSums()).differing
+        var corrections: [CorrectReferences.Correction] = []
+        while !parts.isEmpty, corrections.count < Self.correctionsPerRecount {
+            let part = parts.removeFirst()
             let tally = try await self.scan(
                 view, of: state, ReferenceTally(part, limit: Self.chunksPerTally))
-            guard tally.isOverfull, let narrowed = part.narrowed else { return tally.corrections }
-            part = narrowed
+            corrections += tally.corrections
+            guard tally.isOverfull, part.isDivisible else { continue }
+            let sums = try await self.scan(view, of: state, ReferenceSums(within: part))
+            parts = sums.differing + parts
         }
+        return Array(corrections.prefix(Self.correctionsPerRecount))
     }
 
     private func scan<Count: ReferenceCounting & Sendable>(

@@ -25,8 +25,9 @@ import Wire
 // - Each row is visited exactly once, and only if the group owns its slot.
 // - A tally that has dropped anything returns no corrections.
 //
-// This doesn't find every error in a very large group. If a part has too many chunks for a tally,
-// only its first sixteenth is counted (`ReferencePart.narrowed`), in every recount.
+// In a very large group, a part can have too many chunks for a tally. Both phases are then repeated
+// within it: `ReferenceSums(within:)` divides it into 256 narrower parts, and each of those that
+// differs gets a tally. Tallying all of them instead would take 256 scans of the whole group.
 
 /// A resumable scan of all manifest rows, which hold references, and then of all chunk rows, which
 /// count them. It reads one snapshot in bounded steps, and keeps only its position.
@@ -126,34 +127,47 @@ public struct ReferenceSums: ReferenceCounting, Equatable, Sendable {
     public static let partBits = 8
     public static let partCount = 1 << partBits
 
+    /// The chunks that are divided into parts, or `nil` for all chunks.
+    private let whole: ReferencePart?
     private var referenced = [UInt64](repeating: 0, count: Self.partCount)
     private var counted = [UInt64](repeating: 0, count: Self.partCount)
     /// The number of chunk rows scanned. `references` is the sum of their counts.
     public private(set) var chunks: UInt64 = 0
     public private(set) var references: UInt64 = 0
 
-    public init() {}
+    /// Creates sums over all chunks, or over those of a part that `isDivisible`.
+    public init(within whole: ReferencePart? = nil) {
+        self.whole = whole
+    }
 
     public mutating func addReference(to chunk: ChunkReference, in slot: Slot) {
         let key = ChunkKey(slot: slot, name: chunk.name)
-        self.referenced[Self.part(of: key)] &+= Self.hash(of: key)
+        guard let index = self.index(of: key) else { return }
+        self.referenced[index] &+= Self.hash(of: key)
     }
 
     public mutating func addRow(_ key: ChunkKey, _ row: ChunkRow) {
-        self.counted[Self.part(of: key)] &+= row.references &* Self.hash(of: key)
+        guard let index = self.index(of: key) else { return }
+        self.counted[index] &+= row.references &* Self.hash(of: key)
         self.chunks += 1
         self.references &+= row.references
     }
 
     /// The parts whose counts don't match the manifests.
     public var differing: [ReferencePart] {
-        (0..<Self.partCount).filter { self.referenced[$0] != self.counted[$0] }.map {
-            ReferencePart(bits: Self.partBits, value: UInt32($0))
+        let first: UInt32 = (self.whole?.value ?? 0) << UInt32(Self.partBits)
+        return (0..<Self.partCount).filter { self.referenced[$0] != self.counted[$0] }.map {
+            ReferencePart(bits: self.bits, value: first + UInt32($0))
         }
     }
 
-    private static func part(of key: ChunkKey) -> Int {
-        Int(key.name.partition(partitionBits: Self.partBits).rawValue)
+    /// The number of bits that identify one of the parts.
+    private var bits: Int { (self.whole?.bits ?? 0) + Self.partBits }
+
+    /// Returns the position of a chunk's sums, or `nil` if the chunk is outside `whole`.
+    private func index(of key: ChunkKey) -> Int? {
+        guard self.whole?.contains(key.name) ?? true else { return nil }
+        return Int(key.name.partition(partitionBits: self.bits).rawValue) % Self.partCount
     }
 
     /// Returns a chunk's weight in the sums. With equal weights, one count that is too high would
@@ -167,7 +181,7 @@ public struct ReferenceSums: ReferenceCounting, Equatable, Sendable {
 
 /// The subset of chunks whose name hash begins with the given bits.
 @Memberwise public struct ReferencePart: Equatable, Sendable {
-    public static let maxBits = 20
+    public static let maxBits = 24
 
     public let bits: Int
     public let value: UInt32
@@ -176,11 +190,8 @@ public struct ReferenceSums: ReferenceCounting, Equatable, Sendable {
         name.partition(partitionBits: self.bits).rawValue == self.value
     }
 
-    /// The first sixteenth of this part, or `nil` if that would exceed `maxBits`.
-    public var narrowed: ReferencePart? {
-        guard self.bits + 4 <= Self.maxBits else { return nil }
-        return ReferencePart(bits: self.bits + 4, value: self.value << 4)
-    }
+    /// Whether `ReferenceSums` can divide this part without exceeding `maxBits`.
+    public var isDivisible: Bool { self.bits + ReferenceSums.partBits <= Self.maxBits }
 }
 
 /// Counts the references to each chunk in one part, in bounded memory.
