@@ -16,13 +16,16 @@ import Primitives
 /// - The copy goes to the trash as a whole, in one command, so users never see it half deleted.
 /// - It is permanently deleted only if each of its items is also in the source, with the same name
 ///   and, for a file, the same content. That is tested when the copy can no longer change.
+/// - A permanent deletion takes the copy's history with it. So the original of each file must also
+///   have the content of its old versions, and nothing in the trash may come from the copy.
 ///
 /// For example, ada copies Photos, with a.jpg, b.jpg and c.jpg, to a team's drive, which is full
 /// after b.jpg. `remove` moves the new folder to the trash, finds both its files in the source, and
 /// deletes it permanently: `.gone`. If ben had added notes.txt to it, or ada had deleted the
 /// original a.jpg, it would stay in the trash, from which it can be restored: `.inTrash`.
 ///
-/// Only present items and their current content are compared, and not old versions or properties.
+/// Properties aren't compared. Nor are old versions that a move from another drive has hidden from
+/// both the user and the drive's owner: that move left them with its source too.
 @Memberwise struct FailedCopy {
     /// What became of the copy. The description is appended to the job's error message.
     enum Outcome: CustomStringConvertible {
@@ -35,13 +38,16 @@ import Primitives
             switch self {
             case .gone: ". The partial copy was removed, and the originals are unchanged"
             case .inTrash(let drive):
-                ". The originals are unchanged. The partial copy had been modified, and is in "
-                    + "the trash of the drive \(drive)"
+                ". The originals are unchanged. The partial copy may have been modified, and is "
+                    + "in the trash of the drive \(drive)"
             case .left(let name, let drive):
                 ". A partial copy remains at \(name) in the drive \(drive)"
             }
         }
     }
+
+    /// If a drive's trash has more pages than this, the copy is kept without reading the rest.
+    private static var maxTrashPages: Int { 100 }
 
     @Label("_") private let job: DriveJob
     @Label("_") private let drives: DriveAccess
@@ -63,7 +69,9 @@ import Primitives
         try await drive.delete(ItemPath(from: copy.number))
         // Compare only now: in the trash, its contents can no longer change. In the other order, a
         // file that was saved between the comparison and the deletion would be lost.
-        guard try await self.isCovered(copy, by: original) else {
+        guard try await self.isCovered(copy, by: original),
+            try await self.hasNoTrash(copy, in: drive)
+        else {
             return .inTrash(of: target.drive)
         }
         try await drive.purge(copy.number)
@@ -74,6 +82,8 @@ import Primitives
 
     /// Returns whether the source contains everything that is in the copy.
     private func isCovered(_ copy: Item, by original: Item) async throws -> Bool {
+        let source = try await self.drive(self.job.source.drive)
+        let target = try await self.drive(self.job.target.drive)
         var rest = [(copy, original)]
         while let (copy, original) = rest.popLast() {
             guard copy.isFolder, original.isFolder else {
@@ -81,10 +91,22 @@ import Primitives
                 // place of a folder fails here too.
                 guard let file = copy.file, let wanted = original.file, file.hasBytes(of: wanted)
                 else { return false }
+                // A move copies old versions, so having some doesn't mean that it was edited.
+                let versions = try await target.versions(of: ItemPath(from: copy.number))
+                if versions.isEmpty { continue }
+                // A list of this length may be incomplete.
+                guard versions.count < CatalogLimits.listPage else { return false }
+                let history = try await source.versions(of: ItemPath(from: original.number))
+                let kept: [StoredFile] = [wanted] + history.map { $0.file }
+                for version in versions {
+                    guard kept.contains(where: { version.file.hasBytes(of: $0) }) else {
+                        return false
+                    }
+                }
                 continue
             }
-            var copies = try await self.children(of: copy, in: self.job.target.drive)
-            var originals = try await self.children(of: original, in: self.job.source.drive)
+            var copies = target.children(of: copy.number, pageSize: CatalogLimits.listPage)
+            var originals = source.children(of: original.number, pageSize: CatalogLimits.listPage)
             // Both are sorted by name key, so one pass over each suffices. Originals that the job
             // didn't reach are skipped, but a copy without an original ends the comparison.
             while let child = try await copies.next() {
@@ -99,10 +121,19 @@ import Primitives
         return true
     }
 
-    private func children(
-        of folder: Item, in drive: BucketName
-    ) async throws -> DriveHandle.Children {
-        try await self.drive(drive).children(of: folder.number, pageSize: CatalogLimits.listPage)
+    /// Returns whether it is certain that nothing in the trash was deleted from inside the copy.
+    private func hasNoTrash(_ copy: Item, in drive: DriveHandle) async throws -> Bool {
+        var after: TrashPosition?
+        for _ in 0..<Self.maxTrashPages {
+            let query = TrashQuery(of: drive.name, for: drive.subject, after: after)
+            let page = try await drive.query(query)
+            for deleted in page.items {
+                if deleted.folders.contains(where: { $0.number == copy.number }) { return false }
+            }
+            guard let next = page.next else { return true }
+            after = next
+        }
+        return false
     }
 
     // MARK: Permissions

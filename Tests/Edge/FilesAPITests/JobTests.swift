@@ -122,6 +122,42 @@ import Testing
         }
     }
 
+    @Test(arguments: ["nothing", "version", "trash"])
+    func `a failed move keeps its copy only for history that the source lacks`(added: String) throws
+    {
+        try APIClient.run { ada, ben in
+            let lent = try await ada.expect(201, "POST folders", ["path": "ada/lent"]).string("id")
+            try await ada.grant("editor", on: lent, to: "ben")
+            try await ben.create(["plan"], in: "ben/a")
+            // Versions are moved one by one, which leaves time to act during the move.
+            for size in 1...100 {
+                _ = try await ben.request("PUT content/ben/a/slow", body: bytes(size))
+            }
+            let source = try await ben.get("files?path=ben/a").string("id")
+            let network = ben.testbed.simulator.network
+            let before = network.conditions
+            network.conditions.delay = .milliseconds(50) ... .milliseconds(50)
+            let job = try await Self.start("PATCH files/\(source)", to: "\(lent)/a", ben)
+            try await ada.eventually {
+                try await ada.request("GET files?path=ada/lent/a/plan").statusCode == 200
+            }
+            if added == "version" {
+                for text in ["only here", "plan"] {
+                    _ = try await ada.request("PUT content/ada/lent/a/plan", body: Array(text.utf8))
+                }
+            } else if added == "trash" {
+                let notes = try await ada.expect(201, "PUT content/ada/lent/a/notes", text: "notes")
+                _ = try await ada.request("DELETE files/\(notes.string("id"))")
+            }
+            try await ada.expect(204, "DELETE files/\(lent)/grants/ben")
+            network.conditions = before
+            try await Self.end(of: job, ben).has(["status": "failed"])
+            try await ada.expect(404, "GET files?path=ada/lent/a")
+            let isKept = try await ada.get("trash").rows("files", "name").contains("a")
+            expectEqual(isKept, added != "nothing")
+        }
+    }
+
     @Test(.ci) func `a job that spends long on one file doesn't look stalled`() throws {
         try APIClient.run { ada, ben in
             try await ada.createTeam((ben, "editor"))
