@@ -7,6 +7,7 @@ import test from "node:test";
 
 import {userKey} from "../../Sources/Web/app/core/storage.js";
 import {AppServer} from "../../Sources/Web/app/editing/app-server.js";
+import {draftStorage} from "../../Sources/Web/app/editing/drafts.js";
 import {linkServer} from "../../Sources/Web/app/editing/link-server.js";
 
 // Node.js 18 lacks it.
@@ -44,6 +45,13 @@ test("an editor that has had peers doesn't fall back to plain saves", async () =
     status = 404;
     await assert.rejects(server.read(), {status});
     assert.deepEqual(urls.filter(url => url.includes("/content/")), []);
+});
+
+test("a visitor's drafts stay in the tab, and a user's in the browser", () => {
+    serveText(() => new Response(JSON.stringify(opened)));
+    globalThis.sessionStorage = new Storage();
+    assert.equal(draftStorage(linkServer("/s/secret", "a.txt").user), sessionStorage);
+    assert.equal(draftStorage(new AppServer({id: "1"}).user), localStorage);
 });
 
 test("a visitor gets the server's reason for a refusal, and its kind", async () => {

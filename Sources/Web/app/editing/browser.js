@@ -1,7 +1,7 @@
 // Runs an editing session in a browser. The app and link pages share this.
 
 import {loadLibraries} from "../vendor/load.js";
-import {fromBase64} from "./drafts.js";
+import {draftStorage, fromBase64} from "./drafts.js";
 import {concatenate} from "./channel.js";
 import {EditingSession} from "./session.js";
 
@@ -22,7 +22,8 @@ export const requestMilliseconds = 60_000;
  * @returns {Promise<Editing.Session>}
  */
 export async function openSession(server) {
-    const session = await EditingSession.open({Y: await loadLibraries("yjs.js"), server, storage: localStorage, clock});
+    const storage = draftStorage(server.user);
+    const session = await EditingSession.open({Y: await loadLibraries("yjs.js"), server, storage, clock});
     const controller = new AbortController();
     const {signal} = controller;
     session.addEventListener("close", () => controller.abort());

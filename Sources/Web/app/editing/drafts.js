@@ -1,7 +1,16 @@
 // Unsaved text in the browser's storage. Each open editor writes its own key, so two tabs never overwrite each other.
 
-// Known bug: ops/reference/known-bugs.md#drafts-of-visitors
 const prefixOf = (/** @type {string} */ user) => `holdfast.draft/${encodeURIComponent(user)}/`;
+
+/**
+ * Returns where drafts are kept. A visitor has no sign-out that would remove them, and theirs contain the link's secret.
+ * So they stay in the tab, where they survive a reload but don't reach the browser's next user.
+ *
+ * @param {string} user empty for a link's visitor
+ */
+export function draftStorage(user) {
+    return user === "" ? sessionStorage : localStorage;
+}
 
 /**
  * @param {string} user empty for a link's visitor

@@ -169,8 +169,10 @@ class Editor {
         this.#status.textContent = state === "saving" ? "Saving…" : hasUnsaved ? "Not saved" : "Saved";
         this.#field.setReadOnly(state === "ended" || this.#isChangingEncoding);
         const hasReason = message && ["refused", "unscanned", "ended"].includes(state);
+        // A link's visitor has no file, and a draft that ends with the tab.
+        const outlastsTab = isKept && this.#session.file !== null;
         const text = problems[state] && [problems[state], hasReason && `${message.replace(/\.$/, "")}.`,
-            hasUnsaved && (isKept ? "Your changes are kept in this browser." : "Closing this tab loses your changes."),
+            hasUnsaved && (outlastsTab ? "Your changes are kept in this browser." : "Closing this tab loses your changes."),
         ].filter(Boolean).join(" ");
         // Screen readers would repeat it at every key.
         if (text === (this.#problem.firstChild?.textContent ?? "")) return;
@@ -294,8 +296,9 @@ class Editor {
         }
         const {hasUnsaved, isKept, state} = this.#session.status;
         const canResume = isKept && state !== "ended";
+        const place = this.#session.file === null ? "tab" : "browser";
         const choice = !hasUnsaved ? "keep" : await ask("Close without saving?", `“${this.#name}” has unsaved changes.`
-            + (canResume ? " If you keep them, they are saved when you next edit it in this browser." : ""),
+            + (canResume ? ` If you keep them, they are saved when you next edit it in this ${place}.` : ""),
         {text: "Discard", outcome: "discard"},
         canResume ? {text: "Keep", outcome: "keep", kind: "primary"} : {text: "Download", outcome: "download", kind: "primary"});
         this.#isClosing = false;
