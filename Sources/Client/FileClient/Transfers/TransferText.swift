@@ -117,17 +117,18 @@ package struct TransferText: Sendable {
         "\(count) \(count == 1 ? noun : nouns ?? noun + "s")"
     }
 
-    /// Formats a size in decimal units, truncated to one decimal place: `999 B`, `1.2 MB`.
+    /// Formats a size in decimal units, rounded to one decimal place: `999 B`, `1.2 MB`.
     package static func size(_ bytes: UInt64) -> String {
         guard bytes >= 1000 else { return "\(bytes) B" }
         var unit: UInt64 = 1000
         var names = ["kB", "MB", "GB", "TB", "PB", "EB"][...]
-        while names.count > 1, bytes / unit >= 1000 {
+        // This counts twentieths, since adding half a tenth to the bytes could overflow.
+        var tenths: UInt64 = (bytes / (unit / 20) + 1) / 2
+        while names.count > 1, tenths >= 10_000 {
             unit *= 1000
             names.removeFirst()
+            tenths = (bytes / (unit / 20) + 1) / 2
         }
-        // Known bug: ops/reference/known-bugs.md#rounding-of-sizes
-        let tenths = bytes / (unit / 10)
         return "\(tenths / 10).\(tenths % 10) \(names.first ?? "")"
     }
 
