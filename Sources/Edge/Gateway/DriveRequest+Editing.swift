@@ -34,8 +34,13 @@ extension DriveRequest {
             return await self.drives.environment.blocking(.compute) { Base64.encode(bytes) }
         }
         var state: String?
-        // Known bug: ops/reference/known-bugs.md#unreadable-editing-state
-        if let stored = edited.state { state = try await base64(stored) }
+        do {
+            if let stored = edited.state { state = try await base64(stored) }
+        } catch AccessError.unreadable(_, isPermanent: true) {
+            // Editors then begin a new epoch from the text. A state that may return must fail the
+            // request instead, or editors of one version would alternate between two epochs.
+            // Known bug: ops/reference/known-bugs.md#unreadable-editing-state
+        }
         return OpenedTextDocument(
             etag: "\"\(edited.file.item.etag)\"", versionID: object.head.version.description,
             content: try await base64(object), encoding: EncodingDocument(of: text), state: state,

@@ -50,6 +50,26 @@ extension APIClient {
         }
     }
 
+    @Test func `a file opens without a state whose copies are all corrupt`() throws {
+        try APIClient.run { _, ben in
+            let url = "files/\(try await ben.create("ben/a.txt"))/text"
+            let etag = try await ben.get(url).string("etag")
+            let state = Base64.encode(bytes(200_000))
+            try await ben.saveText(200, "new", state, at: url + "?", over: etag, id: 1)
+            // The last copy may arrive after the response.
+            try await ben.wait(.seconds(2))
+            for machine in [ben.testbed[0]] + ben.testbed.others(than: ben.testbed[0]) {
+                for path in machine.disk.filePaths where path.hasSuffix(".segment") {
+                    var offset: UInt64 = 20_000
+                    while machine.disk.flipBits(0x10, in: path, at: offset) { offset += 40_000 }
+                }
+            }
+            let opened = try await ben.at(2).get(url)
+            expectEqual(opened.string("content"), Self.base64("new"))
+            expectNil(opened.json["state"]?.text)
+        }
+    }
+
     @Test func `only an edit link without a download limit opens and saves`() throws {
         try APIClient.run { _, ben in
             let file = try await ben.create("ben/a.txt")
