@@ -25,7 +25,7 @@ import Primitives
 /// original a.jpg, it would stay in the trash, from which it can be restored: `.inTrash`.
 ///
 /// Properties aren't compared. Nor are old versions that a move from another drive has hidden from
-/// both the user and the drive's owner: that move left them with its source too.
+/// both the user and the drive's owner.
 @Memberwise struct FailedCopy {
     /// What became of the copy. The description is appended to the job's error message.
     enum Outcome: CustomStringConvertible {
@@ -91,6 +91,7 @@ import Primitives
                 // place of a folder fails here too.
                 guard let file = copy.file, let wanted = original.file, file.hasBytes(of: wanted)
                 else { return false }
+                // Known bug: ops/reference/known-bugs.md#hidden-versions-in-a-failed-copy
                 // A move copies old versions, so having some doesn't mean that it was edited.
                 let versions = try await target.versions(of: ItemPath(from: copy.number))
                 if versions.isEmpty { continue }
