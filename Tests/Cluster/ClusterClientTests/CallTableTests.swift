@@ -21,10 +21,15 @@ import Wire
         return Set(allowed.map { "\($0)" })
     }
 
+    /// Returns an encoded command without identity, cut off after its tag.
+    private static func start(of type: any Command.Type) -> [UInt8] {
+        [2, 0] + CommandTag.encoded(type.rules.tag)
+    }
+
     private static func commands(of caller: Caller) -> Set<String> {
         let allowed = CommandTable.commands.filter { type in
             // The table decodes a command only if the caller's roles allow its type.
-            (try? CallTable.allows(command: [2, 0, type.rules.tag], from: caller)) ?? true
+            (try? CallTable.allows(command: Self.start(of: type), from: caller)) ?? true
         }
         return Set(allowed.map { "\($0)" })
     }

@@ -46,6 +46,11 @@ import Wire
         "\(kind) \(sample[0]) \(String(StableHash.of(sample), radix: 16))"
     }
 
+    /// Names a command by its whole tag, since all escaped tags have the same first byte.
+    private static func format(command: AnyCommand) -> String {
+        "command \(command.rules.tag) \(String(StableHash.of(command.encoded), radix: 16))"
+    }
+
     /// Samples of fields and cases that older formats have gained.
     private static func extendedFormats() throws -> [String] {
         let refusal = CommandResult(ConfigureBucket.Outcome.bucketRefused(.settingsChanged))
@@ -85,7 +90,7 @@ import Wire
 
     @Test func `a catalog format changes only with a new cluster version`() throws {
         let results = try CatalogFormatTests.results + DriveSamples.results()
-        var formats = try CatalogFormatTests.operations().map { Self.format("command", $0.encoded) }
+        var formats = try CatalogFormatTests.operations().map { Self.format(command: $0) }
         formats.append(Self.format("user-lock", DriveSamples.userLock.encoded))
         formats.append(Self.format("folder-mode", DriveSamples.folderMode.encoded))
         formats += try Self.extendedFormats()

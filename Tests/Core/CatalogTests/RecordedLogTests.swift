@@ -50,7 +50,7 @@ import Wire
             // Stop at the first mismatch, since all later digests differ too.
             try #require(isRewritten || replayed == line + "\n", "line \(number + 1)")
             rewritten += replayed
-            missing.remove(command.operation.encoded[0])
+            missing.remove(command.operation.rules.tag)
         }
         if isRewritten {
             try (rewritten + Self.lines(with: missing, after: groups))
@@ -73,11 +73,11 @@ import Wire
 
     /// Returns entries with samples of these commands, for each group.
     private static func lines(
-        with tags: Set<UInt8>, after groups: [GroupID: CatalogGroup]
+        with tags: Set<UInt16>, after groups: [GroupID: CatalogGroup]
     ) throws -> String {
         var lines = ""
         for operation in try CatalogFormatTests.operations()
-        where tags.contains(operation.encoded[0]) {
+        where tags.contains(operation.rules.tag) {
             for (id, group) in groups.sorted(by: { $0.key < $1.key }) {
                 func record(_ command: CatalogCommand) throws {
                     let time = max(try group.view.clock().time, Timestamp(milliseconds: 1_000_000))

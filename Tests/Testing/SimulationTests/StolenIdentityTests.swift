@@ -69,9 +69,10 @@ import Wire
             let commands = CommandTable.commands.filter {
                 $0.rules.proposer != nil && $0 != ReportBadCopy.self
             }
+            let starts: [[UInt8]] = commands.map { [1, 0] + CommandTag.encoded($0.rules.tag) }
             let attempts =
                 (kinds + [0x01ff]).map { PeerRequest(kind: $0, head: []) }
-                + commands.map { Self.proposal([1, 0, $0.rules.tag], in: group) }
+                + starts.map { Self.proposal($0, in: group) }
                 + [
                     Self.request(BucketQuery(bucket), in: group),
                     Self.request(UsersQuery(), in: group),

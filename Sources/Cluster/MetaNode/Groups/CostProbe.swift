@@ -6,7 +6,7 @@ import Synchronization
 package final class CostProbe: Sendable {
     package enum Work: Sendable {
         case query(AnyQuery)
-        case command(tag: UInt8)
+        case command(tag: UInt16)
     }
 
     private final class Observer: Sendable {

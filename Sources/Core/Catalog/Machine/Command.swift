@@ -64,9 +64,9 @@ extension Command {
 
 /// The static properties of a command type.
 @Memberwise public struct CommandRules: Sendable {
-    /// The first byte of the encoded command. Other releases send it, so it is never changed
-    /// or reused.
-    public let tag: UInt8
+    /// The number with which the encoded command begins; see `CommandTag`. Other releases send it,
+    /// so it is never changed or reused.
+    public let tag: UInt16
     public let scope: CommandScope
     /// Who may propose the command, or `nil` if that depends on its fields and it implements
     /// `Command.proposer`.
@@ -112,13 +112,13 @@ public struct AnyCommand: Equatable, Sendable {
 
 extension AnyCommand: WireMessage {
     public func encode(into writer: inout ByteWriter) {
-        writer.write(self.rules.tag)
+        CommandTag.write(self.rules.tag, into: &writer)
         self.command.encode(into: &writer)
     }
 
     public init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
-        guard let type = CommandTable.type(of: try reader.read()) else {
+        guard let type = CommandTable.type(of: try CommandTag.read(from: &reader)) else {
             throw .invalid(field: "operation", offset: at)
         }
         self.init(try type.init(from: &reader))

@@ -41,12 +41,12 @@ extension CatalogCommand {
 
     /// Returns an encoded command's tag, and whether it has neither identity nor audit entries. If
     /// the input is malformed, returns the unused tag 0.
-    public static func peek(_ bytes: [UInt8]) -> (tag: UInt8, isBare: Bool) {
+    public static func peek(_ bytes: [UInt8]) -> (tag: UInt16, isBare: Bool) {
         var reader = ByteReader(bytes)
         do throws(FormatError) {
             let fields = try reader.readFieldCount(2, to: .max)
             let identity = try reader.readOptionalMessage(CommandIdentity.self)
-            return (try reader.read(UInt8.self), identity == nil && fields == 2)
+            return (try CommandTag.read(from: &reader), identity == nil && fields == 2)
         } catch { return (0, true) }
     }
 }

@@ -235,14 +235,14 @@ public enum CommandTable {
     }
 
     /// Returns the command type with this tag, or `nil` if this release has none.
-    static func type(of tag: UInt8) -> (any Command.Type)? { Self.types[Int(tag)] }
+    static func type(of tag: UInt16) -> (any Command.Type)? { Self.types[tag] }
 
-    private static let types: [(any Command.Type)?] = {
-        var types = [(any Command.Type)?](repeating: nil, count: Int(UInt8.max) + 1)
+    private static let types: [UInt16: any Command.Type] = {
+        var types: [UInt16: any Command.Type] = [:]
         for type in Self.commands {
             let tag = type.rules.tag
-            invariant(tag != 0 && types[Int(tag)] == nil, "tag \(tag) is zero or not unique")
-            types[Int(tag)] = type
+            invariant(tag != 0 && types[tag] == nil, "tag \(tag) is zero or not unique")
+            types[tag] = type
         }
         return types
     }()
