@@ -12,8 +12,7 @@ import SyncPlan
 // then does `release` examine it and decide.
 //
 // The agent may die in between, so the temporary name itself lists the *states* in which the file
-// may be discarded or go to the local trash. A state is "inode.size.modification time". (The
-// functions named `fingerprint` return a state, not the glossary's SHA-256.)
+// may be discarded or go to the local trash. A state is "inode.size.modification time".
 //
 // What must stay true:
 //
@@ -83,7 +82,7 @@ extension LocalFolder {
         }
         self.report(.wrote(entry.id, node, LocalStamp(installed ?? new)))
         // A write since the rename shows in the modification time only if that was in the past.
-        if installed.map(Self.fingerprint) != Self.fingerprint(new)
+        if installed.map(Self.fileState) != Self.fileState(new)
             || new.modifiedNanoseconds >= clock
         {
             self.report(.mayHaveChanged(entry.id))
@@ -119,7 +118,7 @@ extension LocalFolder {
 
     /// Prepares the trash for a synced file, and returns the state in which it may be removed.
     private func willDisplace(_ entry: SyncEntry, at path: String) throws(ItemError) -> String {
-        let state = Self.fingerprint(entry)
+        let state = Self.fileState(entry)
         let (isKept, id) = (try self.trashLimit.admit(entry), LocalTrash.id(entry.id, state))
         if !self.features.hasChangeTimes || self.features.hidesMappedWrites {
             // Here an edit often leaves the stamp unchanged. `release` would find it too, but could
@@ -185,7 +184,7 @@ extension LocalFolder {
             try self.cleanUp(download)
             try self.tree.move(StatePath.download(id), to: download)
         }
-        let new = try self.tree.status(download).map(Self.fingerprint) ?? ""
+        let new = try self.tree.status(download).map(Self.fileState) ?? ""
         // The download's own state is listed too. Otherwise a crash or error before the exchange
         // would give it to the user as a conflict copy.
         let displaced = prefix + Self.displacedName(id, [new] + discarding)
@@ -266,7 +265,7 @@ extension LocalFolder {
     private func state(
         of path: [UInt8], _ status: EntryStatus, among states: [String], _ entry: SyncEntry?
     ) throws(FileError) -> String {
-        let state = Self.fingerprint(status)
+        let state = Self.fileState(status)
         let similar = states.map { String($0.trimmingPrefix(Self.trashMark)) }
             .filter { $0.drop { $0 != "." } == state.drop { $0 != "." } }
         guard !similar.contains(state), let new = similar.first, let old = similar.last,
@@ -350,8 +349,8 @@ extension LocalFolder {
         return String(repairing: name.trimmingPrefix(SyncRules.temporaryPrefix.utf8))
     }
 
-    private static func displacedName(_ id: EntryID, _ fingerprints: [String]) -> [UInt8] {
-        Array((["old", "\(id.rawValue)"] + fingerprints).joined(separator: "_").utf8)
+    private static func displacedName(_ id: EntryID, _ states: [String]) -> [UInt8] {
+        Array((["old", "\(id.rawValue)"] + states).joined(separator: "_").utf8)
     }
 
     private static func label(ofHash hash: [UInt8]?) -> String {
@@ -368,11 +367,11 @@ extension LocalFolder {
     }
 
     /// Returns what identifies a state of a file across renames, which set its change time.
-    private static func fingerprint(_ status: EntryStatus) -> String {
+    private static func fileState(_ status: EntryStatus) -> String {
         "\(LocalStamp(status).inode).\(status.sizeBytes).\(status.modifiedNanoseconds)"
     }
 
-    private static func fingerprint(_ entry: SyncEntry) -> String {
+    private static func fileState(_ entry: SyncEntry) -> String {
         guard let stamp = entry.localStamp, let content = entry.local?.content else { return "" }
         return "\(stamp.inode).\(content.sizeBytes).\(stamp.modified)"
     }

@@ -79,7 +79,7 @@ extension WebUI {
     /// Answers `PUT ?upload`, which starts or resumes an upload, and `PUT ?upload=ID&chunk=N`.
     ///
     /// All senders act as the link's creator, and upload IDs can be guessed. So an upload belongs
-    /// to whoever knows the `Upload-Key` from which its fingerprint was derived.
+    /// to whoever knows the `Upload-Key` from which its resume key was derived.
     func receiveResumably(_ opened: ShareLinkVisit) async throws {
         let (request, exchange) = (opened.request, opened.exchange)
         guard let key = exchange.head.headers.first("upload-key"), key.count >= Self.minKeyBytes
@@ -89,12 +89,12 @@ extension WebUI {
                 "Upload-Key must have at least \(Self.minKeyBytes) random characters")
         }
         let hash = SHA256.hash(Array("file request".utf8) + opened.link.token.sha256 + key)
-        let fingerprint = Array((opened.link.uploadPrefix + hash).prefix(hash.count))
+        let resumeKey = Array((opened.link.uploadPrefix + hash).prefix(hash.count))
         let document =
             if request["chunk"] == nil {
-                try await self.openUpload(fingerprint, opened)
+                try await self.openUpload(resumeKey, opened)
             } else {
-                try await self.receiveChunk(fingerprint, opened)
+                try await self.receiveChunk(resumeKey, opened)
             }
         await Self.send(document, exchange)
     }
@@ -102,7 +102,7 @@ extension WebUI {
     private static let minKeyBytes = 32
 
     private func openUpload(
-        _ fingerprint: [UInt8], _ opened: ShareLinkVisit
+        _ resumeKey: [UInt8], _ opened: ShareLinkVisit
     ) async throws -> JSONValue {
         let document = JSONValue(try await Self.body(of: opened.exchange))
         guard let name = document?["name"]?.text,
@@ -110,7 +110,7 @@ extension WebUI {
         else { throw Refusal(.invalidRequest, "Send the file's name and size as JSON") }
         let path = try Self.path(of: name, opened)
         var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: FileUploads.chunkBytes(for: size))
-        plan.fingerprint = fingerprint
+        plan.resumeKey = resumeKey
         plan.details.sender = Self.sender(named: document?["sender"]?.text)
         plan.details.modifiedNanoseconds = Self.modificationTime(document?["modified_at"]?.text)
         if try await opened.drives.objects.metadata.hasReached(
@@ -138,7 +138,7 @@ extension WebUI {
     }
 
     private func receiveChunk(
-        _ fingerprint: [UInt8], _ opened: ShareLinkVisit
+        _ resumeKey: [UInt8], _ opened: ShareLinkVisit
     ) async throws -> JSONValue {
         let (request, exchange) = (opened.request, opened.exchange)
         guard let id = request["upload"].flatMap({ UInt128($0, radix: 16) }),
@@ -149,7 +149,7 @@ extension WebUI {
         let upload = try await self.hidingRefusals(as: Self.noSuchUpload) {
             try await uploads.upload(name, of: opened.subject, deadline: exchange.deadline)
         }
-        guard ConstantTime.equal(upload.plan.fingerprint ?? [], fingerprint) else {
+        guard ConstantTime.equal(upload.plan.resumeKey ?? [], resumeKey) else {
             throw Self.noSuchUpload
         }
         guard let size = upload.plan.size(of: number), size == exchange.head.contentLength ?? size

@@ -4,7 +4,7 @@ public import Primitives
 /// doubles with each further failure, up to five minutes. There is no permanent lockout.
 public struct GuessThrottle<Source: Hashable & Sendable>: Sendable {
     private struct Failure: Sendable {
-        let guess: GuessFingerprint?
+        let guess: GuessDigest?
         let time: Instant
     }
 
@@ -53,7 +53,7 @@ public struct GuessThrottle<Source: Hashable & Sendable>: Sendable {
     ///
     /// - Parameter guess: Identifies the guess. Repeats reveal nothing and count once, so a device
     ///   with an old password doesn't delay the new one. `nil` counts every time.
-    public mutating func failed(_ source: Source, guess: GuessFingerprint? = nil, now: Instant) {
+    public mutating func failed(_ source: Source, guess: GuessDigest? = nil, now: Instant) {
         if self.failures.count >= self.maxSources, self.failures[source] == nil {
             self.evict(now: now)
         }
@@ -74,7 +74,7 @@ public struct GuessThrottle<Source: Hashable & Sendable>: Sendable {
     }
 
     /// Removes a recorded failure that turned out not to be one.
-    public mutating func forgive(_ source: Source, guess: GuessFingerprint? = nil) {
+    public mutating func forgive(_ source: Source, guess: GuessDigest? = nil) {
         guard var failures = self.failures[source],
             let index = failures.lastIndex(where: { $0.guess == guess })
         else { return }
@@ -87,7 +87,7 @@ public struct GuessThrottle<Source: Hashable & Sendable>: Sendable {
 }
 
 /// A short hash that distinguishes guesses without storing them.
-public struct GuessFingerprint: Equatable, Sendable {
+public struct GuessDigest: Equatable, Sendable {
     private let value: UInt64
 
     /// Hashes a guess that has been salted with a value unknown to its sender.

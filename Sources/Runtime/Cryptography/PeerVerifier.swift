@@ -5,7 +5,7 @@ internal import Primitives
 struct NodeTrust: Sendable {
     let cluster: ClusterID
     /// The SHA-256 of the root's public key, if the root is to be taken from the peer's chain.
-    var rootFingerprint: [UInt8]?
+    var rootKeyHash: [UInt8]?
     /// This process's intermediate, which replaces all of a lower rank.
     var intermediate: IntermediateRank?
     /// The intermediate that this process had before.
@@ -133,9 +133,9 @@ final class PeerVerifier: @unchecked Sendable {
     private static func certifiedNode(
         _ store: OpaquePointer?, _ trust: NodeTrust
     ) throws(Rejection) -> (node: NodeID, roles: NodeRoles) {
-        if let fingerprint = trust.rootFingerprint {
+        if let keyHash = trust.rootKeyHash {
             for root in X509Fields.certificates(in: X509_STORE_CTX_get0_untrusted(store))
-            where SHA256.hash(X509Fields.publicKey(of: root)) == fingerprint {
+            where SHA256.hash(X509Fields.publicKey(of: root)) == keyHash {
                 X509_STORE_add_cert(X509_STORE_CTX_get0_store(store), root)
             }
         }

@@ -51,7 +51,7 @@ public struct TLSChannelSecurity: ChannelSecurity {
             intermediate: try CertificateChain(pem: identity.certificatePEM).intermediateRank,
             formerIntermediate: former?.intermediateRank, now: now,
             isRevoked: isRevoked)
-        // A joining node has only the root's fingerprint, so the server presents the root too.
+        // A joining node has only the root's key hash, so the server presents the root too.
         let rooted = identity.with(certificatePEM: identity.certificatePEM + "\n" + authority)
         return TLSChannelSecurity(
             purpose: .peers(nodes),
@@ -62,14 +62,14 @@ public struct TLSChannelSecurity: ChannelSecurity {
 
     /// Returns the configuration of a node that has no certificate yet, for one call of `apply`.
     ///
-    /// - Parameter rootFingerprint: The SHA-256 of the public key of the cluster's root.
+    /// - Parameter rootKeyHash: The SHA-256 of the public key of the cluster's root.
     /// - Throws: `CertificateError` if `identity` is unreadable.
     public static func joining(
-        identity: CertifiedKey, rootFingerprint: [UInt8], cluster: ClusterID,
+        identity: CertifiedKey, rootKeyHash: [UInt8], cluster: ClusterID,
         now: @escaping @Sendable () -> Timestamp
     ) throws(CertificateError) -> TLSChannelSecurity {
         let nodes = NodeTrust(
-            cluster: cluster, rootFingerprint: rootFingerprint, now: now, isRevoked: { _ in false })
+            cluster: cluster, rootKeyHash: rootKeyHash, now: now, isRevoked: { _ in false })
         return TLSChannelSecurity(
             purpose: .peers(nodes), server: nil,
             client: try TLSContext(.client, identity: identity, trust: nil))

@@ -174,7 +174,7 @@ import Wire
         UploadsQuery(ListUploads(bucket: photos, start: .afterPrefix([3]))),
         UploadPartsQuery(UploadTests.upload, after: .max, limit: 7),
         UploadPartsQuery(UploadTests.upload, after: nil, limit: 1_000),
-        DeduplicatedChunksQuery(RandomOperations.fingerprints.suffix(2), in: photos),
+        DeduplicatedChunksQuery(RandomOperations.macs.suffix(2), in: photos),
         BucketTagsQuery(of: photos),
         BucketUsageQuery(photos), MasterKeysQuery(), ConfigurationQuery(),
         ClusterQuery(),

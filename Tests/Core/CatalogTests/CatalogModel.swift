@@ -69,8 +69,8 @@ struct CatalogModel {
     var uploadNames: [UploadName] = []
     /// Chunks that have a row, by slot.
     var chunks: [Slot: [ChunkName: ChunkReference]] = [:]
-    var fingerprints: [Slot: [ChunkFingerprint: ChunkName]] = [:]
-    private var fingerprintsOfChunks: [Slot: [ChunkName: ChunkFingerprint]] = [:]
+    var macs: [Slot: [ChunkFingerprint: ChunkName]] = [:]
+    private var macsOfChunks: [Slot: [ChunkName: ChunkFingerprint]] = [:]
 
     /// Applies an operation and returns the expected result. Anything it creates gets `version` and
     /// `time`.
@@ -384,9 +384,9 @@ struct CatalogModel {
         }
         for entry in content.deduplication.entries {
             let name = chunks[Int(entry.position)].name
-            guard self.fingerprintsOfChunks[slot]?[name] == nil else { continue }
-            self.fingerprintsOfChunks[slot, default: [:]][name] = entry.fingerprint
-            self.fingerprints[slot, default: [:]][entry.fingerprint] = name
+            guard self.macsOfChunks[slot]?[name] == nil else { continue }
+            self.macsOfChunks[slot, default: [:]][name] = entry.mac
+            self.macs[slot, default: [:]][entry.mac] = name
         }
         return .success(chunks)
     }

@@ -215,11 +215,11 @@ import Wire
                 Issue.record("\(name) was marked for deletion")
             }
         }
-        for fingerprint in RandomOperations.fingerprints {
-            let name = model.fingerprints[bucket.slot]?[fingerprint]
+        for mac in RandomOperations.macs {
+            let name = model.macs[bucket.slot]?[mac]
             let isFound = name.map { (references[$0] ?? 0) > 0 } ?? false
             #expect(
-                try group.view.chunk(fingerprint, in: bucket.slot)?.name == (isFound ? name : nil))
+                try group.view.chunk(mac, in: bucket.slot)?.name == (isFound ? name : nil))
         }
     }
 

@@ -30,7 +30,7 @@ import Testing
         var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: 100)
         plan.divisions = address.map { [UInt64(link), UInt64($0)] } ?? []
         return try (0..<count).count { number in
-            plan.fingerprint = Array(repeating: link, count: 30) + [address ?? 0, UInt8(number)]
+            plan.resumeKey = Array(repeating: link, count: 30) + [address ?? 0, UInt8(number)]
             let open = OpenFileUpload(
                 plan, to: path("a", from: self.folder), in: ada.drive, by: subject)
             return try self.world.send(open) != .driveRefused(.limitReached)

@@ -77,7 +77,7 @@ enum DriveSamples {
         plan.details.isExecutable = true
         plan.precondition = .revision(self.revision)
         plan.keepsBoth = true
-        plan.fingerprint = Array(repeating: 5, count: 32)
+        plan.resumeKey = Array(repeating: 5, count: 32)
         return plan
     }
 

@@ -95,11 +95,11 @@ import Wire
     @Test func `a client finds its upload by the hashes of the chunks`() throws {
         let world = try DriveWorld()
         var plan = self.plan
-        plan.fingerprint = Array(repeating: 1, count: 32)
+        plan.resumeKey = Array(repeating: 1, count: 32)
         let first = try self.open(plan, path("a"), world)
         try expectEqual(self.open(plan, path("a"), world), first)
         #expect(try self.open(plan, path("b"), world).id != first.id)
-        plan.fingerprint = Array(repeating: 2, count: 32)
+        plan.resumeKey = Array(repeating: 2, count: 32)
         #expect(try self.open(plan, path("a"), world).id != first.id)
     }
 
@@ -178,7 +178,7 @@ import Wire
         try world.change(create)
         let link = unwrap(try world.query(ShareLinkQuery(create.token, in: ada.slot)).found)
         var plan = self.plan
-        plan.fingerprint = link.uploadPrefix + [UInt8](repeating: 0, count: 24)
+        plan.resumeKey = link.uploadPrefix + [UInt8](repeating: 0, count: 24)
         _ = try self.open(plan, path("in/a"), world)
         try world.change(world.delete(path("in")))
         try expectEqual(world.send(world.put(path("b"))), .driveRefused(.quotaExceeded))

@@ -95,7 +95,7 @@ struct LargestRows {
         plan.details.modifiedNanoseconds = 1
         plan.details.contentHash = Self.bytes(32)
         plan.details.sender = Self.text(FileDetails.maxSenderBytes)
-        plan.fingerprint = Self.bytes(32)
+        plan.resumeKey = Self.bytes(32)
         let file = NewFile(
             size: UInt64(size), etag: Self.etag, sha256: Self.bytes(32), checksums: Self.checksums,
             attributes: plan.attributes, details: plan.details)

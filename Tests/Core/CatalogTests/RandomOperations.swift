@@ -12,7 +12,7 @@ struct RandomOperations {
     /// A sealing time that is always too old for a new chunk.
     static let longAgo = Timestamp(milliseconds: -100_000_000)
     static let chunkNumbers: Range<UInt64> = 0..<200
-    static let fingerprints: [ChunkFingerprint] = (0..<40).map {
+    static let macs: [ChunkFingerprint] = (0..<40).map {
         unwrap(ChunkFingerprint(bytes: Array(repeating: $0, count: ChunkFingerprint.sizeBytes)))
     }
 
@@ -141,7 +141,7 @@ struct RandomOperations {
             case 0: deduplication.shared.append(place)
             case 1:
                 deduplication.entries.append(
-                    .init(position: place, fingerprint: self.one(of: Self.fingerprints)))
+                    .init(position: place, mac: self.one(of: Self.macs)))
             default: break
             }
         }

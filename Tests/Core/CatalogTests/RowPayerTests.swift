@@ -58,7 +58,7 @@ import Wire
     private func announced(chunks: UInt64, of chunkBytes: UInt64 = 1) -> FileUpload.Plan {
         var plan = FileUpload.Plan(sizeBytes: chunks * chunkBytes, chunkBytes: chunkBytes)
         plan.namesChunks = true
-        plan.fingerprint = FingerprintTests.hash
+        plan.resumeKey = FingerprintTests.hash
         plan.details.fingerprint = DeclaredFingerprint(FingerprintTests.hash, by: ada)
         return plan
     }
@@ -142,7 +142,7 @@ import Wire
         let plan = self.announced(chunks: 64, of: Self.quotaBytes / 64)
         try self.finish(#require(try self.open(plan, "full", by: sender)), by: sender)
         var empty = self.announced(chunks: 0)
-        empty.fingerprint = nil
+        empty.resumeKey = nil
         #expect(try self.open(empty, "empty", by: sender) != nil)
     }
 

@@ -43,7 +43,7 @@ import Wire
     ) -> OpenFileUpload {
         var plan = FileUpload.Plan(sizeBytes: blocks * Self.blockBytes, chunkBytes: Self.blockBytes)
         plan.details.contentHash = Self.hash(hash)
-        plan.fingerprint = Self.hash(hash)
+        plan.resumeKey = Self.hash(hash)
         plan.precondition = precondition
         var open = OpenFileUpload(plan, to: place, in: world.drive, by: user)
         open.base = base.map { .init($0.number, version: unwrap($0.file).head.version) }

@@ -100,7 +100,7 @@ import Wire
             return (try? ObjectContent(decoding: content.encoded)) == content
         }
         let entry = { (place: UInt16) in
-            Deduplication.Entry(position: place, fingerprint: RandomOperations.fingerprints[0])
+            Deduplication.Entry(position: place, mac: RandomOperations.macs[0])
         }
         #expect(isReadable(Deduplication(entries: [entry(0)], shared: [1])))
         #expect(!isReadable(Deduplication(entries: [entry(1)], shared: [1])))

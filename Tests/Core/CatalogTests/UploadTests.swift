@@ -357,9 +357,9 @@ import Wire
         expectEqual(marker.entries.map(\.key), [key("b/1"), key("b/2")])
     }
 
-    @Test func `a chunk is found by its fingerprint only while it is referenced`() throws {
+    @Test func `a chunk is found by its MAC only while it is referenced`() throws {
         let group = try CatalogGroup.withBucket()
-        let fingerprint = RandomOperations.fingerprints[1]
+        let mac = RandomOperations.macs[1]
         let held = chunk(1, holders: [NodeID(1)])
         func put(_ text: String, _ deduplication: Deduplication) -> PutObject {
             PutObject(
@@ -373,28 +373,28 @@ import Wire
             group.send(put("b", Deduplication(shared: [0]))), .chunkMarkedForDeletion(chunk(1).name)
         )
         try expectNil(group.view.chunk(chunk(1).name, in: photos.slot))
-        let entry = Deduplication.Entry(position: 0, fingerprint: fingerprint)
+        let entry = Deduplication.Entry(position: 0, mac: mac)
         try group.send(put("a", Deduplication(entries: [entry])))
         try expectEqual(
             group.view.answer(
                 AnyQuery(
                     DeduplicatedChunksQuery(
-                        [RandomOperations.fingerprints[2], fingerprint], in: photos))),
+                        [RandomOperations.macs[2], mac], in: photos))),
             .found(
                 AnyAnswer(FoundChunks([nil, held]), to: DeduplicatedChunksQuery.self)))
         try group.send(put("b", Deduplication(shared: [0])))
         try expectEqual(self.references(group, 1), 2)
         try group.send(delete("a"))
         try group.send(delete("b"))
-        try expectNil(group.view.chunk(fingerprint, in: photos.slot))
+        try expectNil(group.view.chunk(mac, in: photos.slot))
 
         // Nor once its last copy is lost, which counts only while a file needs it.
         try group.send(put("c", Deduplication(shared: [0])))
-        #expect(try group.view.chunk(fingerprint, in: photos.slot) != nil)
+        #expect(try group.view.chunk(mac, in: photos.slot) != nil)
         for node in held.holders {
             try group.send(ReportBadCopy(chunk: chunkKey(1), node: node))
         }
-        try expectNil(group.view.chunk(fingerprint, in: photos.slot))
+        try expectNil(group.view.chunk(mac, in: photos.slot))
         try expectEqual(
             group.send(put("d", Deduplication(shared: [0]))), .chunkMarkedForDeletion(chunk(1).name)
         )

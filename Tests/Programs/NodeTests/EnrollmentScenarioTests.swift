@@ -27,7 +27,7 @@ struct EnrollmentScenarioTests {
         #expect(JoinToken(text: String(token.text.dropLast(4))) == nil)
         var (guessed, foreign) = (token, token)
         guessed.secret[0] ^= 1
-        foreign.rootFingerprint[0] ^= 1
+        foreign.rootKeyHash[0] ^= 1
         #expect(Self.failure { try cluster.join(2, with: guessed) }.contains("wrong, expired"))
         #expect(
             Self.failure { try cluster.join(2, with: foreign) }.contains("certificate rejected"))

@@ -26,7 +26,7 @@ final class ExploredVoter: Hashable {
     /// The chain hashes of the entries in memory and on disk.
     let log: [UInt64], stored: [UInt64]
     let isLeader: Bool, term: Term, commit: Int
-    private let fingerprint: Int
+    private let stateHash: Int
 
     init(_ node: TestNode) {
         self.node = node
@@ -34,11 +34,11 @@ final class ExploredVoter: Hashable {
         self.stored = node.disk.entries.map(\.chain)
         (self.isLeader, self.term) = (node.replica.role == .leader, node.replica.term)
         self.commit = Int(node.replica.commit.rawValue)
-        self.fingerprint = Self.fingerprint(of: (node.id, node))
+        self.stateHash = Self.stateHash(of: (node.id, node))
     }
 
-    static func == (a: ExploredVoter, b: ExploredVoter) -> Bool { a.fingerprint == b.fingerprint }
-    func hash(into hasher: inout Hasher) { hasher.combine(self.fingerprint) }
+    static func == (a: ExploredVoter, b: ExploredVoter) -> Bool { a.stateHash == b.stateHash }
+    func hash(into hasher: inout Hasher) { hasher.combine(self.stateHash) }
 
     /// Returns the next state, and the inputs that result for this and other voters.
     func after(_ input: Input) throws(Counterexample) -> (ExploredVoter, [(NodeID, Input)]) {
@@ -96,11 +96,11 @@ final class ExploredVoter: Hashable {
         replica.survey = survey
     }
 
-    private static func fingerprint(of value: Any) -> Int {
+    private static func stateHash(of value: Any) -> Int {
         if let value = value as? any Hashable { return value.hashValue }
         let mirror = Mirror(reflecting: value)
         let parts = mirror.children.compactMap {
-            Self.ignored.contains($0.label) ? nil : Self.fingerprint(of: $0.value)
+            Self.ignored.contains($0.label) ? nil : Self.stateHash(of: $0.value)
         }
         invariant(mirror.displayStyle != .enum, "an enum must be hashable, or its case is ignored")
         return (mirror.displayStyle == .dictionary ? parts.sorted() : parts).hashValue

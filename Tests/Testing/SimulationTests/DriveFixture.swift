@@ -140,7 +140,7 @@ final class DriveFixture {
         let size = UInt64(3 * Self.chunkBytes + round)
         let path = ItemPath([try #require(ItemName("file \(round)"))])
         var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: UInt64(Self.chunkBytes))
-        plan.fingerprint = Array(repeating: UInt8(round), count: 32)
+        plan.resumeKey = Array(repeating: UInt8(round), count: 32)
         let wanted = plan
         var machine = try self.machine(&random)
         let upload = try await self.testbed.retry {

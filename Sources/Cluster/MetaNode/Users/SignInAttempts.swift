@@ -47,7 +47,7 @@ package struct SignInAttempts {
 
     /// Returns the required wait if there is one, and otherwise counts the attempt as failed.
     package mutating func begin(
-        for user: UserName, at address: String, guess: GuessFingerprint? = nil, now: Instant
+        for user: UserName, at address: String, guess: GuessDigest? = nil, now: Instant
     ) -> Duration? {
         if let wait = self.wait(for: user, at: address, now: now) { return wait }
         self.failed(for: user, at: address, guess: guess, now: now)
@@ -56,7 +56,7 @@ package struct SignInAttempts {
 
     /// Undoes the failure that `begin` counted.
     package mutating func forgive(
-        _ user: UserName, at address: String, guess: GuessFingerprint? = nil, now: Instant
+        _ user: UserName, at address: String, guess: GuessDigest? = nil, now: Instant
     ) {
         let network = ClientNetwork(address)
         self.delays.forgive(.network(user, network), guess: guess)
@@ -70,7 +70,7 @@ package struct SignInAttempts {
     }
 
     package mutating func failed(
-        for user: UserName, at address: String, guess: GuessFingerprint? = nil, now: Instant
+        for user: UserName, at address: String, guess: GuessDigest? = nil, now: Instant
     ) {
         let network = ClientNetwork(address)
         let isSlow = self.isSlow(network, for: user, now: now)

@@ -15,7 +15,7 @@ final class SignInCalls: Sendable {
         if meta.clock.hasPassed(request.deadline) { throw GroupRefusal.timedOut }
         let (user, address) = (request.user, request.address)
         // A repeated code is a new guess, since the correct one changes over time.
-        let guess = request.code == nil ? GuessFingerprint(salted: request.passwordKey) : nil
+        let guess = request.code == nil ? GuessDigest(salted: request.passwordKey) : nil
         func forgive() {
             self.attempts.withLock {
                 $0.forgive(user, at: address, guess: guess, now: meta.environment.now)

@@ -32,9 +32,9 @@ import Wire
     /// The log index at which the reference count was last corrected, or zero if it never was.
     /// Corrections from recounts of earlier states are refused.
     public var corrected: LogIndex = .zero
-    /// The fingerprint of the plaintext, if the client supplied its hash. It is cleared when the
+    /// The MAC of the plaintext, if the client supplied its hash. It is cleared when the
     /// chunk is marked for deletion.
-    public var fingerprint: ChunkFingerprint?
+    public var mac: ChunkFingerprint?
     /// The last nodes whose verified copies stopped counting only because they were unreachable.
     @Limit(CatalogLimits.nodesPerChunk) public var formerHolders: [FormerHolder] = []
     /// The state of erasure coding, or `nil` if only whole copies count.

@@ -48,24 +48,24 @@ struct Chunks {
         return entry.now - sealed < limit && !isUndone
     }
 
-    /// Adds a reference to each chunk, and indexes those with a fingerprint for deduplication.
+    /// Adds a reference to each chunk, and indexes those with a MAC for deduplication.
     func retain(_ content: ObjectContent, in slot: Slot) throws(StoreError) {
         guard case .chunks(let chunks) = content.manifest else { return }
         var entries = content.deduplication.entries[...]
         for (place, chunk) in chunks.enumerated() {
-            var fingerprint: ChunkFingerprint?
+            var mac: ChunkFingerprint?
             if let entry = entries.first, Int(entry.position) == place {
-                fingerprint = entry.fingerprint
+                mac = entry.mac
                 entries.removeFirst()
             }
-            try self.retain(chunk, in: slot, placedBy: content.placedBy, fingerprint)
+            try self.retain(chunk, in: slot, placedBy: content.placedBy, mac)
         }
     }
 
     /// Adds a reference. The first one creates the row.
     private func retain(
         _ chunk: ChunkReference, in slot: Slot, placedBy layout: LayoutVersion,
-        _ fingerprint: ChunkFingerprint?
+        _ mac: ChunkFingerprint?
     ) throws(StoreError) {
         let key = ChunkKey(slot: slot, name: chunk.name)
         guard let before = try self.entry.view.chunk(chunk.name, in: slot) else {
@@ -81,7 +81,7 @@ struct Chunks {
             if layout == .none || layout < ledger.layout {
                 row.repair = ChunkRepair(since: self.entry.now, isUnplaced: true)
             }
-            self.indexFingerprint(fingerprint, of: chunk, in: slot, &row)
+            self.indexMAC(mac, of: chunk, in: slot, &row)
             try self.setRow(of: key, to: row, from: nil)
             return
         }
@@ -92,24 +92,24 @@ struct Chunks {
         case .markedForDeletion, .authorized, .deleted:
             brokenInvariant("chunk \(key) was referenced after it was marked for deletion")
         }
-        self.indexFingerprint(fingerprint, of: chunk, in: slot, &row)
+        self.indexMAC(mac, of: chunk, in: slot, &row)
         try self.setRow(of: key, to: row, from: before)
     }
 
-    private func indexFingerprint(
-        _ fingerprint: ChunkFingerprint?, of chunk: ChunkReference, in slot: Slot,
+    private func indexMAC(
+        _ mac: ChunkFingerprint?, of chunk: ChunkReference, in slot: Slot,
         _ row: inout ChunkRow
     ) {
-        guard let fingerprint, row.fingerprint == nil else { return }
-        row.fingerprint = fingerprint
-        self.entry.put(Tables.fingerprints[slot, fingerprint.bytes], chunk)
+        guard let mac, row.mac == nil else { return }
+        row.mac = mac
+        self.entry.put(Tables.chunksByMAC[slot, mac.bytes], chunk)
     }
 
-    /// Removes the chunk from the fingerprint index. This must precede marking it for deletion.
-    func removeFingerprint(of key: ChunkKey, _ row: inout ChunkRow) throws(StoreError) {
-        guard let fingerprint = row.fingerprint else { return }
-        row.fingerprint = nil
-        let place = Tables.fingerprints[key.slot, fingerprint.bytes]
+    /// Removes the chunk from the MAC index. This must precede marking it for deletion.
+    func removeMAC(of key: ChunkKey, _ row: inout ChunkRow) throws(StoreError) {
+        guard let mac = row.mac else { return }
+        row.mac = nil
+        let place = Tables.chunksByMAC[key.slot, mac.bytes]
         // Another chunk with the same content may have replaced it in the index.
         let found = try self.entry.view.get(place)
         if found?.name == key.name { self.entry.delete(place) }

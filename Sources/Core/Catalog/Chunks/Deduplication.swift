@@ -3,7 +3,7 @@ import Wire
 
 /// Identifies a chunk's plaintext within a bucket. It is a MAC of the plaintext's SHA-256 under a
 /// key derived from the bucket's key, so it reveals nothing without that key, and buckets never
-/// share a fingerprint.
+/// share a MAC.
 public struct ChunkFingerprint: Hashable, Comparable, Sendable {
     public static let sizeBytes = 32
     public let bytes: [UInt8]
@@ -19,11 +19,11 @@ public struct ChunkFingerprint: Hashable, Comparable, Sendable {
 
 /// Describes which of a command's chunks are indexed for deduplication, and which are reused.
 @Wire public struct Deduplication: WireMessage, Equatable {
-    /// A new chunk that later uploads can find by its fingerprint.
+    /// A new chunk that later uploads can find by its MAC.
     @Wire public struct Entry: WireMessage, Equatable {
         /// The chunk's position in the command's list of chunks.
         public let position: UInt16
-        public let fingerprint: ChunkFingerprint
+        public let mac: ChunkFingerprint
     }
 
     /// The chunks to index, in ascending order of position. Only edges of release 0.1.0 send any.

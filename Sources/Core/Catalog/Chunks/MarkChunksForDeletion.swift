@@ -65,9 +65,9 @@ import Wire
         case .unreferenced(let since):
             var row = before
             // Deduplication finds chunks by a keyed hash of their content, which the code calls
-            // their fingerprint. If it still found this one, uploads of that content would
+            // their MAC. If it still found this one, uploads of that content would
             // reference it, and be refused.
-            try entry.chunks.removeFingerprint(of: key, &row)
+            try entry.chunks.removeMAC(of: key, &row)
             // The grace period goes on counting from the loss of the last reference.
             row.lifecycle = .markedForDeletion(since)
             try entry.chunks.setRow(of: key, to: row, from: before)

@@ -9,7 +9,7 @@ struct PhotoIndex: Sendable {
         /// The position in `SearchIndex.entries`.
         let position: Int32
         /// A value that files with equal content share.
-        var fingerprint: UInt64 = 0
+        var contentKey: UInt64 = 0
         /// The hash of the folded name without its extension.
         var stem: UInt64 = 0
         var pairID: UInt64 = 0
@@ -58,7 +58,7 @@ struct PhotoIndex: Sendable {
         let index = entry.photo.map(Int.init) ?? self.files.count
         if entry.photo == nil { self.files.append(File(position: position)) }
         entry.photo = Int32(index)
-        self.files[index].fingerprint =
+        self.files[index].contentKey =
             item.file?.details.contentHash?.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
             ?? entry.content.position
         self.files[index].isDecodable = WorkKind.thumbnails.applies(to: item)
@@ -225,8 +225,8 @@ extension SearchIndex {
             {
                 date = named
             }
-            guard let index = byContent[file.fingerprint] else {
-                byContent[file.fingerprint] = photos.count
+            guard let index = byContent[file.contentKey] else {
+                byContent[file.contentKey] = photos.count
                 photos.append((entry.number, date))
                 continue
             }

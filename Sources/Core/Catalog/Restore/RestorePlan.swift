@@ -109,7 +109,7 @@ public struct RestorePlan: Sendable {
             return sample.encoded
         case Tables.manifests.section:
             return try ManifestRow(decoding: value).withoutHolders.encoded
-        case Tables.fingerprints.section:
+        case Tables.chunksByMAC.section:
             let chunk = try ChunkReference(decoding: value)
             return self.survey.unreferenced.contains(chunk.name)
                 ? nil : chunk.withoutHolders.encoded
@@ -154,7 +154,7 @@ public struct RestorePlan: Sendable {
         // A group checks all chunks against the layout when it adopts slots.
         let row = ChunkRow(
             lifecycle: old.lifecycle, sealedLength: old.sealedLength, checksum: old.checksum,
-            holders: [], fingerprint: old.fingerprint)
+            holders: [], mac: old.mac)
         return .chunk(key, row, formerCode: old.coding?.code)
     }
 

@@ -98,7 +98,7 @@ public struct RestoreSurvey: Sendable {
             self.chargedBytes[drive] = try BucketCharges(decoding: value).totalBytes
         case Tables.chunks.section:
             let chunk = try ChunkRow(decoding: value)
-            guard chunk.references == 0, chunk.fingerprint != nil else { return }
+            guard chunk.references == 0, chunk.mac != nil else { return }
             self.unreferenced.insert(try Tables.chunks.fields(ofKey: row.key).name)
         case _: break
         }

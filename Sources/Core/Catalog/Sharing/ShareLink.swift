@@ -51,7 +51,7 @@ import Wire
         Array("link secret".utf8) + token.sha256
     }
 
-    /// What the fingerprints of resumable uploads through this link begin with.
+    /// What the resume keys of uploads through this link begin with.
     public var uploadPrefix: [UInt8] { Array(self.token.sha256.suffix(Self.uploadPrefixBytes)) }
 }
 

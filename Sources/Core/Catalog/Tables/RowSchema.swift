@@ -25,7 +25,7 @@ public enum RowSchema {
         Tables.uploads.kind, Tables.uploadProgress.kind, Tables.uploadsByAge.kind,
         Tables.listedUploads.kind, Tables.completedUploads.kind,
         Tables.chunks.kind, Tables.chunkQueues.kind, Tables.deletions.kind,
-        Tables.pendingCopies.kind, Tables.fingerprints.kind, Tables.queuedAudit.kind,
+        Tables.pendingCopies.kind, Tables.chunksByMAC.kind, Tables.queuedAudit.kind,
         Tables.auditBacklogs.kind, Tables.auditBacklogsByDrive.kind,
         // Drives.
         Tables.editing.kind, Tables.replacedSaves.kind,

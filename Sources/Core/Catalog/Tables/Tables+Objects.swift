@@ -98,7 +98,7 @@ extension Tables {
         0x62,
         paidBy: .each(chunks, CatalogLimits.holdersPerChunk + CatalogLimits.fragmentNodesPerChunk))
     /// The chunk of each `ChunkFingerprint`. Buckets never share one, so the key has no bucket.
-    static let fingerprints = Table<Key2<Slot, HashBytes>, ChunkReference>(
+    static let chunksByMAC = Table<Key2<Slot, HashBytes>, ChunkReference>(
         0x57, section: 10, paidBy: .each(chunks))
 }
 

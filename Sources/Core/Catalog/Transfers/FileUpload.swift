@@ -58,7 +58,7 @@ import Wire
         public var keepsBoth = false
         /// A client-computed hash of all chunk hashes, by which the client can find the upload
         /// again.
-        @Limit(32...32) public var fingerprint: [UInt8]?
+        @Limit(32...32) public var resumeKey: [UInt8]?
         /// Whether the file is described only at the end, by a `PutFile`. Until then the upload
         /// takes parts of any size, which count against the quota as they arrive. Its `item` and
         /// `folder` are the item whose editors may send them.
@@ -111,7 +111,7 @@ import Wire
 
         /// The `FileDetails.chunkListHash` that the client has announced, if the plan has it.
         var announcedListHash: [UInt8]? {
-            self.namesChunks && self.details.contentHash == nil ? self.fingerprint : nil
+            self.namesChunks && self.details.contentHash == nil ? self.resumeKey : nil
         }
 
         private var isWellFormed: Bool { self.chunkCount <= Int(CatalogLimits.partsPerUpload) }
@@ -123,7 +123,7 @@ import Wire
 
     func indexKeys(in drive: BucketName) -> [RowKey<Void>] {
         guard self.finished == nil else { return [] }
-        let claim = (self.kind, self.plan.fingerprint ?? [], self.id.rawValue)
+        let claim = (self.kind, self.plan.resumeKey ?? [], self.id.rawValue)
         return [
             Tables.claims[drive, self.user, claim],
             Tables.uploadsByBasis[drive, (self.basis.principal, self.basis.grantedOn), self.id],
@@ -135,8 +135,8 @@ import Wire
         -> Bool
     {
         self.finished == nil && self.user == user && self.folder == folder
-            && self.name == name && self.plan.fingerprint != nil && !self.plan.isOpenEnded
-            && self.plan.fingerprint == plan.fingerprint
+            && self.name == name && self.plan.resumeKey != nil && !self.plan.isOpenEnded
+            && self.plan.resumeKey == plan.resumeKey
             && self.plan.sizeBytes == plan.sizeBytes
             && self.plan.unevenChunkCount == plan.unevenChunkCount
             && (self.plan.chunkBytes == plan.chunkBytes

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Starts a resumable `FileUpload`, or returns an unfinished one with the same destination and
-/// fingerprint. If the drive has the content, the upload is finished at once.
+/// resume key. If the drive has the content, the upload is finished at once.
 @Wire public struct OpenFileUpload: DriveCommand, SubjectCommand {
     public static let rules = CommandRules(
         tag: 80, scope: .dataGroups, proposer: .edge, grows: true)
@@ -54,7 +54,7 @@ import Wire
         guard let parent = found.folders.last, let name = found.item?.name ?? found.missing.last
         else { throw DriveRefusal.isRoot }
         guard self.plan.attributes.fitsDrive else { throw DriveRefusal.mediaTypeTooLong }
-        let similar = try self.plan.fingerprint.map {
+        let similar = try self.plan.resumeKey.map {
             try tree.entry.view.fileUploads(of: self.subject.user, in: self.drive, startingWith: $0)
         }
         let known = similar?.first {
@@ -105,7 +105,7 @@ import Wire
             try tree.claims.basis(of: self.subject, on: items)
             ?? tree.claims.basis(of: self.subject, on: items, as: [.uploader])
         guard let basis else { throw DriveRefusal.forbidden }
-        let link = self.plan.fingerprint?.prefix(ShareLink.uploadPrefixBytes) ?? []
+        let link = self.plan.resumeKey?.prefix(ShareLink.uploadPrefixBytes) ?? []
         try tree.claims.admit(
             self.kind, of: self.subject.user, link: Array(link), divisions: self.plan.divisions)
         return basis

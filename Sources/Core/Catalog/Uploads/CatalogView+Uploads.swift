@@ -79,11 +79,11 @@ extension CatalogView {
         }
     }
 
-    /// Returns the chunk with this fingerprint, if it is still referenced.
+    /// Returns the chunk with this MAC, if it is still referenced.
     public func chunk(
-        _ fingerprint: ChunkFingerprint, in slot: Slot
+        _ mac: ChunkFingerprint, in slot: Slot
     ) throws(StoreError) -> ChunkReference? {
-        guard let found = try self.get(Tables.fingerprints[slot, fingerprint.bytes]),
+        guard let found = try self.get(Tables.chunksByMAC[slot, mac.bytes]),
             let row = try self.chunk(found.name, in: slot), row.references > 0, !row.isLost
         else { return nil }
         return found
@@ -126,7 +126,7 @@ extension CatalogView {
         try self.get(Tables.fileUploads[name.bucket, name.id])
     }
 
-    /// Returns a user's unfinished file uploads whose fingerprints begin with `prefix`.
+    /// Returns a user's unfinished file uploads whose resume keys begin with `prefix`.
     func fileUploads(
         of user: UserName, in drive: BucketName, startingWith prefix: [UInt8] = []
     ) throws(StoreError) -> [FileUpload] {

@@ -28,7 +28,7 @@ package struct FileUploads: Sendable {
         return CatalogLimits.blockBytes * max(1, rest == 0 ? whole : whole + 1)
     }
 
-    /// Starts an upload, or returns the user's unfinished upload with the same fingerprint. The
+    /// Starts an upload, or returns the user's unfinished upload with the same resume key. The
     /// upload is finished already if the drive has the content that the plan declares.
     package func open(
         _ plan: FileUpload.Plan, to path: ItemPath, in drive: BucketName, by subject: Subject,
@@ -400,11 +400,11 @@ extension FileUpload.Plan {
     package init(label: String, sizeBytes: UInt64 = 0, chunkBytes: UInt64 = 1) {
         self.init(
             sizeBytes: min(sizeBytes, CatalogLimits.objectBytes), chunkBytes: chunkBytes,
-            fingerprint: SHA256.hash(Array(label.utf8)),
+            resumeKey: SHA256.hash(Array(label.utf8)),
             isOpenEnded: true)
     }
 
     package func has(label: String) -> Bool {
-        self.isOpenEnded && self.fingerprint == SHA256.hash(Array(label.utf8))
+        self.isOpenEnded && self.resumeKey == SHA256.hash(Array(label.utf8))
     }
 }

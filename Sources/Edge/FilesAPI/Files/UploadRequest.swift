@@ -29,7 +29,7 @@ struct UploadRequest {
         plan.details.contentHash =
             try Self.contentHash(in: body)
             ?? self.blockHashes.map { SHA256.hash($0.flatMap { $0 }) }
-        plan.fingerprint =
+        plan.resumeKey =
             plan.details.contentHash ?? self.chunkHashes.map { SHA256.hash($0.flatMap { $0 }) }
         plan.namesChunks = self.chunkHashes != nil
         self.plan = plan

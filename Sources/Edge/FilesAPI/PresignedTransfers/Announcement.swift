@@ -38,10 +38,10 @@ struct Announcement {
         self.plan = try Self.plan(for: chunks.map(\.size), totalBytes: size)
         self.plan.namesChunks = true
         let list = hashes.isEmpty ? SHA256.hash([UInt8]()) : hashes.flatMap { $0 }
-        self.plan.fingerprint = SHA256.hash(list)
+        self.plan.resumeKey = SHA256.hash(list)
         // If the chunks are blocks, this is the hash by which the drive finds content that it has.
         if self.plan.chunkBytes == CatalogLimits.blockBytes, !self.plan.isUneven {
-            self.plan.details.contentHash = self.plan.fingerprint
+            self.plan.details.contentHash = self.plan.resumeKey
         }
     }
 

@@ -142,7 +142,7 @@ enum PresignedOperations {
         let upload = try await request.drives.objects.metadata.query(
             query, deadline: request.deadline)
         if let plan = upload.found?.plan, plan.namesChunks, plan.details.fingerprint != nil,
-            plan.fingerprint != stored.details.chunkListHash ?? stored.details.contentHash
+            plan.resumeKey != stored.details.chunkListHash ?? stored.details.contentHash
         {
             return nil
         }

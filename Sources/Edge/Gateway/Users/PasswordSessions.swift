@@ -54,7 +54,7 @@ final class PasswordSessions: Sendable {
         let wait = self.delays.withLock { delays -> Duration? in
             if let wait = delays.wait(for: source, free: Self.freeGuesses, now: now) { return wait }
             if !self.known.contains(key, at: now) {
-                delays.failed(source, guess: GuessFingerprint(salted: key), now: now)
+                delays.failed(source, guess: GuessDigest(salted: key), now: now)
             }
             return nil
         }
@@ -63,6 +63,6 @@ final class PasswordSessions: Sendable {
     }
 
     func verified(_ key: [UInt8], from source: Source) {
-        self.delays.withLock { $0.forgive(source, guess: GuessFingerprint(salted: key)) }
+        self.delays.withLock { $0.forgive(source, guess: GuessDigest(salted: key)) }
     }
 }

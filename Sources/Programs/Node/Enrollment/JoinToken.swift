@@ -20,7 +20,7 @@ import Wire
     /// The ID that is reserved for the new node.
     package let node: NodeID
     /// The SHA-256 of the root's public key.
-    @Limit(TokenHash.bytes...TokenHash.bytes) package var rootFingerprint: [UInt8]
+    @Limit(TokenHash.bytes...TokenHash.bytes) package var rootKeyHash: [UInt8]
     @Limit(Self.secretBytes...Self.secretBytes) package var secret: [UInt8]
     @Limit(Self.maxContacts) package let contacts: [Contact]
 

@@ -79,7 +79,7 @@ package struct JoiningNode: Sendable {
         repeat {
             for contact in self.token.contacts {
                 let security = try TLSChannelSecurity.joining(
-                    identity: key, rootFingerprint: self.token.rootFingerprint,
+                    identity: key, rootKeyHash: self.token.rootKeyHash,
                     cluster: self.token.cluster, now: { environment.wallClock })
                 do throws(EnrollmentError) {
                     return try await EnrollmentExchange.send(

@@ -50,7 +50,7 @@ package struct OperatorAuthority: Sendable {
         case .joinTokenCreated(let node):
             return JoinToken(
                 cluster: self.root.cluster, node: node,
-                rootFingerprint: SHA256.hash(root.publicKey), secret: secret, contacts: contacts)
+                rootKeyHash: SHA256.hash(root.publicKey), secret: secret, contacts: contacts)
         }
     }
 
