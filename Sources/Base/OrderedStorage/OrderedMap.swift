@@ -14,7 +14,7 @@ public struct OrderedMap<Value: Sendable>: Sendable {
     /// The position of a pair, or its insertion point.
     private struct Position: Equatable {
         var leaf: Int
-        var slot: Int
+        var offset: Int
     }
 
     private static var leafCapacity: Int { 64 }
@@ -41,12 +41,12 @@ public struct OrderedMap<Value: Sendable>: Sendable {
         // Use the last leaf that starts at or before the key, so that ascending inserts fill leaves
         // in order.
         let leaf = max(0, self.leaf(after: key) - 1)
-        let slot = Self.slot(atOrAfter: key, in: self.leaves[leaf])
-        if slot < self.leaves[leaf].count, self.leaves[leaf][slot].key == key {
-            self.leaves[leaf][slot].value = value
+        let offset = Self.offset(atOrAfter: key, in: self.leaves[leaf])
+        if offset < self.leaves[leaf].count, self.leaves[leaf][offset].key == key {
+            self.leaves[leaf][offset].value = value
             return
         }
-        self.leaves[leaf].insert(Pair(key: key, value: value), at: slot)
+        self.leaves[leaf].insert(Pair(key: key, value: value), at: offset)
         self.count += 1
         self.splitIfFull(leaf)
     }
@@ -54,7 +54,7 @@ public struct OrderedMap<Value: Sendable>: Sendable {
     public mutating func remove(_ key: [UInt8]) {
         let position = self.position(atOrAfter: key)
         guard let pair = self.pair(at: position), pair.key == key else { return }
-        self.leaves[position.leaf].remove(at: position.slot)
+        self.leaves[position.leaf].remove(at: position.offset)
         self.count -= 1
         if self.leaves[position.leaf].isEmpty { self.leaves.remove(at: position.leaf) }
     }
@@ -64,8 +64,8 @@ public struct OrderedMap<Value: Sendable>: Sendable {
         let start = self.position(atOrAfter: range.start)
         let end = range.end.map { self.position(atOrAfter: $0) } ?? self.end
         guard start != end else { return }
-        let before = self.leaves[start.leaf].prefix(start.slot)
-        let after = end.leaf < self.leaves.count ? self.leaves[end.leaf].dropFirst(end.slot) : []
+        let before = self.leaves[start.leaf].prefix(start.offset)
+        let after = end.leaf < self.leaves.count ? self.leaves[end.leaf].dropFirst(end.offset) : []
         let touched = start.leaf..<min(end.leaf + 1, self.leaves.count)
         let removed = self.leaves[touched].reduce(0) { $0 + $1.count } - before.count - after.count
         self.leaves.replaceSubrange(
@@ -77,10 +77,10 @@ public struct OrderedMap<Value: Sendable>: Sendable {
     public func last(atOrBefore key: [UInt8]) -> (key: [UInt8], value: Value)? {
         let leaf = self.leaf(after: key) - 1
         guard leaf >= 0 else { return nil }
-        let slot = Self.slot(atOrAfter: key, in: self.leaves[leaf])
+        let offset = Self.offset(atOrAfter: key, in: self.leaves[leaf])
         let pairs = self.leaves[leaf]
-        let isExact = slot < pairs.count && pairs[slot].key == key
-        let pair = pairs[isExact ? slot : slot - 1]
+        let isExact = offset < pairs.count && pairs[offset].key == key
+        let pair = pairs[isExact ? offset : offset - 1]
         return (pair.key, pair.value)
     }
 
@@ -95,19 +95,19 @@ public struct OrderedMap<Value: Sendable>: Sendable {
         self.leaves.insert(moved, at: leaf + 1)
     }
 
-    private var end: Position { Position(leaf: self.leaves.count, slot: 0) }
+    private var end: Position { Position(leaf: self.leaves.count, offset: 0) }
 
     private func pair(at position: Position) -> Pair? {
         guard position.leaf < self.leaves.count else { return nil }
-        return self.leaves[position.leaf][position.slot]
+        return self.leaves[position.leaf][position.offset]
     }
 
     private func position(atOrAfter key: [UInt8]) -> Position {
         let leaf = self.leaf(after: key) - 1
-        guard leaf >= 0 else { return Position(leaf: 0, slot: 0) }
-        let slot = Self.slot(atOrAfter: key, in: self.leaves[leaf])
-        guard slot < self.leaves[leaf].count else { return Position(leaf: leaf + 1, slot: 0) }
-        return Position(leaf: leaf, slot: slot)
+        guard leaf >= 0 else { return Position(leaf: 0, offset: 0) }
+        let offset = Self.offset(atOrAfter: key, in: self.leaves[leaf])
+        guard offset < self.leaves[leaf].count else { return Position(leaf: leaf + 1, offset: 0) }
+        return Position(leaf: leaf, offset: offset)
     }
 
     /// Returns the index of the first leaf whose first key is greater than `key`.
@@ -115,7 +115,7 @@ public struct OrderedMap<Value: Sendable>: Sendable {
         self.leaves.partitioningIndex { KeyOrder.precedes(key, $0[0].key) }
     }
 
-    private static func slot(atOrAfter key: [UInt8], in pairs: [Pair]) -> Int {
+    private static func offset(atOrAfter key: [UInt8], in pairs: [Pair]) -> Int {
         pairs.partitioningIndex { !KeyOrder.precedes($0.key, key) }
     }
 }
@@ -136,9 +136,9 @@ extension OrderedMap {
         public mutating func next() -> (key: [UInt8], value: Value)? {
             guard let pair = self.map.pair(at: self.position) else { return nil }
             if let end = self.range.end, !KeyOrder.precedes(pair.key, end) { return nil }
-            self.position.slot += 1
-            if self.position.slot == self.map.leaves[self.position.leaf].count {
-                self.position = Position(leaf: self.position.leaf + 1, slot: 0)
+            self.position.offset += 1
+            if self.position.offset == self.map.leaves[self.position.leaf].count {
+                self.position = Position(leaf: self.position.leaf + 1, offset: 0)
             }
             return (pair.key, pair.value)
         }

@@ -27,7 +27,7 @@ package final class FileClient: Sendable {
     package let drives: DriveClient?
     package let options: FileClientOptions
     let environment: any Environment
-    let slots: TransferSlots
+    let permits: TransferPermits
     let partialFiles = PartialFiles()
     /// The uploads in progress that read from a pipe, by upload ID.
     let streamedUploads = Mutex<[String: MultipartUpload]>([:])
@@ -44,12 +44,12 @@ package final class FileClient: Sendable {
             environment, loop: loop, options: options, security: security, sibling: sibling?.edges)
         self.objects = ObjectClient(edges: self.edges)
         self.versions = VersionClient(objects: self.objects)
-        self.slots = TransferSlots { [edges = self.edges, jobs = options.jobs] in
+        self.permits = TransferPermits { [edges = self.edges, jobs = options.jobs] in
             let count = jobs ?? edges.network.transferLimits.requestsInFlight
             return edges.concurrency.withLock { $0.scaled(count) }
         }
         self.signedURLs = SignedURLClient(
-            edges: self.edges, environment: environment, jobs: self.slots.count)
+            edges: self.edges, environment: environment, jobs: self.permits.count)
         if case .session = options.credentials {
             self.drives = DriveClient(edges: self.edges)
         } else {
@@ -149,12 +149,12 @@ package final class FileClient: Sendable {
         if !foundAny, !path.isBucket { throw .noSuchObject(path) }
     }
 
-    /// Runs `work` for each item while holding a slot, and returns the results in order. After an
+    /// Runs `work` for each item while holding a permit, and returns the results in order. After an
     /// error or a cancellation it starts no more.
     ///
     /// - Parameter sizeBytes: The size of the file that the items are parts of. A small one takes
-    ///   no slot, since it would wait for many parts of larger ones.
-    func inSlots<Item: Sendable, Value: Sendable>(
+    ///   no permit, since it would wait for many parts of larger ones.
+    func withPermits<Item: Sendable, Value: Sendable>(
         _ items: [Item], ofBytes sizeBytes: UInt64 = .max,
         _ work: @escaping @Sendable (Item) async throws(FileClientError) -> Value
     ) async throws(FileClientError) -> [Value] {
@@ -165,7 +165,7 @@ package final class FileClient: Sendable {
         let results = Mutex([Value?](repeating: nil, count: items.count))
         await self.inParallel(items.indices, until: stop) { index in
             do throws(FileClientError) {
-                let value = try await self.slots.holding { () async throws(FileClientError) in
+                let value = try await self.permits.holding { () async throws(FileClientError) in
                     guard !Task.isCancelled else { throw .cancelled }
                     return try await work(items[index])
                 }
@@ -176,16 +176,16 @@ package final class FileClient: Sendable {
         return results.withLock { $0.compactMap { $0 } }
     }
 
-    /// Runs `work` for each item, at most `perSlot` times `slots.count` at a time, until all are
-    /// done or `stop` has an error.
+    /// Runs `work` for each item, at most `perPermit` times `permits.count` at a time, until all
+    /// are done or `stop` has an error.
     func inParallel<Item: Sendable>(
-        _ items: some Sequence<Item>, perSlot: Int = 1, until stop: TransferStop,
+        _ items: some Sequence<Item>, perPermit: Int = 1, until stop: TransferStop,
         _ work: @escaping @Sendable (Item) async -> Void
     ) async {
         await withTaskGroup(of: Void.self) { group in
             var runningCount = 0
             for item in items {
-                while runningCount >= perSlot * self.slots.count {
+                while runningCount >= perPermit * self.permits.count {
                     await group.next()
                     runningCount -= 1
                 }

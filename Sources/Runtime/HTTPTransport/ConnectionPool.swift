@@ -35,7 +35,7 @@ final class ConnectionPool: Sendable {
         self.settings = settings
     }
 
-    /// Waits for a connection slot, which the caller must return with `release`.
+    /// Waits for a connection permit, which the caller must return with `release`.
     func acquire(_ endpoint: HTTPEndpoint, by deadline: Instant) async throws(HTTPClientError) {
         let number: UInt64? = try self.state.withLock { state throws(HTTPClientError) -> UInt64? in
             let inUse = state.inUse[endpoint, default: 0]
@@ -61,7 +61,7 @@ final class ConnectionPool: Sendable {
         guard granted else { throw .deadlineExceeded }
     }
 
-    /// Queues a waiter, or resumes it if a slot has become free in the meantime.
+    /// Queues a waiter, or resumes it if a permit has become free in the meantime.
     private func wait(_ waiter: Waiter) {
         let isFree = self.state.withLock { state in
             let inUse = state.inUse[waiter.endpoint, default: 0]
@@ -85,7 +85,7 @@ final class ConnectionPool: Sendable {
         waiter?.continuation.resume(returning: false)
     }
 
-    /// Returns a slot, and keeps `stream` for reuse.
+    /// Returns a permit, and keeps `stream` for reuse.
     func release(_ endpoint: HTTPEndpoint, keeping stream: (any ByteStream)?) {
         let now = self.loop.now
         let (waiter, discarded) = self.state.withLock { state -> (Waiter?, [any ByteStream]) in

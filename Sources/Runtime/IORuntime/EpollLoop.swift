@@ -7,7 +7,7 @@ import Synchronization
 ///
 /// Each *turn* waits for events, marks descriptors ready, fires timers, drains the inbox and runs
 /// jobs. Jobs run after the whole batch of events, so none can close a descriptor that still has an
-/// event in the batch. Events carry a slot and a generation, never a pointer.
+/// event in the batch. Events carry a cell and a generation, never a pointer.
 ///
 /// The jobs of a `LoopAccount` wait for their tenant's turn. All others run first, in order.
 ///

@@ -10,8 +10,8 @@ import Testing
 
         mutating func set(_ key: [UInt8], to value: Int) {
             self.remove(in: KeyRange(start: key, end: key + [0]))
-            let slot = self.pairs.firstIndex { key.lexicographicallyPrecedes($0.key) }
-            self.pairs.insert((key, value), at: slot ?? self.pairs.count)
+            let offset = self.pairs.firstIndex { key.lexicographicallyPrecedes($0.key) }
+            self.pairs.insert((key, value), at: offset ?? self.pairs.count)
         }
 
         mutating func remove(in range: KeyRange) {

@@ -253,16 +253,16 @@ extension FakeServer {
         }
     }
 
-    @Test func `users whose receivers hang can't take all slots`() throws {
-        let slots = DeliverySlots<WebhookID, UserName>(maxPerHolder: Webhook.maxPerUser)
+    @Test func `users whose receivers hang can't take all permits`() throws {
+        let permits = DeliveryPermits<WebhookID, UserName>(maxPerHolder: Webhook.maxPerUser)
         let drive = try #require(BucketName("crew"))
         func take(_ count: UInt64, as user: UInt64) throws -> Int {
             let name = try #require(UserName("user\(user)"))
-            return slots.take(Array(0..<count)) { (WebhookID(user * 100 + $0, in: drive), name) }
+            return permits.take(Array(0..<count)) { (WebhookID(user * 100 + $0, in: drive), name) }
                 .count
         }
         try expectEqual((1...6).map { try take(30, as: $0) }, [20, 20, 20, 4, 1, 1])
-        slots.release(WebhookID(600, in: drive))
+        permits.release(WebhookID(600, in: drive))
         try expectEqual([take(1, as: 5), take(2, as: 6)], [0, 1])
     }
 }

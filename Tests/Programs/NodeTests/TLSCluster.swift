@@ -11,7 +11,7 @@ import Testing
 
 /// Simulated nodes that use real certificates and TLS. Node n runs on 10.0.0.n.
 final class TLSCluster {
-    private final class Slot<Value: Sendable>: Sendable {
+    private final class ResultBox<Value: Sendable>: Sendable {
         let value = Mutex<Value?>(nil)
     }
 
@@ -68,14 +68,14 @@ final class TLSCluster {
         on machine: SimulatedNode,
         _ work: @escaping @Sendable (any Environment) async throws -> Value
     ) throws -> Value {
-        let (environment, slot) = (machine.environment, Slot<Result<Value, any Error>>())
+        let (environment, box) = (machine.environment, ResultBox<Result<Value, any Error>>())
         environment.loops[0].spawn {
             let result: Result<Value, any Error>
             do { result = .success(try await work(environment)) } catch { result = .failure(error) }
-            slot.value.withLock { $0 = result }
+            box.value.withLock { $0 = result }
         }
-        _ = self.simulator.run(for: .seconds(300)) { slot.value.withLock { $0 != nil } }
-        return try #require(slot.value.withLock { $0 }).get()
+        _ = self.simulator.run(for: .seconds(300)) { box.value.withLock { $0 != nil } }
+        return try #require(box.value.withLock { $0 }).get()
     }
 
     /// Runs an operator's command.

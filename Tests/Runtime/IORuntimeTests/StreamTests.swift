@@ -264,7 +264,7 @@ import Testing
                 for _ in 0..<8 { pairs.append(try await connectedPair(environment)) }
                 let clients = pairs.map(\.client)
                 // All streams become readable in one turn. The first task closes them all, and new
-                // streams reuse their slots and descriptor numbers.
+                // streams reuse their cells and descriptor numbers.
                 let readers = clients.map { client in
                     environment.loops[0].spawn {
                         guard (try? await client.readable(by: environment.soon)) != nil else {

@@ -14,7 +14,7 @@ struct BatchDownload: Sendable {
     private static let minCachedBytes = 32 << 10
     /// The requests to a cache node for each that suits the connection. They mostly wait for its
     /// leases.
-    private static let cacheRequestsPerSlot = 4
+    private static let cacheRequestsPerPermit = 4
 
     /// Downloads small files: the larger ones from the client's cache node if it has
     /// one, and the rest from an edge.
@@ -40,7 +40,7 @@ struct BatchDownload: Sendable {
             wanted.map { files[$0].remote })
         let contents = Mutex<[Int: [UInt8]]>([:])
         await self.client.inParallel(
-            zip(wanted, urls), perSlot: Self.cacheRequestsPerSlot, until: TransferStop()
+            zip(wanted, urls), perPermit: Self.cacheRequestsPerPermit, until: TransferStop()
         ) { index, url in
             guard let url, let hash = url.contentHash, url.sizeBytes == files[index].sizeBytes
             else { return }

@@ -41,7 +41,7 @@ struct BlockDownload: Sendable {
         let missing = try await self.missingBlocks(of: hashes)
         let copies = try await self.copies(for: missing, of: hashes)
         let groups = missing.batches(of: self.client.blocksPerRequest(of: missing.count))
-        _ = try await self.client.inSlots(groups, ofBytes: hashes.sizeBytes) {
+        _ = try await self.client.withPermits(groups, ofBytes: hashes.sizeBytes) {
             (blocks) async throws(FileClientError) in
             var rest: [Int] = []
             for block in blocks {

@@ -111,7 +111,9 @@ struct BlockUpload: Sendable {
     private func complete(_ upload: Opened) async throws(FileClientError) -> FileDocument {
         if let file = upload.file { return file }
         let copies = try await self.copies(for: upload)
-        let files = try await self.client.inSlots(upload.missing, ofBytes: self.hashes.sizeBytes) {
+        let files = try await self.client.withPermits(
+            upload.missing, ofBytes: self.hashes.sizeBytes
+        ) {
             (chunk) async throws(FileClientError) in
             try await self.send(chunk, of: upload, copies)
         }

@@ -96,7 +96,7 @@ struct DeltaSearch: Sendable {
             } while try await self.matches(of: index, in: rest.removeFirst()).isEmpty
         }
         let index = try await self.index(remote, pieceBytes: pieceBytes)
-        let matches = try await self.client.inSlots(local) {
+        let matches = try await self.client.withPermits(local) {
             (block) async throws(FileClientError) in
             try await self.matches(of: index, in: block)
         }
@@ -106,7 +106,8 @@ struct DeltaSearch: Sendable {
     private func index(_ blocks: [Int], pieceBytes: Int) async throws(FileClientError) -> PieceIndex
     {
         let runs = Self.runs(of: blocks, maxCount: DriveVersion.maxSummedBlocks)
-        let pieces = try await self.client.inSlots(runs) { (run) async throws(FileClientError) in
+        let pieces = try await self.client.withPermits(runs) {
+            (run) async throws(FileClientError) in
             try await self.remote.pieces(of: run, pieceBytes: pieceBytes)
         }
         return await self.client.environment.blocking(.compute) {

@@ -53,7 +53,8 @@ package struct CacheWarming: Sendable {
         let target = Array(try await self.client.store(of: path).signedTarget(of: path).utf8)
         let starts = stride(
             from: range.lowerBound, to: range.upperBound, by: Int(BlockHashes.blockBytes))
-        _ = try await self.client.inSlots(Array(starts)) { (start) async throws(FileClientError) in
+        _ = try await self.client.withPermits(Array(starts)) {
+            (start) async throws(FileClientError) in
             let end = min(start + BlockHashes.blockBytes, range.upperBound)
             var request = EdgeRequest(.get, path)
             request.rawPath = target

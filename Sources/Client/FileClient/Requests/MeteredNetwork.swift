@@ -24,7 +24,7 @@ final class MeteredNetwork: Sendable {
     private let environment: any Environment
     private let state: Mutex<State>
     /// Admits only as many uploads as can each keep the minimum rate. It is `nil` without a limit.
-    private let uploads: TransferSlots?
+    private let uploads: TransferPermits?
 
     init(_ environment: any Environment, loop: any EventLoop, options: FileClientOptions) {
         let minLimit = FileClientOptions.minBandwidthLimit
@@ -32,7 +32,8 @@ final class MeteredNetwork: Sendable {
             .map { $0.map { max($0, minLimit) } }
         self.loop = loop
         self.environment = environment
-        self.uploads = limits[0].map { limit in TransferSlots { Int(clamping: limit / minLimit) } }
+        self.uploads = limits[0].map { limit in TransferPermits { Int(clamping: limit / minLimit) }
+        }
         self.state = Mutex(
             State(
                 estimator: NetworkEstimator(

@@ -80,7 +80,7 @@ struct BucketStore: RemoteStore {
                 tally: PartTally(progress, isResumable: record != nil))
             return try await upload.run()
         }
-        try await source.send(in: self.client.slots) { () async throws(FileClientError) in
+        try await source.send(in: self.client.permits) { () async throws(FileClientError) in
             try await self.objects.put(source, path: path, as: object, attributes)
         }
     }
@@ -126,7 +126,7 @@ struct BucketStore: RemoteStore {
     private func downloadWhole(
         _ file: WantedFile, _ transfer: Transfer
     ) async throws(FileClientError) {
-        try await self.client.slots.holding { () async throws(FileClientError) in
+        try await self.client.permits.holding { () async throws(FileClientError) in
             try await self.client.get(
                 file.remote, as: file.name, in: file.directory, sync: transfer.options.syncs,
                 progress: transfer.progress)

@@ -31,7 +31,8 @@ extension DriveStore {
     func download(_ file: WantedFile, _ transfer: Transfer) async throws(FileClientError) {
         if try await self.skipIfUnchanged(file, transfer) { return }
         if file.object.sizeBytes <= self.maxFetchedBytes {
-            let content = try await self.client.slots.holding { () async throws(FileClientError) in
+            let content = try await self.client.permits.holding {
+                () async throws(FileClientError) in
                 try await self.fetch([file])[0]
             }
             if try await self.write(content, as: file, transfer) { return }

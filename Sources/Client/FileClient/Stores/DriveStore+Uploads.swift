@@ -45,7 +45,7 @@ extension DriveStore {
             try await self.put(
                 slice.file, at: path, source.status, as: object, attributes, progress)
         case .whole(let bytes, _):
-            try await source.send(in: self.client.slots) { () async throws(FileClientError) in
+            try await source.send(in: self.client.permits) { () async throws(FileClientError) in
                 try await self.put(bytes, as: object, subject: path, attributes) { source.body() }
             }
         }
@@ -84,7 +84,7 @@ extension DriveStore {
         _ file: any File, at path: String, _ status: FileStatus?, as object: RemotePath,
         _ attributes: UploadAttributes, _ progress: TransferProgress
     ) async throws(FileClientError) {
-        let (hashes, replaced) = try await self.client.slots.holding {
+        let (hashes, replaced) = try await self.client.permits.holding {
             () async throws(FileClientError) -> (BlockHashes, FileDocument?) in
             let hashes = try await BlockHashes.of(file, self.client.environment)
             // If the file changed, the hashes may mix two versions of it.

@@ -153,7 +153,7 @@ struct DriveStore: RemoteStore {
         }
         await self.client.inParallel(batches, until: transfer.stop) { batch in
             do throws(FileClientError) {
-                let failed = try await self.client.slots.holding {
+                let failed = try await self.client.permits.holding {
                     () async throws(FileClientError) in
                     try await send(batch)
                 }

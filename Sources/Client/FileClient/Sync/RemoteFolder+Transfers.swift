@@ -67,7 +67,7 @@ extension RemoteFolder {
     package func has(
         _ contents: [(file: UInt64, hash: [UInt8])]
     ) async throws(FileClientError) -> [Bool] {
-        try await self.client.inSlots(contents) { (content) async throws(FileClientError) in
+        try await self.client.withPermits(contents) { (content) async throws(FileClientError) in
             let (file, hash) = content
             do throws(FileClientError) {
                 let current: FileDocument = try await self.get(["files", self.id(file)])

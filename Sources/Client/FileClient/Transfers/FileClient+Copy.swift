@@ -20,7 +20,7 @@ extension FileClient {
             folderError: plan.isIntoItself
                 ? .copyIntoItself(plan.source, into: plan.destination) : nil
         ) { object async throws(FileClientError) in
-            try await self.slots.holding { () async throws(FileClientError) in
+            try await self.permits.holding { () async throws(FileClientError) in
                 try await self.copy(object, by: plan, removing: removing)
             }
             progress.moved(Int(clamping: object.sizeBytes))

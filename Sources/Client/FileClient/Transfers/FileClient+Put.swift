@@ -105,7 +105,7 @@ extension FileClient {
         }
         guard !metadata.check.isNone else { throw .noChecksum(object) }
         var check = metadata.check
-        try await self.slots.holding { () async throws(FileClientError) in
+        try await self.permits.holding { () async throws(FileClientError) in
             try await self.objects.read(0..<metadata.sizeBytes, of: metadata) {
                 (bytes, _) async throws(FileClientError) -> Bool in
                 check = check.updated(with: bytes)

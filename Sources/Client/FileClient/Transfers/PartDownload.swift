@@ -59,7 +59,8 @@ struct PartDownload: Sendable {
         for part in record.isPresent.indices where record.isPresent[part] {
             self.tally.finished(keptBytes: UInt64(record.plan.range(part).count))
         }
-        _ = try await self.client.inSlots(record.missing) { (part) async throws(FileClientError) in
+        _ = try await self.client.withPermits(record.missing) {
+            (part) async throws(FileClientError) in
             try await self.fetch(part, of: record, into: file)
         }
     }

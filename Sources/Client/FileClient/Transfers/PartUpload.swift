@@ -25,7 +25,7 @@ struct PartUpload: Sendable {
     func run() async throws(FileClientError) {
         let opened = try await self.open()
         do throws(FileClientError) {
-            let parts = try await self.client.inSlots(Array(0..<opened.plan.partCount)) {
+            let parts = try await self.client.withPermits(Array(0..<opened.plan.partCount)) {
                 (index) async throws(FileClientError) in try await self.send(index, of: opened)
             }
             // If the file changed, the parts may mix two versions of it.

@@ -84,7 +84,7 @@ private struct StreamUpload: Sendable {
         let stop = TransferStop()
         let parts = Mutex<[UploadedPart]>([])
         let keep: @Sendable (UploadedPart) -> Void = { part in parts.withLock { $0.append(part) } }
-        let jobs = self.client.slots.count
+        let jobs = self.client.permits.count
         await withTaskGroup(of: Void.self) { group in
             var piece = first
             var number = 0

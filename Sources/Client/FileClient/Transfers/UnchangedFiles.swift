@@ -51,7 +51,7 @@ struct UnchangedFiles {
         _ uploads: [PlannedUpload], with folder: String, _ progress: TransferProgress
     ) async throws(FileClientError) -> Verdict {
         guard uploads.count >= Self.minFiles,
-            let there = try await self.client.slots.holding({ () async throws(FileClientError) in
+            let there = try await self.client.permits.holding({ () async throws(FileClientError) in
                 try await self.client.objects.drives.hashes(
                     inFolder: self.destination.with(key: folder).description)
             })

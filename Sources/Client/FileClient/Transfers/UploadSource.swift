@@ -77,10 +77,10 @@ final class UploadSource {
     }
 
     /// Runs the request that sends the file. If it fails, its bytes no longer count as progress.
-    func send(in slots: TransferSlots, _ request: () async throws(FileClientError) -> Void)
+    func send(in permits: TransferPermits, _ request: () async throws(FileClientError) -> Void)
         async throws(FileClientError)
     {
-        do throws(FileClientError) { try await slots.holding(request) } catch {
+        do throws(FileClientError) { try await permits.holding(request) } catch {
             self.progress.rolledBack(self.countedBytes)
             guard case .file(let slice) = self.content else { throw error }
             slice.rollBack()

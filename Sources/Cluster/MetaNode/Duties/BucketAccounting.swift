@@ -13,8 +13,8 @@ import Telemetry
 struct BucketAccounting: LeaderDuty {
     static let name = "bucket accounting"
     private let lead: LeaderContext
-    private let slots = DeliverySlots<Turn, OwnerID>(capacity: 16, reserve: 0, maxPerHolder: 1)
-    /// The buckets of each owner who still waits for a slot in this round.
+    private let permits = DeliveryPermits<Turn, OwnerID>(capacity: 16, reserve: 0, maxPerHolder: 1)
+    /// The buckets of each owner who still waits for a permit in this round.
     private var waiting: [[BucketUsage]] = []
     /// The number of this round's page, and its last row unless it ends the pass.
     private var page: (number: Int, last: BucketUsage?) = (0, nil)
@@ -36,18 +36,18 @@ struct BucketAccounting: LeaderDuty {
 
     mutating func step() async throws(StoreError) -> Duration? {
         if self.waiting.isEmpty { self.waiting = try await self.bucketsByOwner() }
-        let (slots, page) = (self.slots, self.page.number)
-        let started = slots.take(self.waiting) {
+        let (permits, page) = (self.permits, self.page.number)
+        let started = permits.take(self.waiting) {
             (Turn(owner: $0[0].owner, page: page), $0[0].owner)
         }
-        let running = slots.running
+        let running = permits.running
         self.waiting.removeAll { running.contains(Turn(owner: $0[0].owner, page: page)) }
         for usages in started {
             self.lead.spawn { [duty = self] in
                 do { try await duty.settle(usages) } catch {
                     // Keep the limits; the next round retries.
                 }
-                slots.release(Turn(owner: usages[0].owner, page: page))
+                permits.release(Turn(owner: usages[0].owner, page: page))
             }
         }
         return self.waiting.isEmpty ? nil : Self.stepPause

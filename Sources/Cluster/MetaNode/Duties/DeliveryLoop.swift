@@ -22,7 +22,7 @@ protocol DeliveryQueue: Sendable {
         Item
     >
 
-    /// Returns an item's ID, whose turn it uses, and which target's slot it occupies.
+    /// Returns an item's ID, whose turn it uses, and which target's permit it occupies.
     func key(of item: Item) -> (id: ID, holder: String, target: String)
 
     /// Sends messages, and deletes their rows.
@@ -39,7 +39,7 @@ extension DeliveryQueue {
     func end() {}
 }
 
-/// The `DeliverySlots` of each of a queue's targets, and the pauses after failures.
+/// The `DeliveryPermits` of each of a queue's targets, and the pauses after failures.
 struct DeliveryPolicy {
     let capacity: Int
     let reserve: Int
@@ -94,7 +94,7 @@ struct DeliveryLoop<Queue: DeliveryQueue>: LeaderDuty {
 
     private let lead: LeaderContext
     private var queue: Queue
-    private var slots: [String: DeliverySlots<Queue.ID, String>] = [:]
+    private var permits: [String: DeliveryPermits<Queue.ID, String>] = [:]
     private let failures = Failures()
     /// The applied index at which the whole queue was found empty.
     private var emptyAt: LogIndex?
@@ -112,7 +112,7 @@ struct DeliveryLoop<Queue: DeliveryQueue>: LeaderDuty {
         let applied = self.lead.state?.feed.through
         guard Queue.policy.dependsOnTime || applied != self.emptyAt else { return nil }
         // Before the page is read, or an item that finishes meanwhile would be delivered again.
-        let running = Set(self.slots.values.flatMap { $0.running })
+        let running = Set(self.permits.values.flatMap { $0.running })
         let now = self.lead.now
         let failures = self.failures.byID.withLock { all in
             all = all.filter { !$0.value.retry.isAbandoned(at: now) }
@@ -137,22 +137,22 @@ struct DeliveryLoop<Queue: DeliveryQueue>: LeaderDuty {
         return isBusy ? page.pause : max(page.pause, self.defaultPause())
     }
 
-    /// Starts a task for each item that gets one of the target's slots.
+    /// Starts a task for each item that gets one of the target's permits.
     private mutating func start(_ items: [Queue.Item], at target: String) {
         let policy = Queue.policy
-        let slots =
-            self.slots[target]
-            ?? DeliverySlots(
+        let permits =
+            self.permits[target]
+            ?? DeliveryPermits(
                 capacity: policy.capacity, reserve: policy.reserve,
                 maxPerHolder: policy.maxPerHolder)
-        self.slots[target] = slots
+        self.permits[target] = permits
         let random = policy.rotates ? self.lead.environment.randomBytes(2) : []
         let first = random.reduce(0) { $0 << 8 | Int($1) } % items.count
         let keyed = (items[first...] + items[..<first]).map { (self.queue.key(of: $0), $0) }
-        for (key, item) in slots.take(keyed, key: { ($0.0.id, $0.0.holder) }) {
+        for (key, item) in permits.take(keyed, key: { ($0.0.id, $0.0.holder) }) {
             self.lead.spawn { [self] in
                 await self.attempt(item, key.id)
-                slots.release(key.id)
+                permits.release(key.id)
             }
         }
     }

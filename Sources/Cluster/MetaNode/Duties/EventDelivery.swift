@@ -15,7 +15,7 @@ struct EventDelivery: DeliveryQueue {
         rotates: true, dependsOnTime: true)
     private static let queuesPerStep = 1_024
     private static let requestsPerQueue = 8
-    /// After this long, a queue begins no more requests, and gives up its slot.
+    /// After this long, a queue begins no more requests, and gives up its permit.
     private static let turn: Duration = .seconds(5)
 
     private typealias Outcome = (sent: [VersionID], error: DeliveryError?)

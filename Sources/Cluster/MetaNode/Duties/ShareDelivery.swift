@@ -143,7 +143,7 @@ private struct DriveScan<Row: Sendable>: Sendable {
 }
 
 extension LeaderContext {
-    /// Each group is a target, so that an unavailable one takes no slots from the others.
+    /// Each group is a target, so that an unavailable one takes no permits from the others.
     fileprivate func target(of user: UserName) -> String {
         self.cluster.group(owning: user.slot).map { "\($0)" } ?? ""
     }

@@ -16,7 +16,7 @@ struct WebhookDispatch: DeliveryQueue {
         capacity: 64, reserve: 64, maxPerHolder: Webhook.maxPerUser,
         retryPauses: .milliseconds(500) ... .seconds(1), rotates: true)
     private static let webhooksPerStep = 4_096
-    /// A webhook gives up its slot after so many messages.
+    /// A webhook gives up its permit after so many messages.
     private static let roundsPerTurn = 16
     private static let lookupTimeout: Duration = .seconds(5)
 
@@ -40,7 +40,7 @@ struct WebhookDispatch: DeliveryQueue {
     }
 
     func key(of webhook: Item) -> (id: WebhookID, holder: String, target: String) {
-        // Users choose the URLs, so all receivers share one set of slots.
+        // Users choose the URLs, so all receivers share one set of permits.
         (webhook.id, webhook.creator.text, "")
     }
 

@@ -12,7 +12,7 @@ import Telemetry
 /// Sends the mail in this group's outbox, at least once. See `ops/design/mail.md`.
 struct MailDelivery: DeliveryQueue {
     static let name = "mail delivery"
-    /// The slots are connections to the mail server. Each user has one at a time.
+    /// The permits are connections to the mail server. Each user has one at a time.
     static let policy = DeliveryPolicy(
         capacity: 4, reserve: 0, maxPerHolder: 1, retryPauses: .seconds(5) ... .seconds(300),
         dependsOnTime: true)

@@ -167,17 +167,17 @@ extension SyncCore {
         }
     }
 
-    /// Makes the queued local changes, and puts together a job for each free slot.
+    /// Makes the queued local changes, and puts together a job for each free permit.
     mutating func dispatch(into effects: inout [SyncEffect]) {
         // After a crash, the stored trees must explain what was done to the folder.
         let changesFolder = self.schedule.queues[.local]?.isEmpty == false
         effects.append(.checkStore)
         if self.trees.hasNewExclusions || changesFolder { effects.append(.commit) }
         let lanes = JobLane.allCases.filter { self.schedule.queues[$0]?.isEmpty == false }
-        self.runNext(lanes.map { .fill($0, slots: self.freeSlots(in: $0)) })
+        self.runNext(lanes.map { .fill($0, permits: self.freePermits(in: $0)) })
     }
 
-    private func freeSlots(in lane: JobLane) -> Int {
+    private func freePermits(in lane: JobLane) -> Int {
         let limit = self.limits(of: lane).jobs
         let free = limit - self.schedule.running[lane, default: 0]
         guard free <= 0, let step = self.schedule.queues[lane]?.first,
@@ -194,9 +194,9 @@ extension SyncCore {
         return limits
     }
 
-    /// Takes the steps for one of a lane's free slots.
-    mutating func fill(_ lane: JobLane, slots: Int, into effects: inout [SyncEffect]) {
-        guard slots > 0, case let steps = self.take(from: lane), !steps.isEmpty else { return }
+    /// Takes the steps for one of a lane's free permits.
+    mutating func fill(_ lane: JobLane, permits: Int, into effects: inout [SyncEffect]) {
+        guard permits > 0, case let steps = self.take(from: lane), !steps.isEmpty else { return }
         self.progress.hasScannedAll = false
         if lane == .local {
             self.schedule.isOutdated = true
@@ -208,7 +208,7 @@ extension SyncCore {
         }
         self.runNext(
             steps.map(Stage.admit) + [
-                .closeJob(lane, steps: steps.count), .fill(lane, slots: slots - 1),
+                .closeJob(lane, steps: steps.count), .fill(lane, permits: permits - 1),
             ])
     }
 

@@ -35,7 +35,7 @@ public struct SyncCore {
         case adoptPrefixes, reviewTransfers, maintain, approveDeletions, plan
         case finishPlan(began: Instant)
         case dispatch
-        case fill(JobLane, slots: Int)
+        case fill(JobLane, permits: Int)
         case admit(Step)
         case closeJob(JobLane, steps: Int)
         case startJobs, summarize, clearFolder
@@ -169,7 +169,7 @@ public struct SyncCore {
             self.schedule.didPlan(from: start, to: self.now)
             self.publishUnsent(into: &effects)
         case .dispatch: self.dispatch(into: &effects)
-        case .fill(let lane, let slots): self.fill(lane, slots: slots, into: &effects)
+        case .fill(let lane, let permits): self.fill(lane, permits: permits, into: &effects)
         case .admit(let step): self.admit(step, into: &effects)
         case .closeJob(let lane, let steps): self.closeJob(in: lane, steps: steps)
         case .startJobs: self.startJobs(into: &effects)

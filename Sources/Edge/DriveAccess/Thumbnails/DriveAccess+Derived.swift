@@ -34,7 +34,7 @@ extension DriveAccess {
     /// Returns the stored result for `file`, or `nil` if it has no bytes. If it is missing, runs
     /// `job` on `source`, and stores what `finish` returns for the output, or the failure.
     ///
-    /// The caller has checked the right to read the file, and holds none of the decoder's slots.
+    /// The caller has checked the right to read the file, and holds none of the decoder's permits.
     ///
     /// - Parameter deadline: How long to wait for a process.
     /// - Throws: `DecodeError`, also for a failure that was stored earlier.
@@ -51,10 +51,11 @@ extension DriveAccess {
             let content = ThumbnailDecoder.Content(drive: drive, manifest: manifest, kind: kind)
             try await shared.decodeOnce(content, on: loop, startingBy: deadline) {
                 try await shared.query(query, deadline: shared.stepDeadline) == .missing
-            } work: { slot in
-                // The slot is held until the output is stored, which bounds the memory of outputs.
+            } work: { permit in
+                // The permit is held until the output is stored, which bounds the memory of
+                // outputs.
                 let began = loop.now
-                defer { shared.release(slot, after: loop.now - began) }
+                defer { shared.release(permit, after: loop.now - began) }
                 let reader = try await shared.objects.read(
                     source, in: drive, on: loop, deadline: shared.objects.callDeadline)
                 let result = try await shared.thumbnails.perform(job, on: reader, in: drive)
@@ -104,7 +105,7 @@ extension DriveAccess {
         isMissing: @Sendable () async throws -> Bool,
         work: @escaping @Sendable (FairBudget.Ticket) async throws -> Void
     ) async throws {
-        let (decoder, slots) = (self.thumbnails, self.thumbnails.slots)
+        let (decoder, permits) = (self.thumbnails, self.thumbnails.permits)
         while true {
             var hasJoined = false
             while decoder.running.withLock({ $0.contains(content) }) {
@@ -114,21 +115,21 @@ extension DriveAccess {
                 hasJoined = true
             }
             if hasJoined, try await !isMissing() { return }
-            guard let slot = await slots.take(1, on: loop, by: deadline) else {
+            guard let permit = await permits.take(1, on: loop, by: deadline) else {
                 throw OverloadError(.thumbnails)
             }
-            defer { slots.release(slot) }
+            defer { permits.release(permit) }
             guard decoder.running.withLock({ $0.insert(content).inserted }) else { continue }
             defer { decoder.running.withLock { _ = $0.remove(content) } }
             guard try await isMissing() else { return }
             // The result is kept even if the client stops waiting for it.
-            return try await TenantContext.current.detached.run { try await work(slot) }
+            return try await TenantContext.current.detached.run { try await work(permit) }
         }
     }
 
-    /// Releases a decoder's slot, and charges its time to the tenant.
-    func release(_ slot: FairBudget.Ticket, after duration: Duration) {
-        self.thumbnails.slots.release(slot, charging: Int(duration / .milliseconds(1)))
+    /// Releases a decoder's permit, and charges its time to the tenant.
+    func release(_ permit: FairBudget.Ticket, after duration: Duration) {
+        self.thumbnails.permits.release(permit, charging: Int(duration / .milliseconds(1)))
     }
 
     /// Writes the chunks of a result, if it has any, and submits the command that references them.

@@ -9,7 +9,7 @@ package enum OfficeConversion {
     private static let outputBytes = (32 << 20) + 8
 
     /// Returns the stored PDF of an office file, and converts the file first if there is none. The
-    /// caller has checked the right to read, and holds no decoder's slot.
+    /// caller has checked the right to read, and holds no decoder's permit.
     ///
     /// - Parameter deadline: How long to wait for a process.
     /// - Throws: `DecodeError` if the file can't be converted.

@@ -25,12 +25,12 @@ package enum PDFPage {
         on loop: any EventLoop, startingBy deadline: Instant
     ) async throws -> PDFPage {
         guard file.head.size <= drives.thumbnails.maxFileBytes else { return .tooLarge }
-        let slots = drives.thumbnails.slots
-        guard let slot = await slots.take(1, on: loop, by: deadline) else {
+        let permits = drives.thumbnails.permits
+        guard let permit = await permits.take(1, on: loop, by: deadline) else {
             throw OverloadError(.thumbnails)
         }
         let began = loop.now
-        defer { slots.release(slot, charging: Int((loop.now - began) / .milliseconds(1))) }
+        defer { permits.release(permit, charging: Int((loop.now - began) / .milliseconds(1))) }
         let reader = try await drives.objects.read(
             file, in: drive, on: loop, deadline: drives.objects.callDeadline)
         let start = try await reader.collect(0..<1_024)

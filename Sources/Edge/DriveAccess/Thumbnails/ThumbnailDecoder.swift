@@ -65,7 +65,7 @@ final class ThumbnailDecoder: Sendable {
 
     /// The processes that may run at a time. A caller of `decode` holds one. A full reserve leaves
     /// one even beside a user and the visitors of that user's links.
-    let slots: FairBudget
+    let permits: FairBudget
     /// The memory of one process, with its input.
     private let processBytes: Int
     private let marks: DecodingMarks?
@@ -84,7 +84,7 @@ final class ThumbnailDecoder: Sendable {
         let ample = settings.decoderBytes / Self.ampleProcessBytes
         let count = ample < 2 ? ample + 1 : min(ample, 5)
         let capacity = max(count / 2, 1)
-        self.slots = FairBudget(
+        self.permits = FairBudget(
             .thumbnails, capacity: capacity, reserve: count - capacity, maxWaiting: 1_000)
         self.processBytes = settings.decoderBytes / count
         self.marks = settings.decodingDirectory.map { DecodingMarks(in: $0, environment) }
@@ -135,7 +135,7 @@ final class ThumbnailDecoder: Sendable {
         return result
     }
 
-    /// Runs a job on a file, and logs any failure. The caller holds one of `slots`.
+    /// Runs a job on a file, and logs any failure. The caller holds one of `permits`.
     ///
     /// - Parameter maySkip: Whether to assume that a package that was missing recently still is.
     /// - Throws: The reader's errors, or `failure` if the process fails quickly.
@@ -221,7 +221,7 @@ final class ThumbnailDecoder: Sendable {
             ["drive": drive.text, "manifest": manifest, "job": job, "reason": error.message])
     }
 
-    /// Runs a process on ranges of a file. The caller holds one of `slots`.
+    /// Runs a process on ranges of a file. The caller holds one of `permits`.
     ///
     /// - Returns: The result and how long the process ran, or `nil` if the file kills this edge.
     /// - Throws: The reader's errors.

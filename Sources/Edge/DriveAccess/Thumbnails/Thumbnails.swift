@@ -13,7 +13,7 @@ extension DriveAccess {
     /// - Throws: `DecodeError` if there is no result to store.
     func generateThumbnailsAhead(_ query: ThumbnailQuery, on loop: any EventLoop) async throws {
         let limit = loop.now + Self.maxYield
-        while self.thumbnails.slots.isContended, loop.now < limit {
+        while self.thumbnails.permits.isContended, loop.now < limit {
             try await loop.sleep(for: Self.attemptPollInterval)
         }
         var query = query
@@ -39,7 +39,7 @@ extension DriveAccess {
         ).item.format
         var (source, latestStart) = (file, deadline)
         if format.decoder == .office {
-            // The conversion takes a slot of its own, and there may be only one.
+            // The conversion takes a permit of its own, and there may be only one.
             do {
                 source = try await OfficeConversion.pdf(
                     of: file, format, in: drive, self, on: loop, startingBy: deadline)
@@ -54,13 +54,13 @@ extension DriveAccess {
         try await self.decodeOnce(content, on: loop, startingBy: latestStart) {
             let found = try await self.query(query, deadline: self.stepDeadline)
             if case .missing = found { return true } else { return false }
-        } work: { [source] slot in
+        } work: { [source] permit in
             let began = loop.now
             let reader = try await self.objects.read(
                 source, in: drive, on: loop, deadline: self.objects.callDeadline)
             let result = try await self.thumbnails.decode(
                 reader, named: format.decoder, wantsDetails: isAhead, in: drive)
-            self.release(slot, after: loop.now - began)
+            self.release(permit, after: loop.now - began)
             // A request stores nothing about an unknown format, since the file may be renamed.
             guard result != nil || isAhead else { return }
             try await self.storeThumbnails(

@@ -7,14 +7,14 @@ import Primitives
 struct TimerQueue {
     /// Identifies a timer. Tickets are never reused, so cancelling a fired timer is harmless.
     struct Ticket: Hashable, Sendable {
-        fileprivate let slot: Int
+        fileprivate let cell: Int
         fileprivate let generation: UInt32
     }
 
     struct Entry {
         let due: Instant
         fileprivate let tieBreak: UInt64
-        fileprivate let slot: Int
+        fileprivate let cell: Int
         /// The process whose death cancels the timer, or `nil` if it belongs to the simulator.
         let owner: SimulatedEnvironment?
         let action: () -> Void
@@ -24,33 +24,33 @@ struct TimerQueue {
         }
     }
 
-    private struct Slot {
+    private struct Cell {
         var generation: UInt32
-        /// The entry's index in the heap, or -1 if the slot is free.
+        /// The entry's index in the heap, or -1 if the cell is free.
         var position: Int
     }
 
     private var heap: [Entry] = []
-    private var slots: [Slot] = []
-    private var freeSlots: [Int] = []
+    private var cells: [Cell] = []
+    private var freeCells: [Int] = []
 
     var first: Entry? { self.heap.first }
 
     mutating func insert(
         due: Instant, tieBreak: UInt64, owner: SimulatedEnvironment?, action: @escaping () -> Void
     ) -> Ticket {
-        let slot: Int
-        if let free = self.freeSlots.popLast() {
-            slot = free
+        let cell: Int
+        if let free = self.freeCells.popLast() {
+            cell = free
         } else {
-            slot = self.slots.count
-            self.slots.append(Slot(generation: 0, position: -1))
+            cell = self.cells.count
+            self.cells.append(Cell(generation: 0, position: -1))
         }
         self.heap.append(
-            Entry(due: due, tieBreak: tieBreak, slot: slot, owner: owner, action: action))
-        self.slots[slot].position = self.heap.count - 1
+            Entry(due: due, tieBreak: tieBreak, cell: cell, owner: owner, action: action))
+        self.cells[cell].position = self.heap.count - 1
         self.siftUp(self.heap.count - 1)
-        return Ticket(slot: slot, generation: self.slots[slot].generation)
+        return Ticket(cell: cell, generation: self.cells[cell].generation)
     }
 
     mutating func removeFirst() -> Entry? {
@@ -58,18 +58,18 @@ struct TimerQueue {
     }
 
     mutating func cancel(_ ticket: Ticket) {
-        let slot = self.slots[ticket.slot]
-        guard slot.generation == ticket.generation, slot.position >= 0 else { return }
-        _ = self.remove(at: slot.position)
+        let cell = self.cells[ticket.cell]
+        guard cell.generation == ticket.generation, cell.position >= 0 else { return }
+        _ = self.remove(at: cell.position)
     }
 
     private mutating func remove(at position: Int) -> Entry {
         let last = self.heap.count - 1
         self.exchange(position, last)
         let entry = self.heap.removeLast()
-        self.slots[entry.slot].position = -1
-        self.slots[entry.slot].generation &+= 1
-        self.freeSlots.append(entry.slot)
+        self.cells[entry.cell].position = -1
+        self.cells[entry.cell].generation &+= 1
+        self.freeCells.append(entry.cell)
         if position < last {
             self.siftDown(position)
             self.siftUp(position)
@@ -104,7 +104,7 @@ struct TimerQueue {
     private mutating func exchange(_ a: Int, _ b: Int) {
         guard a != b else { return }
         self.heap.swapAt(a, b)
-        self.slots[self.heap[a].slot].position = a
-        self.slots[self.heap[b].slot].position = b
+        self.cells[self.heap[a].cell].position = a
+        self.cells[self.heap[b].cell].position = b
     }
 }

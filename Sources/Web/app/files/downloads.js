@@ -7,7 +7,7 @@ import {showError, toast} from "../components/toasts.js";
 import {Semaphore} from "../uploads/semaphore.js";
 
 /** Limits the memory that unverified files take. */
-const slots = new Semaphore(2);
+const permits = new Semaphore(2);
 /** How long the browser has to start saving a blob. */
 const blobLifetimeMilliseconds = 10_000;
 
@@ -39,7 +39,7 @@ export async function download(file, name = file.name) {
     }
     const cancellation = new AbortController();
     const {signal} = cancellation;
-    const blob = suitsCacheNode(file) && await slots.run(async () => {
+    const blob = suitsCacheNode(file) && await permits.run(async () => {
         const text = `Downloading “${name}”…`;
         const close = toast(text, {kind: "busy", action: {text: "Cancel", run: () => cancellation.abort()}});
         const onProgress = fraction => close.setText(`${text} ${Math.floor(fraction * 10) * 10}%`);

@@ -31,7 +31,7 @@ const costOfFileBytes = 100_000;
  * `isUnchecked` means that another tab started the upload, possibly with other content; `compared` is the progress of
  * verifying that, from 0 to 1. The states are:
  * - `interrupted`: known only to the server, until the user chooses the file again
- * - `waiting`: for a free slot, or for the queue to resume
+ * - `waiting`: for a free permit, or for the queue to resume
  * - `sending`
  * - `retrying`: backing off after a transient error
  * - `done`, `failed` or `cancelled`: `retry` returns the last two to `waiting`

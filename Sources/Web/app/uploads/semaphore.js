@@ -8,7 +8,7 @@ export class Semaphore {
         this.#free = count;
     }
 
-    /** Runs `work` when a slot is free, unless `signal` has aborted by then. */
+    /** Runs `work` when a permit is free, unless `signal` has aborted by then. */
     async run(work, signal) {
         if (this.#free > 0) this.#free -= 1;
         else await new Promise(resolve => this.#waiting.push(resolve));

@@ -60,9 +60,9 @@ export class TrashView {
     async open() {
         this.#loading?.abort();
         const {signal} = this.#loading = new AbortController();
-        const slots = new Semaphore(maxConcurrentRequests);
+        const permits = new Semaphore(maxConcurrentRequests);
         const failed = [];
-        const load = (name, title) => slots.run(() => this.#load(name, signal), signal).catch(() => failed.push(title));
+        const load = (name, title) => permits.run(() => this.#load(name, signal), signal).catch(() => failed.push(title));
         const own = load(ownDrivePath(), "“My files”");
         const shares = await readShares({signal}).catch(() => {
             failed.push("some shared folders and team drives");

@@ -2,7 +2,7 @@ import Primitives
 import Synchronization
 
 /// A FIFO semaphore that limits how many files and parts are transferred concurrently.
-final class TransferSlots: Sendable {
+final class TransferPermits: Sendable {
     private struct State {
         var heldCount = 0
         var waiting = Fifo<UnsafeContinuation<Void, Never>>()
@@ -11,12 +11,12 @@ final class TransferSlots: Sendable {
     private let limit: @Sendable () -> Int
     private let state = Mutex(State())
 
-    /// - Parameter count: Returns the current number of slots, which is at least one.
+    /// - Parameter count: Returns the current number of permits, which is at least one.
     init(count: @escaping @Sendable () -> Int) { self.limit = count }
 
     var count: Int { self.limit() }
 
-    /// Runs `work` once a slot is free. `work` must not acquire another slot.
+    /// Runs `work` once a permit is free. `work` must not acquire another permit.
     func holding<Value, Failure: Error>(
         _ work: () async throws(Failure) -> Value
     ) async throws(Failure) -> Value {
@@ -31,10 +31,10 @@ final class TransferSlots: Sendable {
         return try await work()
     }
 
-    /// Gives the free slots to those who have waited longest.
+    /// Gives the free permits to those who have waited longest.
     private func admit() {
         let count = self.count
-        invariant(count > 0, "there is at least one slot")
+        invariant(count > 0, "there is at least one permit")
         while true {
             let next = self.state.withLock { state -> UnsafeContinuation<Void, Never>? in
                 guard state.heldCount < count, let next = state.waiting.popFirst() else {

@@ -4,21 +4,22 @@ import Synchronization
 
 /// The deliveries or other items that a group's leader is serving, each in one task. Their
 /// holders, who are users or owners, take turns.
-package final class DeliverySlots<ID: Hashable & Sendable, Holder: Hashable & Sendable>: Sendable {
+package final class DeliveryPermits<ID: Hashable & Sendable, Holder: Hashable & Sendable>: Sendable
+{
     private struct State {
         var running: [ID: Holder] = [:]
-        /// Each holder's slots, and the number of their last turn. The least goes first.
+        /// Each holder's permits, and the number of their last turn. The least goes first.
         var holders: [Holder: (held: Int, turn: Int)] = [:]
         var turn = 0
 
         subscript(holder: Holder) -> (held: Int, turn: Int) { self.holders[holder] ?? (0, 0) }
     }
 
-    /// Beyond this number, the holders that neither have a slot nor wait for one are forgotten.
+    /// Beyond this number, the holders that neither have a permit nor wait for one are forgotten.
     private static var maxHolders: Int { 4_096 }
 
     private let capacity: Int
-    /// Further slots, for holders who have none.
+    /// Further permits, for holders who have none.
     private let reserve: Int
     private let maxPerHolder: Int
     private let state = Mutex(State())
@@ -31,8 +32,8 @@ package final class DeliverySlots<ID: Hashable & Sendable, Holder: Hashable & Se
 
     var running: Set<ID> { self.state.withLock { Set($0.running.keys) } }
 
-    /// Gives the free slots to items that have none, and returns those. Each slot goes to the first
-    /// item of the holder who has the fewest, or among equals, who has waited longest.
+    /// Gives the free permits to items that have none, and returns those. Each permit goes to the
+    /// first item of the holder who has the fewest, or among equals, who has waited longest.
     package func take<Item>(_ due: [Item], key: (Item) -> (ID, Holder)) -> [Item] {
         let keys = due.map(key)
         let granted = self.state.withLock { state in
