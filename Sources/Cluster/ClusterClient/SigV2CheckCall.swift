@@ -16,7 +16,7 @@ import Wire
     package let accessKey: AccessKeyID
     @Limit(Self.textLimitBytes) package let text: [UInt8]
     /// The HMAC-SHA1 of the text.
-    @Limit(SigV2Claim.signatureBytes) package let signature: [UInt8]
+    @Limit(ParsedSigV2.signatureBytes) package let signature: [UInt8]
 }
 
 /// The result of verifying a SigV2 signature.

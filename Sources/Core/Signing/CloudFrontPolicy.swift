@@ -145,7 +145,7 @@ extension IPNetwork {
 ///
 /// A URL's path and query are matched separately; otherwise `…/*.jpg` would match
 /// `…/secret.txt?.jpg`. If the pattern matches the part before the query, any query is allowed.
-/// `CloudFrontClaim.coverage` determines how far it is trusted.
+/// `ParsedCloudFrontSignature.coverage` determines how far it is trusted.
 public struct CloudFrontResource: Equatable, Sendable {
     private static let wildcardLimit = 32
     /// Any user with a key chooses both the pattern and the URL. A costlier match fails.

@@ -1,6 +1,6 @@
 public import Primitives
 
-/// Signs requests with Signature Version 4. This is the client-side counterpart of `SigV4Claim`.
+/// Signs requests with Signature Version 4. This is the client-side counterpart of `ParsedSigV4`.
 public struct SigV4Signer: Sendable {
     private let accessKey: String
     private let secret: String
@@ -22,10 +22,10 @@ public struct SigV4Signer: Sendable {
         invariant(request.only("host") != nil, "a signed request must have a Host header")
         let scope = SigV4Scope(day: SigV4Date.day(now), region: self.region)
         let date = SigV4Date.text(now)
-        let own = ["x-amz-date", SigV4Claim.payloadHeader, "authorization"]
+        let own = ["x-amz-date", ParsedSigV4.payloadHeader, "authorization"]
         request.headers.removeAll { own.contains($0.name) }
         request.headers.append(.init("x-amz-date", date))
-        request.headers.append(.init(SigV4Claim.payloadHeader, payload.text))
+        request.headers.append(.init(ParsedSigV4.payloadHeader, payload.text))
         let names = Self.names(of: request)
         let signature = self.signature(
             of: request, names: names, payload: payload, date: date, scope: scope)
@@ -42,7 +42,7 @@ public struct SigV4Signer: Sendable {
         _ request: inout SignableRequest, expiresSeconds: Int64, at now: Timestamp
     ) {
         invariant(
-            (1...SigV4Claim.expiresLimitSeconds).contains(expiresSeconds),
+            (1...ParsedSigV4.expiresLimitSeconds).contains(expiresSeconds),
             "a presigned request is valid for at most a week")
         invariant(request.only("host") != nil, "a signed request must have a Host header")
         let scope = SigV4Scope(day: SigV4Date.day(now), region: self.region)

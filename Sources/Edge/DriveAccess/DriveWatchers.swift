@@ -151,7 +151,7 @@ package final class DriveWatchers: Sendable {
 
     /// Wakes a watch when it is its tenant's turn.
     func enqueue(_ watch: DriveWatch, as ticket: FairBudget.Ticket) {
-        self.wakeups.claim(1, as: ticket, for: watch.tenant) {
+        self.wakeups.demand(1, as: ticket, for: watch.tenant) {
             watch.wake()
             self.endTurn(ticket, of: self.wakeups)
         }

@@ -93,7 +93,7 @@ package struct S3API: EdgeAPI {
         let call = try S3Call(exchange.head.method, path: exchange.path, query: request.query)
         // Otherwise whoever has seen a signed upload could append `legal-hold` to it.
         if requester.isSigV2, call.route.subresource != "",
-            !SigV2Claim.signedParameters.contains(call.route.subresource)
+            !ParsedSigV2.signedParameters.contains(call.route.subresource)
         {
             throw Refusal(.outsideScope, "\(call.route.name) requires Signature Version 4")
         }

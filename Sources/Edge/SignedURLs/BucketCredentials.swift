@@ -40,7 +40,7 @@ struct CloudFrontSignature: Credential {
 
     let api: SignedURLAPI
     let request: CloudFrontRequest
-    let claim: CloudFrontClaim
+    let parsed: ParsedCloudFrontSignature
     let signer: Signer
     let policy: CloudFrontPolicy
     let bucket: BucketName
@@ -48,7 +48,7 @@ struct CloudFrontSignature: Credential {
     func verify(_ lookups: Lookups, since earlier: Identity<SignedURLScope>?) async throws
         -> Identity<SignedURLScope>
     {
-        let (id, owner) = (self.claim.keyID, self.signer.grant.owner)
+        let (id, owner) = (self.parsed.keyID, self.signer.grant.owner)
         if earlier != nil {
             // Another key may have got the same ID.
             let current = try await self.api.signers.signers(lookups)[id]
@@ -62,7 +62,7 @@ struct CloudFrontSignature: Credential {
         let isRevoked =
             !scope.revoked.isEmpty
             && scope.revoked.contains(
-                self.claim.revocationID(for: self.request, sha256: SHA256.hash))
+                self.parsed.revocationID(for: self.request, sha256: SHA256.hash))
         if isRevoked { throw Denial.signedURL(.revoked) }
         return Identity(
             scope, sender: .visitor(of: owner.text, link: id),

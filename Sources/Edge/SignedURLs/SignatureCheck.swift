@@ -11,7 +11,7 @@ package struct SignatureCheck: Sendable {
     private var keys: URLKeyRing.Keys = [:]
     private var signers: SignerKeys.Signers = [:]
     private let urls = VerifiedURLs()
-    private let claims = VerifiedClaims()
+    private let signatures = VerifiedSignatures()
 
     package init() {}
 
@@ -25,7 +25,7 @@ package struct SignatureCheck: Sendable {
     package func verify(_ exchange: APIExchange, at now: Timestamp) throws {
         let head = exchange.head
         guard exchange.requestClass.credential == .signedURL else {
-            _ = try self.claims.verify(exchange, by: self.signers, at: now)
+            _ = try self.signatures.verify(exchange, by: self.signers, at: now)
             return
         }
         guard let url = try SignedURL.read(rawQuery: Array(head.query ?? [])) else {

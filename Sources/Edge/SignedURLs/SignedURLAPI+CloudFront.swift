@@ -18,8 +18,8 @@ extension SignedURLAPI {
         let signers = try await self.signers.signers(exchange.lookups)
         try self.cluster.clock.requireSynchronized()
         let now = self.environment.wallClock
-        let (request, claim, signer, policy) = try self.urls.countingRefusals {
-            try self.verifiedClaims.verify(exchange, by: signers, at: now)
+        let (request, parsed, signer, policy) = try self.urls.countingRefusals {
+            try self.verifiedSignatures.verify(exchange, by: signers, at: now)
         }
 
         let rawName = exchange.path.dropFirst()
@@ -28,13 +28,14 @@ extension SignedURLAPI {
             throw self.urls.refused(.signedURL(.outsideGrant))
         }
         let signature = CloudFrontSignature(
-            api: self, request: request, claim: claim, signer: signer, policy: policy,
+            api: self, request: request, parsed: parsed, signer: signer, policy: policy,
             bucket: bucket)
         let authorized = try await self.gateway.authorize(url: signature, for: exchange)
         let permission = try await self.authorizer.authorize(
             authorized.holder.owner, AccessRequest(.getObject, key), in: bucket, for: exchange)
         var response = ObjectResponse()
-        response.overrides = try Self.overrides(head.query, claim.coverage(of: request, by: policy))
+        response.overrides = try Self.overrides(
+            head.query, parsed.coverage(of: request, by: policy))
         response.defaultMaxAge = Self.maxAge(until: policy.expirySeconds, now)
         response.age = .bounded
         response.ranges = .several
@@ -46,7 +47,7 @@ extension SignedURLAPI {
     /// Returns the response header overrides that the signature permits. If a wildcard matched the
     /// query, the client may set the file name, but can't have the object served as a web page.
     private static func overrides(
-        _ query: ArraySlice<UInt8>?, _ coverage: CloudFrontClaim.QueryCoverage
+        _ query: ArraySlice<UInt8>?, _ coverage: ParsedCloudFrontSignature.QueryCoverage
     ) throws -> [ObjectHeader] {
         switch coverage {
         case .none: []
@@ -58,7 +59,7 @@ extension SignedURLAPI {
 }
 
 /// Caches successful CloudFront signature checks, keyed by a digest of all their inputs.
-final class VerifiedClaims: Sendable {
+final class VerifiedSignatures: Sendable {
     /// The cache is cleared when it reaches this many entries, of about 64 bytes each.
     private static let maxCount = 16_384
 
@@ -69,42 +70,46 @@ final class VerifiedClaims: Sendable {
     /// - Throws: `SignedURLRefusal`, or `Refusal` unless the request has exactly one signature.
     func verify(
         _ exchange: APIExchange, by signers: SignerKeys.Signers, at now: Timestamp
-    ) throws -> (CloudFrontRequest, CloudFrontClaim, Signer, CloudFrontPolicy) {
+    ) throws -> (CloudFrontRequest, ParsedCloudFrontSignature, Signer, CloudFrontPolicy) {
         let head = exchange.head
         guard !CloudFrontAPI.isSignedForS3(head) else {
             throw Refusal(.invalidRequest, "Use either an S3 or a CloudFront signature, not both")
         }
-        let claim = try CloudFrontClaim.read(
+        let parsed = try ParsedCloudFrontSignature.read(
             rawQuery: head.query.map { Array($0) }, cookies: CloudFrontAPI.cookies(of: head))
-        guard let claim else { throw Denial.noCredential }
-        guard let signer = signers[claim.keyID] else {
-            throw SignedURLRefusal.unknownSigner(claim.keyID)
+        guard let parsed else { throw Denial.noCredential }
+        guard let signer = signers[parsed.keyID] else {
+            throw SignedURLRefusal.unknownSigner(parsed.keyID)
         }
         let request = CloudFrontRequest(
             method: head.method.description, host: Array(head.host ?? []), rawPath: head.path,
             client: IPAddress(exchange.clientAddress), now: now)
-        guard self.isValid(claim, signer, for: request) else { throw SignedURLRefusal.badSignature }
-        let policy = try claim.policy()
-        if let refusal = claim.refusal(of: request, by: policy) { throw refusal }
-        return (request, claim, signer, policy)
+        guard self.isValid(parsed, signer, for: request) else {
+            throw SignedURLRefusal.badSignature
+        }
+        let policy = try parsed.policy()
+        if let refusal = parsed.refusal(of: request, by: policy) { throw refusal }
+        return (request, parsed, signer, policy)
     }
 
-    private func isValid(_ claim: CloudFrontClaim, _ signer: Signer, for request: CloudFrontRequest)
+    private func isValid(
+        _ parsed: ParsedCloudFrontSignature, _ signer: Signer, for request: CloudFrontRequest
+    )
         -> Bool
     {
-        let texts = claim.signedTexts(for: request)
+        let texts = parsed.signedTexts(for: request)
         // If the key's grant requires SHA-256, the URL must not select the weaker hash.
         let hash: SignerPublicKey.Hash =
-            signer.grant.onlySHA256 || claim.usesSHA256 ? .sha256 : .sha1
+            signer.grant.onlySHA256 || parsed.usesSHA256 ? .sha256 : .sha1
         var writer = ByteWriter(capacity: 2_048)
         writer.writeBytes(signer.publicKey.bytes)
         writer.write(hash == .sha256)
-        writer.writeBytes(claim.signature)
+        writer.writeBytes(parsed.signature)
         writer.writeBytes(texts[0])
         let name = SHA256.hash(writer.bytes)
         if self.names.withLock({ $0.contains(name) }) { return true }
         let isValid = texts.contains {
-            signer.publicKey.isValid(signature: claim.signature, of: $0, hash)
+            signer.publicKey.isValid(signature: parsed.signature, of: $0, hash)
         }
         guard isValid else { return false }
         self.names.withLock { names in

@@ -37,7 +37,7 @@ package final class SignedURLAPI: EdgeAPI {
     let authorizer: BucketAuthorizer
     let scopes: SignedURLScopes
     let signers: SignerKeys
-    let verifiedClaims = VerifiedClaims()
+    let verifiedSignatures = VerifiedSignatures()
 
     var environment: any Environment { self.gateway.environment }
     var cluster: ClusterClient { self.gateway.cluster }

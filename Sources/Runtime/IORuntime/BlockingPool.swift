@@ -55,7 +55,7 @@ final class BlockingPool: Sendable {
     ) async -> Value {
         let (ticket, tenant) = (threads.newTicket(), TenantContext.current.tenant)
         return await withUnsafeContinuation { caller in
-            threads.claim(1, as: ticket, for: tenant) {
+            threads.demand(1, as: ticket, for: tenant) {
                 self.submit {
                     let began = holdfast_monotonic_time()
                     let value = work()

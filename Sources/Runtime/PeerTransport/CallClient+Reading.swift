@@ -54,7 +54,7 @@ extension CallClient {
         if head.body.waitsForCredit {
             let ticket = budget.newTicket()
             response.ticket = ticket
-            effects.claims.append((ticket, size, frame.call))
+            effects.demands.append((ticket, size, frame.call))
         }
         self.calls[frame.call]?.response = response
     }
@@ -85,7 +85,7 @@ extension CallClient {
 
     /// Handles a budget grant for a response body.
     ///
-    /// - Returns: False if the call has ended, in which case the claim must be released.
+    /// - Returns: False if the call has ended, in which case the demand must be released.
     mutating func granted(
         _ ticket: FairBudget.Ticket, to id: UInt64, into effects: inout ClientEffects
     ) -> Bool {

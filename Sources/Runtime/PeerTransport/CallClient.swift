@@ -11,7 +11,7 @@ struct ClientEffects {
     var dial = false
     /// The time at which to call `deadlinePassed`.
     var armDeadline: Instant?
-    var claims: [(ticket: FairBudget.Ticket, sizeBytes: Int, call: UInt64)] = []
+    var demands: [(ticket: FairBudget.Ticket, sizeBytes: Int, call: UInt64)] = []
     var releases: [FairBudget.Ticket] = []
     /// The calls for which bytes have moved.
     var moving: [CallProgress] = []

@@ -5,7 +5,7 @@ import Wire
 /// The actions that a `CallServer` requests. They are performed outside its lock, in this order.
 struct ServerEffects {
     var wakeWriter: UnsafeContinuation<Void, Never>?
-    var claims: [(ticket: FairBudget.Ticket, sizeBytes: Int, call: UInt64)] = []
+    var demands: [(ticket: FairBudget.Ticket, sizeBytes: Int, call: UInt64)] = []
     var releases: [FairBudget.Ticket] = []
     var cancels: [SpawnedTask] = []
     var messages: [(kind: UInt16, bytes: [UInt8])] = []
@@ -118,7 +118,7 @@ struct CallServer: Sendable {
             eagerBytes: eager, ticket: isEager ? nil : budget.newTicket(), hasCredit: isEager)
         self.eagerBytes += eager
         if let ticket = incoming.ticket {
-            effects.claims.append((ticket, head.body.sizeBytes, id))
+            effects.demands.append((ticket, head.body.sizeBytes, id))
         }
         self.incoming[id] = incoming
         if frame.isLast { self.start(id, now: now, into: &effects) }
@@ -209,7 +209,7 @@ struct CallServer: Sendable {
 
     /// Handles a budget grant for a request body.
     ///
-    /// - Returns: False if the call has ended, in which case the claim must be released.
+    /// - Returns: False if the call has ended, in which case the demand must be released.
     mutating func granted(
         _ ticket: FairBudget.Ticket, to id: UInt64, for responder: any PeerResponder,
         into effects: inout ServerEffects

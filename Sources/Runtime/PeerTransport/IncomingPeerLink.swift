@@ -60,10 +60,10 @@ final class IncomingPeerLink: Sendable {
 
     private func perform(_ effects: ServerEffects) {
         effects.wakeWriter?.resume()
-        for claim in effects.claims {
-            self.budget.claim(claim.sizeBytes, as: claim.ticket, for: .peer(self.caller.node)) {
+        for demand in effects.demands {
+            self.budget.demand(demand.sizeBytes, as: demand.ticket, for: .peer(self.caller.node)) {
                 [weak self] in
-                self?.granted(claim.ticket, to: claim.call)
+                self?.granted(demand.ticket, to: demand.call)
             }
         }
         for ticket in effects.releases { self.budget.release(ticket) }

@@ -155,10 +155,10 @@ final class PeerLane: Sendable {
         if let deadline = effects.armDeadline {
             self.timer.arm(deadline) { [weak self] in self?.deadlinePassed() }
         }
-        for claim in effects.claims {
-            self.budget.claim(claim.sizeBytes, as: claim.ticket, for: .peer(self.node)) {
+        for demand in effects.demands {
+            self.budget.demand(demand.sizeBytes, as: demand.ticket, for: .peer(self.node)) {
                 [weak self] in
-                self?.granted(claim.ticket, to: claim.call)
+                self?.granted(demand.ticket, to: demand.call)
             }
         }
         for ticket in effects.releases { self.budget.release(ticket) }

@@ -45,7 +45,7 @@ package struct SimulationReport: Sendable {
     package let recoveryTime: Duration
     package let stateComparisons: Int
     /// The number of statements that `AnswerChecker` compared with the disks.
-    package let claimCount: Int
+    package let promises: Int
     /// The number of log truncations.
     package let truncationCount: UInt64
     /// The number of installed snapshots.
@@ -88,7 +88,7 @@ package struct SimulationReport: Sendable {
             + " disks=\(self.plan.cluster.chunkDisks.count)"
             + " permanent=\(permanent.isEmpty ? "none" : permanent)"
             + " recovery_ms=\(self.recoveryTime.wholeNanoseconds / 1_000_000)"
-            + " comparisons=\(self.stateComparisons) claims=\(self.claimCount) scenario=\(scenario)"
+            + " comparisons=\(self.stateComparisons) promises=\(self.promises) scenario=\(scenario)"
             + " truncations=\(self.truncationCount) bad_frames=\(self.badFrameCount)"
             + " disk_errors=\(self.diskErrorCount) coded=\(self.conversionCount)"
             + " snapshots=\(self.snapshotCount) table=\(self.groupTableVersion)"
@@ -165,7 +165,7 @@ package final class SimulationRun {
             plan: driver.plan,
             checkedOperations: driver.workloads.reduce(0) { $0 + $1.checkedOperations },
             recoveryTime: driver.recoveryTime,
-            stateComparisons: self.replicas.comparisons, claimCount: driver.answers.claimCount,
+            stateComparisons: self.replicas.comparisons, promises: driver.answers.promiseCount,
             truncationCount: self.sum { $0.meta?.counters.truncations.value },
             snapshotCount: self.sum { $0.meta?.counters.snapshots.installed.value },
             groupTableVersion: self.cluster.running.compactMap {

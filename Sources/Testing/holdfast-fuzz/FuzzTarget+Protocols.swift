@@ -134,9 +134,9 @@ extension FuzzTarget {
             SignedURLTarget(rawPath: head.path)
         )
         _ = (ForwardedHop.standard(in: headers), ForwardedHop.conventional(in: headers))
-        _ = (try? SigV4Claim.read(request), try? SigV2Claim.read(request, allowingHeader: true))
+        _ = (try? ParsedSigV4.read(request), try? ParsedSigV2.read(request, allowingHeader: true))
         _ = try? SignedURL.read(rawQuery: query)
-        _ = try? CloudFrontClaim.read(rawQuery: query, cookies: headers.all("cookie"))
+        _ = try? ParsedCloudFrontSignature.read(rawQuery: query, cookies: headers.all("cookie"))
         return head
     }
 

@@ -14,19 +14,22 @@ import Testing
             client: IPAddress(client), now: Timestamp(milliseconds: now * 1_000))
     }
 
-    private static func claim(query: String?, cookies: String = "") throws -> CloudFrontClaim {
-        let read = try CloudFrontClaim.read(
+    private static func parse(query: String?, cookies: String = "") throws
+        -> ParsedCloudFrontSignature
+    {
+        let read = try ParsedCloudFrontSignature.read(
             rawQuery: query.map { Array($0.utf8) }, cookies: [Array(cookies.utf8)[...]])
         return try #require(read)
     }
 
     /// Returns the candidate texts for which the signature verifies with the given hash.
     private static func verified(
-        _ claim: CloudFrontClaim, _ request: CloudFrontRequest, _ hash: SignerPublicKey.Hash
+        _ parsed: ParsedCloudFrontSignature, _ request: CloudFrontRequest,
+        _ hash: SignerPublicKey.Hash
     ) throws -> [String] {
         let key = try SignerPublicKey(pem: CloudFrontVectors.publicKey)
-        return claim.signedTexts(for: request).filter {
-            key.isValid(signature: claim.signature, of: $0, hash)
+        return parsed.signedTexts(for: request).filter {
+            key.isValid(signature: parsed.signature, of: $0, hash)
         }.map { String(decoding: $0, as: UTF8.self) }
     }
 
@@ -35,17 +38,18 @@ import Testing
             (CloudFrontVectors.cannedSHA1, SignerPublicKey.Hash.sha1),
             (CloudFrontVectors.cannedSHA256, .sha256),
         ] {
-            let claim = try Self.claim(query: query)
-            #expect(claim.keyID == CloudFrontVectors.keyID)
-            #expect(claim.usesSHA256 == (hash == .sha256))
+            let parsed = try Self.parse(query: query)
+            #expect(parsed.keyID == CloudFrontVectors.keyID)
+            #expect(parsed.usesSHA256 == (hash == .sha256))
             #expect(
-                try Self.verified(claim, Self.request(), hash) == [CloudFrontVectors.cannedPolicy])
-            #expect(try Self.verified(claim, Self.request(), hash == .sha1 ? .sha256 : .sha1) == [])
-            #expect(try Self.verified(claim, Self.request("/b/images/other.jpg"), hash) == [])
-            #expect(try Self.verified(claim, Self.request(host: "example.com"), hash) == [])
-            let policy = try claim.policy()
+                try Self.verified(parsed, Self.request(), hash) == [CloudFrontVectors.cannedPolicy])
+            #expect(
+                try Self.verified(parsed, Self.request(), hash == .sha1 ? .sha256 : .sha1) == [])
+            #expect(try Self.verified(parsed, Self.request("/b/images/other.jpg"), hash) == [])
+            #expect(try Self.verified(parsed, Self.request(host: "example.com"), hash) == [])
+            let policy = try parsed.policy()
             #expect(policy.expirySeconds == CloudFrontVectors.expirySeconds)
-            #expect(claim.refusal(of: Self.request(), by: policy) == nil)
+            #expect(parsed.refusal(of: Self.request(), by: policy) == nil)
         }
     }
 
@@ -55,15 +59,15 @@ import Testing
         let text =
             #"{"Statement":[{"Resource":"*?\#(run)z*","#
             + #""Condition":{"DateLessThan":{"AWS:EpochTime":1900000000}}}]}"#
-        let refusal = try Self.claim(query: CloudFrontVectors.customSHA1)
+        let refusal = try Self.parse(query: CloudFrontVectors.customSHA1)
             .refusal(of: Self.request("/b/\(run)\(run)z"), by: CloudFrontPolicy(Array(text.utf8)))
         #expect(refusal == (length == 10 ? nil : .wrongPath))
     }
 
     @Test func `the signature covers the URL's original query`() throws {
-        let claim = try Self.claim(
+        let parsed = try Self.parse(
             query: CloudFrontVectors.cannedSHA1.replacing("size=large", with: "size=small"))
-        #expect(try Self.verified(claim, Self.request(), .sha1) == [])
+        #expect(try Self.verified(parsed, Self.request(), .sha1) == [])
     }
 
     @Test func `a custom policy restricts the resource, time and network`() throws {
@@ -71,12 +75,12 @@ import Testing
             (CloudFrontVectors.customSHA1, SignerPublicKey.Hash.sha1),
             (CloudFrontVectors.customSHA256, .sha256),
         ] {
-            let claim = try Self.claim(query: query)
-            #expect(try Self.verified(claim, Self.request(), hash).count == 1)
-            let policy = try claim.policy()
+            let parsed = try Self.parse(query: query)
+            #expect(try Self.verified(parsed, Self.request(), hash).count == 1)
+            let policy = try parsed.policy()
             #expect(policy.resource?.text == "https://edge.example.com/b/images/*")
             func refusal(_ request: CloudFrontRequest) -> SignedURLRefusal? {
-                claim.refusal(of: request, by: policy)
+                parsed.refusal(of: request, by: policy)
             }
             #expect(refusal(Self.request()) == nil)
             #expect(refusal(Self.request("/b/images/a/b.png", method: "HEAD")) == nil)
@@ -93,25 +97,25 @@ import Testing
     }
 
     @Test func `cookies work like parameters, which take precedence`() throws {
-        let canned = try Self.claim(
+        let canned = try Self.parse(
             query: "size=large&license=yes", cookies: CloudFrontVectors.cannedCookies)
         #expect(
             try Self.verified(canned, Self.request(), .sha1) == [CloudFrontVectors.cannedPolicy])
-        let custom = try Self.claim(query: nil, cookies: CloudFrontVectors.customCookies)
+        let custom = try Self.parse(query: nil, cookies: CloudFrontVectors.customCookies)
         #expect(try Self.verified(custom, Self.request(), .sha1).count == 1)
         #expect(try custom.policy().resource?.text == "https://edge.example.com/b/images/*")
-        let both = try Self.claim(
+        let both = try Self.parse(
             query: CloudFrontVectors.cannedSHA1, cookies: CloudFrontVectors.customCookies)
         #expect(try both.policy().resource == nil)
         #expect(
-            try CloudFrontClaim.read(
+            try ParsedCloudFrontSignature.read(
                 rawQuery: Array("size=large".utf8), cookies: [Array("theme=dark".utf8)[...]]) == nil
         )
     }
 
     @Test func `a signed policy has the same revocation ID in every form`() throws {
         func number(_ query: String, _ path: String) throws -> UInt64 {
-            try Self.claim(query: "\(query)&Key-Pair-Id=K&Signature=AAAA")
+            try Self.parse(query: "\(query)&Key-Pair-Id=K&Signature=AAAA")
                 .revocationID(for: Self.request(path, host: "h"), sha256: SHA256.hash)
         }
         func custom(_ text: String) -> String {
@@ -136,7 +140,7 @@ import Testing
         "Key-Pair-Id=K&Signature=AAAA&Expires=99999999999999999999",
     ])
     func `a signature with a missing or repeated parameter is malformed`(query: String) {
-        #expect(throws: SignedURLRefusal.malformed) { try Self.claim(query: query) }
+        #expect(throws: SignedURLRefusal.malformed) { try Self.parse(query: query) }
     }
 
     // MARK: Policies
@@ -191,8 +195,8 @@ import Testing
     ) throws {
         let condition = ",\"IpAddress\":{\"AWS:SourceIp\":\"\(text)\"}"
         let policy = try CloudFrontPolicy(Array(Self.document("*", Self.inTime + condition).utf8))
-        let claim = try Self.claim(query: CloudFrontVectors.customSHA1)
-        let refusal = claim.refusal(of: Self.request(client: client), by: policy)
+        let parsed = try Self.parse(query: CloudFrontVectors.customSHA1)
+        let refusal = parsed.refusal(of: Self.request(client: client), by: policy)
         #expect(refusal == (isInside ? nil : .wrongNetwork))
     }
 
@@ -221,8 +225,8 @@ import Testing
     ) throws {
         let policy = try CloudFrontPolicy(Array(Self.document(resource, Self.inTime).utf8))
         let signature = "Key-Pair-Id=K&Signature=AAAA&Policy=AAAA"
-        let claim = try Self.claim(query: query.map { "\($0)&\(signature)" } ?? signature)
-        let refusal = claim.refusal(of: Self.request(path, host: "h"), by: policy)
+        let parsed = try Self.parse(query: query.map { "\($0)&\(signature)" } ?? signature)
+        let refusal = parsed.refusal(of: Self.request(path, host: "h"), by: policy)
         #expect(refusal == (isOpened ? nil : .wrongPath))
     }
 
@@ -249,7 +253,7 @@ import Testing
             #expect(throws: SignedURLRefusal.self) { try CloudFrontPolicy(bytes) }
             do throws(SignedURLRefusal) {
                 let query = Array("Key-Pair-Id=K&Signature=".utf8) + bytes
-                _ = try CloudFrontClaim.read(rawQuery: query, cookies: [bytes[...]])
+                _ = try ParsedCloudFrontSignature.read(rawQuery: query, cookies: [bytes[...]])
             } catch { #expect(error == .malformed) }
         }
     }

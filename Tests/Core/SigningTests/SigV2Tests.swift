@@ -9,10 +9,10 @@ import Testing
         "AWSAccessKeyId=AKIAIOSFODNN7EXAMPLE&Signature=FXd5dIg%2B9%2FEyep%2FAexuSgkLUWUs%3D"
         + "&Expires=1369440000"
 
-    private static func claim(
+    private static func parse(
         _ target: String, method: String = "GET", _ headers: [(String, String)] = []
-    ) throws(SigV4Refusal) -> SigV2Claim? {
-        try SigV2Claim.read(
+    ) throws(SigV4Refusal) -> ParsedSigV2? {
+        try ParsedSigV2.read(
             SignableRequest(
                 method: method, target: target,
                 headers: headers.map { SignableRequest.Header($0.0, $0.1) }), allowingHeader: true)
@@ -29,8 +29,8 @@ import Testing
             [("x-amz-date", "Sat, 25 May 2013 00:00:00 +0000"), ("Date", SigV4Date.text(now))],
         ]
         for headers in dates {
-            let claim = try #require(try Self.claim("/b/k", [Self.header] + headers))
-            #expect((claim.timeRefusal(now: now) == nil) == holds)
+            let parsed = try #require(try Self.parse("/b/k", [Self.header] + headers))
+            #expect((parsed.timeRefusal(now: now) == nil) == holds)
         }
     }
 
@@ -41,7 +41,7 @@ import Testing
         ]
         for headers in dates {
             #expect(throws: SigV4Refusal.missingDate) {
-                try Self.claim("/b/k", [Self.header] + headers)
+                try Self.parse("/b/k", [Self.header] + headers)
             }
         }
     }
@@ -51,42 +51,42 @@ import Testing
     {
         let (date, headers) = (Self.date, [Self.header, ("Date", Self.date)])
         let bucket: [String] = ["GET\n\n\n\(date)\n/b?acl", "GET\n\n\n\(date)\n/b/?acl"]
-        #expect(try Self.claim("/b?acl", headers)?.stringsToSign == bucket)
+        #expect(try Self.parse("/b?acl", headers)?.stringsToSign == bucket)
         let object: [String] = ["", date].map { "GET\n\n\n\($0)\nx-amz-date:\(date)\n/b/k" }
         let both = headers + [("x-amz-date", date)]
-        #expect(try Self.claim("/b/k", both)?.stringsToSign == object)
+        #expect(try Self.parse("/b/k", both)?.stringsToSign == object)
     }
 
     @Test(arguments: ["Content-MD5", "Content-Type"])
     func `a repeated header changes what is signed`(name: String) throws {
         let headers = [Self.header, ("Date", Self.date), (name, "a")]
-        let once = try Self.claim("/b/k", headers)
-        let twice = try Self.claim("/b/k", headers + [(name, "b")])
+        let once = try Self.parse("/b/k", headers)
+        let twice = try Self.parse("/b/k", headers + [(name, "b")])
         #expect(once?.stringsToSign != twice?.stringsToSign)
     }
 
     @Test func `a signed parameter can't be hidden in the value of another`() throws {
         let target = "/b/k?\(Self.parameters)&response-content-disposition=Q%26"
-        #expect(try Self.claim(target + "A.pdf&prefix=a%26acl") != nil)
+        #expect(try Self.parse(target + "A.pdf&prefix=a%26acl") != nil)
         for hidden in ["versionId%3D1", "tagging"] {
-            #expect(throws: SigV4Refusal.self) { try Self.claim(target + hidden) }
+            #expect(throws: SigV4Refusal.self) { try Self.parse(target + hidden) }
         }
     }
 
     @Test func `a body in chunks is refused`() {
         let chunked = ("x-amz-content-sha256", "STREAMING-AWS4-HMAC-SHA256-PAYLOAD")
         #expect(throws: SigV4Refusal.notImplemented("aws-chunked with Signature Version 2")) {
-            try Self.claim("/b/k", method: "PUT", [Self.header, ("Date", Self.date), chunked])
+            try Self.parse("/b/k", method: "PUT", [Self.header, ("Date", Self.date), chunked])
         }
     }
 
     @Test func `a URL signed by an SDK verifies with the secret`() throws {
-        let claim = try #require(try Self.claim("/bucket/key?" + Self.parameters))
-        #expect(claim.accessKey == "AKIAIOSFODNN7EXAMPLE")
-        #expect(claim.stringToSign == "GET\n\n\n1369440000\n/bucket/key")
+        let parsed = try #require(try Self.parse("/bucket/key?" + Self.parameters))
+        #expect(parsed.accessKey == "AKIAIOSFODNN7EXAMPLE")
+        #expect(parsed.stringToSign == "GET\n\n\n1369440000\n/bucket/key")
         #expect(
-            HMACSHA1.authenticate(Array(claim.stringToSign.utf8), key: Self.secret)
-                == claim.signature)
+            HMACSHA1.authenticate(Array(parsed.stringToSign.utf8), key: Self.secret)
+                == parsed.signature)
     }
 
     @Test func `subresources and response overrides are signed, in sorted order`() throws {
@@ -97,20 +97,20 @@ import Testing
             ("Content-Type", "text/x"), ("Content-MD5", "abc="), ("x-amz-meta-b", "2"),
             ("X-Amz-Acl", "private"), ("x-amz-meta-b", "3"), ("Range", "bytes=0-1"),
         ]
-        let claim = try #require(try Self.claim(target, method: "PUT", headers))
+        let parsed = try #require(try Self.parse(target, method: "PUT", headers))
         #expect(
-            claim.stringToSign
+            parsed.stringToSign
                 == "PUT\nabc=\ntext/x\n1369440000\nx-amz-acl:private\nx-amz-meta-b:2,3\n"
                 + "/bucket/a%20b?acl&partNumber=2&response-content-type=text/plain&uploadId=1f")
     }
 
     @Test func `a URL expires`() throws {
-        let claim = try #require(try Self.claim("/bucket/key?" + Self.parameters))
+        let parsed = try #require(try Self.parse("/bucket/key?" + Self.parameters))
         let end = Timestamp(milliseconds: 1_369_440_000_000)
         let later = Timestamp(milliseconds: 1_369_440_000_001)
-        #expect(claim.timeRefusal(now: end) == nil)
+        #expect(parsed.timeRefusal(now: end) == nil)
         #expect(
-            claim.timeRefusal(now: later) == .expired(at: end, serverTime: later))
+            parsed.timeRefusal(now: later) == .expired(at: end, serverTime: later))
     }
 
     @Test(arguments: [
@@ -131,14 +131,14 @@ import Testing
         target: String, isRefused: Bool
     ) {
         do throws(SigV4Refusal) {
-            let claim = try Self.claim(target)
-            #expect(!isRefused && claim == nil, "\(target)")
+            let parsed = try Self.parse(target)
+            #expect(!isRefused && parsed == nil, "\(target)")
         } catch { #expect(isRefused, "\(target)") }
     }
 
     @Test func `a header and a query together are refused`() {
         #expect(throws: SigV4Refusal.signedTwice) {
-            try Self.claim("/b/k?" + Self.parameters, [("Authorization", "AWS a:b")])
+            try Self.parse("/b/k?" + Self.parameters, [("Authorization", "AWS a:b")])
         }
     }
 
@@ -153,8 +153,8 @@ import Testing
                 pieces[Int.random(in: 0..<pieces.count, using: &random)]
             }.joined()
             do throws(SigV4Refusal) {
-                let claim = try Self.claim("/b/k?" + query)
-                #expect(claim.map { $0.signature.count } ?? 20 == 20)
+                let parsed = try Self.parse("/b/k?" + query)
+                #expect(parsed.map { $0.signature.count } ?? 20 == 20)
             } catch { #expect(error.status >= 400) }
         }
     }
@@ -172,17 +172,17 @@ import Testing
             "x-amz-signature": Hex.encode(
                 HMACSHA256.authenticate(Array(policy.utf8), key: key.bytes)),
         ]
-        let claim = try SigV4FormClaim.read { fields[$0] }
-        #expect(claim.accessKey == "AKIAIOSFODNN7EXAMPLE" && claim.scope == scope)
-        #expect(claim.isValid(for: policy, key: key, using: OpenSSLPrimitives()))
-        #expect(!claim.isValid(for: policy + "A", key: key, using: OpenSSLPrimitives()))
+        let parsed = try ParsedSigV4Form.read { fields[$0] }
+        #expect(parsed.accessKey == "AKIAIOSFODNN7EXAMPLE" && parsed.scope == scope)
+        #expect(parsed.isValid(for: policy, key: key, using: OpenSSLPrimitives()))
+        #expect(!parsed.isValid(for: policy + "A", key: key, using: OpenSSLPrimitives()))
 
         for name in fields.keys.sorted() {
             let kept = fields.removeValue(forKey: name)
-            #expect(throws: SigV4Refusal.self) { try SigV4FormClaim.read { fields[$0] } }
+            #expect(throws: SigV4Refusal.self) { try ParsedSigV4Form.read { fields[$0] } }
             fields[name] = kept
         }
         fields["x-amz-date"] = "20130525T000000Z"
-        #expect(throws: SigV4Refusal.self) { try SigV4FormClaim.read { fields[$0] } }
+        #expect(throws: SigV4Refusal.self) { try ParsedSigV4Form.read { fields[$0] } }
     }
 }

@@ -28,11 +28,12 @@ import Testing
                 var changed = request
                 changed.headers[index] = .init(header.name, value)
                 // A different key ID would select a different signing key.
-                let claim: SigV4Claim?
+                let parsed: ParsedSigV4?
                 do throws(SigV4Refusal) {
-                    claim = try SigV4Claim.read(changed)
+                    parsed = try ParsedSigV4.read(changed)
                 } catch { continue }
-                guard let claim, claim.accessKey == Example.accessKey, claim.scope == Example.scope
+                guard let parsed, parsed.accessKey == Example.accessKey,
+                    parsed.scope == Example.scope
                 else { continue }
                 #expect(Example.refusal(of: changed) != nil, "\(header.name) at \(position)")
             }

@@ -2,7 +2,7 @@ import Primitives
 import Signing
 import Testing
 
-/// Tests of reading a signature with the help of an earlier claim.
+/// Tests of reading a signature with the help of an earlier signature.
 struct SigV4RepeatedTests {
     private static let digits = String(repeating: "a", count: 64)
     private static let credential = "Credential=KEY/20130524/us-east-1/s3/aws4_request"
@@ -19,14 +19,14 @@ struct SigV4RepeatedTests {
     }
 
     private static func read(
-        _ request: SignableRequest, after earlier: SigV4Claim? = nil
-    ) -> Result<SigV4Claim?, SigV4Refusal> {
+        _ request: SignableRequest, after earlier: ParsedSigV4? = nil
+    ) -> Result<ParsedSigV4?, SigV4Refusal> {
         do throws(SigV4Refusal) {
-            return .success(try SigV4Claim.read(request) { _ in earlier })
+            return .success(try ParsedSigV4.read(request) { _ in earlier })
         } catch { return .failure(error) }
     }
 
-    @Test func `an earlier claim never changes the result, whoever sent it`() throws {
+    @Test func `an earlier signature never changes the result, whoever sent it`() throws {
         let (credential, names, signature) = (Self.credential, Self.names, Self.signature)
         let requests: [SignableRequest] = [
             Self.request(Self.plain),
@@ -48,10 +48,10 @@ struct SigV4RepeatedTests {
             Self.request([signature, credential, "\(names);y\(Self.digits)"]),
             Self.request([signature, credential, "\(names);y\(String(repeating: "b", count: 64))"]),
         ]
-        let claims = requests.compactMap { try? Self.read($0).get() }
-        #expect(claims.count == 7)
+        let signatures = requests.compactMap { try? Self.read($0).get() }
+        #expect(signatures.count == 7)
         for request in requests {
-            for earlier in claims {
+            for earlier in signatures {
                 #expect(Self.read(request, after: earlier) == Self.read(request))
             }
         }
@@ -60,8 +60,8 @@ struct SigV4RepeatedTests {
     @Test func `a repeated credential is not parsed again`() throws {
         let first = try #require(try Self.read(Self.request(Self.plain)).get())
         let second = try #require(try Self.read(Self.request(Self.plain), after: first).get())
-        let addresses = [first, second].map { claim in
-            claim.repeatedBytes?.withUnsafeBytes { Int(bitPattern: $0.baseAddress) }
+        let addresses = [first, second].map { parsed in
+            parsed.repeatedBytes?.withUnsafeBytes { Int(bitPattern: $0.baseAddress) }
         }
         #expect(addresses[0] != nil && addresses[0] == addresses[1])
     }

@@ -18,8 +18,8 @@ enum Example {
         _ request: SignableRequest, at time: Timestamp = now
     ) -> SigV4Verdict? {
         do throws(SigV4Refusal) {
-            guard let claim = try SigV4Claim.read(request) else { return nil }
-            return claim.verdict(
+            guard let parsed = try ParsedSigV4.read(request) else { return nil }
+            return parsed.verdict(
                 on: request, key: key, now: time, using: primitives)
         } catch { return .refused(error) }
     }

@@ -11,11 +11,11 @@ import Testing
     private static func verdict(_ text: String) throws -> SigV4Verdict {
         let head = try #require(parsedHead(text))
         let request = SignableRequest(head)
-        let claim = try #require(try SigV4Claim.read(request))
+        let parsed = try #require(try ParsedSigV4.read(request))
         let key = SigV4SigningKey(
-            secret: self.secret, scope: claim.scope, using: OpenSSLPrimitives())
-        return claim.verdict(
-            on: request, key: key, now: claim.time,
+            secret: self.secret, scope: parsed.scope, using: OpenSSLPrimitives())
+        return parsed.verdict(
+            on: request, key: key, now: parsed.time,
             using: OpenSSLPrimitives())
     }
 

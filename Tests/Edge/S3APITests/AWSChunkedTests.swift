@@ -36,12 +36,12 @@ import Testing
                         + "x-amz-storage-class,Signature="
                         + "4f232c4386841ef735655705268965c44a0e4690baa4adea153f7db9fa80a0a9"),
             ])
-        let claim = try #require(try SigV4Claim.read(request))
+        let parsed = try #require(try ParsedSigV4.read(request))
         let key = SigV4SigningKey(
-            secret: "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY", scope: claim.scope,
+            secret: "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY", scope: parsed.scope,
             using: OpenSSLPrimitives())
-        let verdict = claim.verdict(
-            on: request, key: key, now: claim.time,
+        let verdict = parsed.verdict(
+            on: request, key: key, now: parsed.time,
             using: OpenSSLPrimitives())
         guard case .accepted(let acceptance) = verdict else {
             throw S3Refusal(.wrongSignature)

@@ -34,8 +34,8 @@ import Wire
         "bytes of CORS rules": CatalogLimits.crossOriginBytes,
         "tags of a bucket": TagSet.limit,
         "bytes of a form before its file": MultipartDecoder.maxFieldsBytes,
-        "seconds of a presigned URL": Int(SigV4Claim.expiresLimitSeconds),
-        "seconds that a clock may be off": Int(SigV4Claim.allowedSkew.components.seconds),
+        "seconds of a presigned URL": Int(ParsedSigV4.expiresLimitSeconds),
+        "seconds that a clock may be off": Int(ParsedSigV4.allowedSkew.components.seconds),
     ]
 
     @Test func `every limit is at least what Amazon S3 documents`() throws {
@@ -99,7 +99,7 @@ import Wire
                             + "Signature=\(String(repeating: "0", count: 64))"
                     ),
                 ] + names.map { ($0, "") }))
-        #expect(try SigV4Claim.read(SignableRequest(head)) != nil)
+        #expect(try ParsedSigV4.read(SignableRequest(head)) != nil)
         let put = try PutRequest(head, payload: .unsigned)
         #expect(put.options.attributes.metadata.count == 481)
         let stored = try ObjectAttributes(decoding: put.options.attributes.encoded)

@@ -16,9 +16,9 @@ import Testing
             let tenant = Tenant(path: path.split(separator: "/").map { String($0) })
             for _ in 0..<count {
                 self.lastTicket += 1
-                let claim = FairQueue.Claim(
+                let demand = FairQueue.Demand(
                     ticket: self.lastTicket, tenant: tenant, size: size, cost: cost)
-                if let excess = self.core.append(claim) { self.dropped.append(excess.tenant.name) }
+                if let excess = self.core.append(demand) { self.dropped.append(excess.tenant.name) }
             }
         }
 
@@ -42,7 +42,7 @@ import Testing
         #expect(queue.grant(upTo: 4) == ["new", "old", "new", "old"])
     }
 
-    @Test func `a late charge delays a tenant that sends one claim at a time`() {
+    @Test func `a late charge delays a tenant that sends one demand at a time`() {
         var queue = Queue()
         queue.add("slow")
         queue.add("other", count: 200)
@@ -85,7 +85,7 @@ import Testing
         #expect(queue.grant().sorted() == ["ben", "ben", "ben", "ben", "cora"])
     }
 
-    @Test func `small claims don't overtake a large one whose turn it is`() {
+    @Test func `small demands don't overtake a large one whose turn it is`() {
         var queue = Queue(capacity: 10)
         queue.add("small", count: 20)
         _ = queue.grant()
@@ -96,7 +96,7 @@ import Testing
         #expect(queue.grant() == ["large"])
     }
 
-    @Test func `a full queue drops the claims of the tenant that has most of it`() {
+    @Test func `a full queue drops the demands of the tenant that has most of it`() {
         var queue = Queue(maxWaiting: 4)
         queue.add("anna", count: 5)
         queue.add("ben")

@@ -44,7 +44,7 @@ struct AnswerCheckerTests {
                 testbed[4].restoreDisk(empty)
                 return status
             }
-            #expect(checker.claimCount > 0)
+            #expect(checker.promiseCount > 0)
             expectEqual(checker.violations, [])
 
             // Now the restore precedes the question.

@@ -13,7 +13,7 @@ import Testing
         expectEqual(report.violations, [])
         #expect(report.checkedOperations > 40)
         #expect(report.stateComparisons > 0)
-        #expect(report.claimCount > 0)
+        #expect(report.promises > 0)
     }
 
     /// Each process has its own hash seed, which determines the order of sets and dictionaries.

@@ -6,7 +6,7 @@ import Signing
 package struct CloudFrontURL: Sendable {
     /// The edge in the URL.
     package let edge: EdgeAddress
-    let claim: CloudFrontClaim
+    let parsed: ParsedCloudFrontSignature
     let policy: CloudFrontPolicy
     private let rawPath: [UInt8]
     private let rawQuery: [UInt8]
@@ -26,9 +26,11 @@ package struct CloudFrontURL: Sendable {
         self.rawPath = Array(target[..<mark])
         self.rawQuery = Array(target[target.index(after: mark)...])
         do throws(SignedURLRefusal) {
-            guard let claim = try CloudFrontClaim.read(rawQuery: self.rawQuery) else { return nil }
-            self.claim = claim
-            self.policy = try claim.policy()
+            guard let parsed = try ParsedCloudFrontSignature.read(rawQuery: self.rawQuery) else {
+                return nil
+            }
+            self.parsed = parsed
+            self.policy = try parsed.policy()
         } catch { return nil }
     }
 

@@ -97,7 +97,7 @@ package struct SignedURLClient: Sendable {
     /// Revokes a signed URL and all others with the same policy. Only the bucket's owner may do
     /// this.
     package func revoke(_ url: CloudFrontURL) async throws(FileClientError) {
-        let number = url.claim.revocationID(
+        let number = url.parsed.revocationID(
             for: url.request(now: self.environment.wallClock), sha256: SHA256.hash)
         var request = EdgeRequest(.post, prefix: "/f/", RemotePath(bucket: ""))
         request.rawPath += PercentCoding.encode(url.target.utf8, keepingSlashes: true)

@@ -21,8 +21,8 @@ package struct ProposalOrder {
     private static let sharingTime: Duration = .seconds(5)
 
     private var queue = FairQueue(capacity: 1, maxWaiting: .max)
-    /// The queue's claims: one for each tenant of the last `arrange`.
-    private var claims: [FairQueue.Claim] = []
+    /// The queue's demands: one for each tenant of the last `arrange`.
+    private var demands: [FairQueue.Demand] = []
     private var lastTicket: UInt64 = 0
     private var lastName: String?
     private var sharedUntil: Instant?
@@ -64,7 +64,7 @@ package struct ProposalOrder {
     {
         if PlantedBug.ignoreTenants.isPlanted { return Array(proposals.indices) }
         var (first, urgentCounts) = ([Int](), [String: Int]())
-        var (lines, known) = ([Tenant: [Int]](), Set(self.claims.map(\.tenant)))
+        var (lines, known) = ([Tenant: [Int]](), Set(self.demands.map(\.tenant)))
         for (index, (tenant, isUrgent)) in proposals.enumerated() {
             if isUrgent { urgentCounts[tenant.name, default: 0] += 1 }
             let isEarly = isUrgent && urgentCounts[tenant.name, default: 0] <= Self.urgentPerTenant
@@ -79,13 +79,13 @@ package struct ProposalOrder {
             }
             guard known.insert(tenant).inserted else { continue }
             self.lastTicket += 1
-            let claim = FairQueue.Claim(
+            let demand = FairQueue.Demand(
                 ticket: self.lastTicket, tenant: tenant, size: 0, cost: Self.turnCost)
-            self.claims.append(claim)
-            _ = self.queue.append(claim)
+            self.demands.append(demand)
+            _ = self.queue.append(demand)
         }
-        for claim in self.claims where lines[claim.tenant] == nil { self.queue.remove(claim) }
-        self.claims.removeAll { lines[$0.tenant] == nil }
+        for demand in self.demands where lines[demand.tenant] == nil { self.queue.remove(demand) }
+        self.demands.removeAll { lines[$0.tenant] == nil }
         let rest = self.takeTurn().flatMap { lines[$0] ?? [] }
         self.overtakingCount = self.mustYield || rest.isEmpty ? 0 : first.count
         return self.mustYield ? rest + first : first + rest

@@ -28,10 +28,10 @@ final class RequestAuthenticator: Sendable {
         sizeBytes: { if case .holds(let principal) = $0 { principal.memoryBytes } else { 0 } },
         owner: { if case .holds(let principal) = $0 { principal.owner.text } else { nil } })
 
-    /// Verified claims, by the checksum of their `repeatedBytes`. They only save parsing: every
+    /// Verified signatures, by the checksum of their `repeatedBytes`. They only save parsing: every
     /// request's key, time and signature are still checked.
-    private let recent = Mutex([SigV4Claim?](repeating: nil, count: 256))
-    /// A claim keeps its whole request head in memory.
+    private let recent = Mutex([ParsedSigV4?](repeating: nil, count: 256))
+    /// A parsed signature keeps its whole request head in memory.
     private static let maxRecentHeadBytes = 4 << 10
 
     /// The cache lifetime. A disabled key may work for this long, and so long may a new key be
@@ -67,18 +67,18 @@ final class RequestAuthenticator: Sendable {
 
     // MARK: Version 4
 
-    func claim(of request: SignableRequest) throws -> SigV4Claim? {
-        try SigV4Claim.read(request) { bytes in
+    func parse(_ request: SignableRequest) throws -> ParsedSigV4? {
+        try ParsedSigV4.read(request) { bytes in
             self.recent.withLock { $0[Int(CRC32C.of(bytes)) % $0.count] }
         }
     }
 
-    /// Keeps a verified claim, so that the client's next one needn't be parsed.
-    func remember(_ claim: SigV4Claim, of head: RequestHead) {
-        guard let bytes = claim.repeatedBytes, head.sizeBytes <= Self.maxRecentHeadBytes else {
+    /// Keeps a verified signature, so that the client's next one needn't be parsed.
+    func remember(_ parsed: ParsedSigV4, of head: RequestHead) {
+        guard let bytes = parsed.repeatedBytes, head.sizeBytes <= Self.maxRecentHeadBytes else {
             return
         }
-        self.recent.withLock { $0[Int(CRC32C.of(bytes)) % $0.count] = claim }
+        self.recent.withLock { $0[Int(CRC32C.of(bytes)) % $0.count] = parsed }
     }
 
     /// Returns the last known signing key, if it must now be loaded again.

@@ -16,7 +16,7 @@ package struct Requester: Sendable {
     package internal(set) var chain: SigV4ChunkChain?
     /// Whether the URL has a SigV4 signature, which covers its query parameters.
     package internal(set) var isPresigned = false
-    /// Whether the signature covers only the parameters in `SigV2Claim.signedParameters`.
+    /// Whether the signature covers only the parameters in `ParsedSigV2.signedParameters`.
     package internal(set) var isSigV2 = false
     /// The key that has verified a signature of version 4.
     var key: SigV4SigningKey?
@@ -25,8 +25,8 @@ package struct Requester: Sendable {
 /// An S3 signature of version 4, of a request or of a form's policy.
 private struct SigV4Signature: Credential {
     enum Signed {
-        case request(SigV4Claim, SignableRequest)
-        case policy(SigV4FormClaim, String)
+        case request(ParsedSigV4, SignableRequest)
+        case policy(ParsedSigV4Form, String)
     }
 
     let keys: RequestAuthenticator
@@ -51,20 +51,20 @@ private struct SigV4Signature: Credential {
         let now = self.keys.environment.wallClock
         var requester = Requester(principal: known.principal, key: known.key)
         switch self.signed {
-        case .request(let claim, let request):
-            switch claim.verdict(on: request, key: known.key, now: now, using: OpenSSLPrimitives())
+        case .request(let parsed, let request):
+            switch parsed.verdict(on: request, key: known.key, now: now, using: OpenSSLPrimitives())
             {
             case .refused(let refusal): throw Refusal(of: refusal)
             case .accepted(let acceptance):
-                requester.principal.presignedUntil = claim.expiresSeconds.map {
-                    claim.time + .seconds($0)
+                requester.principal.presignedUntil = parsed.expiresSeconds.map {
+                    parsed.time + .seconds($0)
                 }
                 requester.payload = acceptance.payload
                 requester.chain = SigV4ChunkChain(acceptance, key: known.key)
                 requester.isPresigned = acceptance.isPresigned
             }
-        case .policy(let claim, let policy):
-            guard claim.isValid(for: policy, key: known.key, using: OpenSSLPrimitives()) else {
+        case .policy(let parsed, let policy):
+            guard parsed.isValid(for: policy, key: known.key, using: OpenSSLPrimitives()) else {
                 throw Refusal.wrongSignature
             }
         }
@@ -79,8 +79,8 @@ private struct SigV2Signature: Credential {
     /// The texts that the client may have signed.
     let texts: [String]
     let signature: [UInt8]
-    /// The request's claim, or `nil` for a form.
-    let claim: SigV2Claim?
+    /// The request's parsed signature, or `nil` for a form.
+    let parsed: ParsedSigV2?
 
     func verify(_ lookups: Lookups, since _: Identity<Requester>?) async throws
         -> Identity<Requester>
@@ -90,16 +90,16 @@ private struct SigV2Signature: Credential {
                 self.accessKey, of: text, self.signature, deadline: lookups.deadline)
             guard let signer else { continue }
             var requester = Requester(principal: signer, isSigV2: true)
-            if let claim {
-                requester.principal.presignedUntil = claim.isPresigned ? claim.time : nil
-                requester.payload = claim.payload
+            if let parsed {
+                requester.principal.presignedUntil = parsed.isPresigned ? parsed.time : nil
+                requester.payload = parsed.payload
             }
             return Identity(
-                requester, isInHeader: self.claim?.isPresigned == false,
+                requester, isInHeader: self.parsed?.isPresigned == false,
                 at: self.keys.environment.wallClock)
         }
         var refusal = Refusal.wrongSignature
-        if let claim { refusal.details = [.init("StringToSign", claim.stringToSign)] }
+        if let parsed { refusal.details = [.init("StringToSign", parsed.stringToSign)] }
         throw refusal
     }
 }
@@ -132,13 +132,13 @@ extension Gateway {
         var request = SignableRequest(exchange.head)
         request.bucketPrefix = Array(exchange.bucketPrefix)
         do {
-            guard let claim = try SigV2Claim.read(request, allowingHeader: allowingSigV2Header)
+            guard let parsed = try ParsedSigV2.read(request, allowingHeader: allowingSigV2Header)
             else { return try await self.authorizeSigV4(request, exchange) }
             try self.cluster.clock.requireSynchronized()
-            if let refusal = claim.timeRefusal(now: self.environment.wallClock) { throw refusal }
+            if let refusal = parsed.timeRefusal(now: self.environment.wallClock) { throw refusal }
             let signature = SigV2Signature(
-                keys: self.signatures, accessKey: claim.accessKey, texts: claim.stringsToSign,
-                signature: claim.signature, claim: claim)
+                keys: self.signatures, accessKey: parsed.accessKey, texts: parsed.stringsToSign,
+                signature: parsed.signature, parsed: parsed)
             return try await self.authorize(signature, for: exchange)
         } catch { throw self.noting(Refusal(of: error), exchange) }
     }
@@ -146,20 +146,20 @@ extension Gateway {
     private func authorizeSigV4(
         _ request: SignableRequest, _ exchange: APIExchange
     ) async throws -> Authorized<Requester> {
-        guard let claim = try self.signatures.claim(of: request) else { throw Denial.noCredential }
+        guard let parsed = try self.signatures.parse(request) else { throw Denial.noCredential }
         try self.cluster.clock.requireSynchronized()
         let signature = SigV4Signature(
-            keys: self.signatures, accessKey: claim.accessKey, scope: claim.scope,
-            signed: .request(claim, request),
+            keys: self.signatures, accessKey: parsed.accessKey, scope: parsed.scope,
+            signed: .request(parsed, request),
             isInHeader: exchange.head.headers.contains("authorization"))
         // The holder of a known key doesn't queue with unauthenticated clients to reload it.
-        if let last = self.signatures.outdatedKey(claim.accessKey, claim.scope),
+        if let last = self.signatures.outdatedKey(parsed.accessKey, parsed.scope),
             let identity = try? signature.identity(by: last)
         {
             exchange.charge(identity.sender)
         }
         let authorized = try await self.authorize(signature, for: exchange)
-        self.signatures.remember(claim, of: exchange.head)
+        self.signatures.remember(parsed, of: exchange.head)
         if authorized.holder.isPresigned { try exchange.addSignedParameters() }
         return authorized
     }
@@ -177,18 +177,18 @@ extension Gateway {
         do {
             try self.cluster.clock.requireSynchronized()
             guard let accessKey = field("awsaccesskeyid") else {
-                let claim = try SigV4FormClaim.read(field)
+                let parsed = try ParsedSigV4Form.read(field)
                 let signature = SigV4Signature(
-                    keys: self.signatures, accessKey: claim.accessKey, scope: claim.scope,
-                    signed: .policy(claim, policy), isInHeader: false)
+                    keys: self.signatures, accessKey: parsed.accessKey, scope: parsed.scope,
+                    signed: .policy(parsed, policy), isInHeader: false)
                 return try await self.authorize(signature, for: exchange)
             }
             guard let bytes = field("signature").flatMap({ Base64.decode($0) }),
-                bytes.count == SigV2Claim.signatureBytes
+                bytes.count == ParsedSigV2.signatureBytes
             else { throw Refusal.wrongSignature }
             let signature = SigV2Signature(
                 keys: self.signatures, accessKey: accessKey, texts: [policy], signature: bytes,
-                claim: nil)
+                parsed: nil)
             return try await self.authorize(signature, for: exchange)
         } catch { throw self.noting(Refusal(of: error), exchange) }
     }

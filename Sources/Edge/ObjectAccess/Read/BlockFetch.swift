@@ -33,10 +33,10 @@ struct BlockFetch: Sendable {
         if let outcome = load.outcome { return try outcome.get() }
         let waiter = load.addWaiter()
         load.turn.join(TenantContext.current.tenant)
-        var claim: SpawnedTask?
-        defer { claim?.cancel() }
+        var demand: SpawnedTask?
+        defer { demand?.cancel() }
         if !load.hasStarted {
-            claim = self.loop.spawn(for: .current) {
+            demand = self.loop.spawn(for: .current) {
                 let ticket = await self.blocks.budget.take(
                     self.location.bytes(of: load.key.frames).count, on: self.loop,
                     by: self.blocks.deadline)

@@ -5,8 +5,8 @@ import Synchronization
 /// The tenants that wait for one fetch. If it must queue, it does so for each of them and takes the
 /// first turn, so that nobody waits in another tenant's queue.
 package final class SharedTurn: Sendable {
-    /// The claims of one call of `take`.
-    private final class Claims: Sendable {
+    /// The demands of one call of `take`.
+    private final class Demands: Sendable {
         struct State {
             var tasks: [SpawnedTask] = []
             var pendingCount = 0
@@ -17,7 +17,7 @@ package final class SharedTurn: Sendable {
         let state = Mutex(State())
         let decided = OneShot<Bool>()
 
-        /// Records the result of a claim, and returns whether it is the one that counts.
+        /// Records the result of a demand, and returns whether it is the one that counts.
         func finish(with ticket: FairBudget.Ticket?) -> Bool {
             let decides = self.state.withLock { state in
                 state.pendingCount -= 1
@@ -32,8 +32,8 @@ package final class SharedTurn: Sendable {
 
     private struct State {
         var tenants: Set<Tenant> = []
-        /// Queues a claim, while `take` waits.
-        var claim: (@Sendable (Tenant) -> Void)?
+        /// Queues a demand, while `take` waits.
+        var demand: (@Sendable (Tenant) -> Void)?
     }
 
     /// That of the block which the current task fetches.
@@ -42,7 +42,7 @@ package final class SharedTurn: Sendable {
     private let state = Mutex(State())
 
     func join(_ tenant: Tenant) {
-        self.state.withLock { if $0.tenants.insert(tenant).inserted { $0.claim?(tenant) } }
+        self.state.withLock { if $0.tenants.insert(tenant).inserted { $0.demand?(tenant) } }
     }
 
     /// Like `FairBudget.take`. Calls must not overlap.
@@ -51,27 +51,27 @@ package final class SharedTurn: Sendable {
         by deadline: Instant
     ) async -> FairBudget.Ticket? {
         if let ticket = budget.takeNow(size, for: own) { return ticket }
-        let claims = Claims()
-        let claim = { @Sendable (tenant: Tenant) in
-            claims.state.withLock { $0.pendingCount += 1 }
+        let demands = Demands()
+        let demand = { @Sendable (tenant: Tenant) in
+            demands.state.withLock { $0.pendingCount += 1 }
             let context = TenantContext(tenant, meter: own.meter, isAbandoned: own.isAbandoned)
             let task = loop.spawn {
                 let ticket = await budget.take(size, for: context, on: loop, by: deadline)
-                if !claims.finish(with: ticket), let ticket { budget.release(ticket) }
+                if !demands.finish(with: ticket), let ticket { budget.release(ticket) }
             }
-            claims.state.withLock { $0.tasks.append(task) }
+            demands.state.withLock { $0.tasks.append(task) }
         }
         self.join(own.tenant)
         let tenants = self.state.withLock { state in
-            state.claim = claim
+            state.demand = demand
             return state.tenants
         }
         for tenant in tenants.sorted(by: { $0.path.lexicographicallyPrecedes($1.path) }) {
-            claim(tenant)
+            demand(tenant)
         }
-        _ = await claims.decided.receive(on: loop, by: deadline)
-        self.state.withLock { $0.claim = nil }
-        let result = claims.state.withLock { exchange(&$0, with: Claims.State(isOver: true)) }
+        _ = await demands.decided.receive(on: loop, by: deadline)
+        self.state.withLock { $0.demand = nil }
+        let result = demands.state.withLock { exchange(&$0, with: Demands.State(isOver: true)) }
         for task in result.tasks { task.cancel() }
         return result.ticket
     }

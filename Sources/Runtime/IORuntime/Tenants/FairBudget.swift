@@ -2,28 +2,28 @@ import Primitives
 import Synchronization
 
 /// Shares a limited amount of something, such as bytes of memory or running jobs, among tenants.
-/// Callers claim an amount under a ticket, and release the whole ticket.
+/// Callers demand an amount under a ticket, and release the whole ticket.
 ///
-/// Claims are granted in full, in the order of a `FairQueue`. A granted ticket can grow, but never
+/// Demands are granted in full, in the order of a `FairQueue`. A granted ticket can grow, but never
 /// waits to grow, because tickets that wait while they hold something could deadlock.
 public final class FairBudget: Sendable {
-    /// Identifies a claim. Tickets are never reused.
+    /// Identifies a demand. Tickets are never reused.
     public typealias Ticket = UInt64
     private typealias Verdict = @Sendable (_ isGranted: Bool) -> Void
 
     private struct State {
         var queue: FairQueue
         var held: [Ticket: (tenant: Tenant, size: Int)] = [:]
-        var waiting: [Ticket: (claim: FairQueue.Claim, verdict: Verdict)] = [:]
+        var waiting: [Ticket: (demand: FairQueue.Demand, verdict: Verdict)] = [:]
 
-        mutating func grantAtOnce(_ claim: FairQueue.Claim) -> Bool {
-            guard self.queue.grantAtOnce(claim) else { return false }
-            self.held[claim.ticket, default: (claim.tenant, 0)].size += claim.size
+        mutating func grantAtOnce(_ demand: FairQueue.Demand) -> Bool {
+            guard self.queue.grantAtOnce(demand) else { return false }
+            self.held[demand.ticket, default: (demand.tenant, 0)].size += demand.size
             return true
         }
     }
 
-    /// How often a waiting claim checks that somebody still wants it.
+    /// How often a waiting demand checks that somebody still wants it.
     private static let pollInterval: Duration = .milliseconds(250)
 
     let capacity: Int
@@ -45,7 +45,7 @@ public final class FairBudget: Sendable {
 
     public var held: Int { self.state.withLock { $0.queue.held } }
 
-    /// Whether any claim is waiting. Holders should then release what they don't need.
+    /// Whether any demand is waiting. Holders should then release what they don't need.
     public var hasWaiters: Bool { self.state.withLock { !$0.waiting.isEmpty } }
 
     /// Like `hasWaiters`, but also while the reserve is in use.
@@ -79,11 +79,11 @@ public final class FairBudget: Sendable {
     public func takeNow(
         _ size: Int, cost: Int? = nil, for context: TenantContext = .current
     ) -> Ticket? {
-        let claim = FairQueue.Claim(
+        let demand = FairQueue.Demand(
             ticket: self.newTicket(), tenant: context.tenant, size: size, cost: cost ?? size)
-        guard self.state.withLock({ $0.grantAtOnce(claim) }) else { return nil }
-        self.record(.used(cost: claim.cost), in: context)
-        return claim.ticket
+        guard self.state.withLock({ $0.grantAtOnce(demand) }) else { return nil }
+        self.record(.used(cost: demand.cost), in: context)
+        return demand.ticket
     }
 
     /// Waits for a tenant's turn, and takes an amount.
@@ -96,32 +96,32 @@ public final class FairBudget: Sendable {
         on loop: any EventLoop, by deadline: Instant
     ) async -> Ticket? {
         if let ticket = self.takeNow(size, cost: cost, for: context) { return ticket }
-        let claim = FairQueue.Claim(
+        let demand = FairQueue.Demand(
             ticket: self.newTicket(), tenant: context.tenant, size: size, cost: cost ?? size)
         let (verdict, began) = (OneShot<Bool>(), loop.now)
-        self.enqueue(claim) { verdict.send($0) }
+        self.enqueue(demand) { verdict.send($0) }
         let isGranted = await verdict.receive(
             on: loop, by: deadline, checkingEvery: Self.pollInterval, unless: context.isAbandoned)
         self.record(.waited(loop.now - began), in: context)
         if isGranted == true, !context.isAbandoned() {
-            self.record(.used(cost: claim.cost), in: context)
-            return claim.ticket
+            self.record(.used(cost: demand.cost), in: context)
+            return demand.ticket
         }
         if !Task.isCancelled, !context.isAbandoned() { self.record(.refused, in: context) }
-        // The claim may have been granted just after the deadline.
-        self.release(claim.ticket)
+        // The demand may have been granted just after the deadline.
+        self.release(demand.ticket)
         return nil
     }
 
     /// Calls `grant` once an amount is available, possibly before returning. The budget must have
     /// no `maxWaiting`.
-    public func claim(
+    public func demand(
         _ size: Int, as ticket: Ticket, for tenant: Tenant = .system,
         grant: @escaping @Sendable () -> Void
     ) {
-        let claim = FairQueue.Claim(ticket: ticket, tenant: tenant, size: size, cost: size)
-        if self.state.withLock({ $0.grantAtOnce(claim) }) { return grant() }
-        self.enqueue(claim) { isGranted in
+        let demand = FairQueue.Demand(ticket: ticket, tenant: tenant, size: size, cost: size)
+        if self.state.withLock({ $0.grantAtOnce(demand) }) { return grant() }
+        self.enqueue(demand) { isGranted in
             invariant(isGranted, "an unbounded queue drops nothing")
             grant()
         }
@@ -132,13 +132,13 @@ public final class FairBudget: Sendable {
         let isGranted = self.state.withLock { state in
             guard let tenant = state.held[ticket]?.tenant else { return false }
             return state.grantAtOnce(
-                FairQueue.Claim(ticket: ticket, tenant: tenant, size: size, cost: size))
+                FairQueue.Demand(ticket: ticket, tenant: tenant, size: size, cost: size))
         }
         if isGranted { self.record(.used(cost: size), in: .current) }
         return isGranted
     }
 
-    /// Releases what a ticket holds, or cancels its waiting claim. An unknown ticket is ignored.
+    /// Releases what a ticket holds, or cancels its waiting demand. An unknown ticket is ignored.
     ///
     /// - Parameter cost: What the work turned out to cost beyond the first charge.
     public func release(_ ticket: Ticket, charging cost: Int = 0) {
@@ -148,16 +148,16 @@ public final class FairBudget: Sendable {
                 if cost > 0 { state.queue.charge(cost, to: tenant) }
                 state.queue.release(size, of: tenant)
             } else if let waiter = state.waiting.removeValue(forKey: ticket) {
-                state.queue.remove(waiter.claim)
+                state.queue.remove(waiter.demand)
             }
         }
     }
 
-    private func enqueue(_ claim: FairQueue.Claim, verdict: @escaping Verdict) {
+    private func enqueue(_ demand: FairQueue.Demand, verdict: @escaping Verdict) {
         var refuse: Verdict?
         self.update { state in
-            state.waiting[claim.ticket] = (claim, verdict)
-            guard let dropped = state.queue.append(claim) else { return }
+            state.waiting[demand.ticket] = (demand, verdict)
+            guard let dropped = state.queue.append(demand) else { return }
             refuse = state.waiting.removeValue(forKey: dropped.ticket)?.verdict
         }
         refuse?(false)
@@ -168,9 +168,9 @@ public final class FairBudget: Sendable {
         let verdicts = self.state.withLock { state in
             change(&state)
             var verdicts: [Verdict?] = []
-            while let claim = state.queue.popFirst() {
-                state.held[claim.ticket] = (claim.tenant, claim.size)
-                verdicts.append(state.waiting.removeValue(forKey: claim.ticket)?.verdict)
+            while let demand = state.queue.popFirst() {
+                state.held[demand.ticket] = (demand.tenant, demand.size)
+                verdicts.append(state.waiting.removeValue(forKey: demand.ticket)?.verdict)
             }
             return verdicts
         }

@@ -7,10 +7,10 @@ import Primitives
 ///
 /// **Holding.** A lone tenant may hold the whole capacity, and order alone would make others wait
 /// until it releases some. So a *reserve* beyond the capacity is open only to tenants that hold
-/// little: nothing, or with the claim at most a quarter of it. Each level of divisions has half of
+/// little: nothing, or with the demand at most a quarter of it. Each level of divisions has half of
 /// the reserve of the level above, by the same rule.
 public struct FairQueue: Sendable {
-    @Memberwise public struct Claim: Equatable, Sendable {
+    @Memberwise public struct Demand: Equatable, Sendable {
         /// The caller's identifier.
         public let ticket: UInt64
         public let tenant: Tenant
@@ -31,7 +31,7 @@ public struct FairQueue: Sendable {
         var clock = 0.0
         var held = 0
         var waitingCount = 0
-        var claims: [Claim] = []
+        var demands: [Demand] = []
         var divisions: [String: Flow] = [:]
         /// The divisions that are waiting, by ascending start.
         var backlog: [(name: String, start: Double)] = []
@@ -43,15 +43,15 @@ public struct FairQueue: Sendable {
             self.held += change.held
             self.waitingCount += change.waitingCount
             guard let name = path.first else {
-                if let claim = change.added { self.claims.append(claim) }
-                if let ticket = change.removed { self.claims.removeOne { $0.ticket == ticket } }
+                if let demand = change.added { self.demands.append(demand) }
+                if let ticket = change.removed { self.demands.removeOne { $0.ticket == ticket } }
                 return
             }
             var flow = self.divisions.removeValue(forKey: name) ?? Flow()
             // Time without demand earns no credit.
             if flow.waitingCount == 0 { flow.start = max(flow.start, self.clock) }
             if change.isGrant {
-                // The clock must advance even if every claim comes from a new tenant, but by less
+                // The clock must advance even if every demand comes from a new tenant, but by less
                 // than the cost, so that a newcomer precedes the flow that has just been served.
                 let step = Double(change.cost) / Double(self.backlog.count + 2)
                 self.clock = max(self.clock, self.backlog.first?.start ?? flow.start) + step
@@ -72,39 +72,39 @@ public struct FairQueue: Sendable {
             self.maxRemembered = Self.minRemembered + 2 * self.divisions.count
         }
 
-        /// Returns the first match among the oldest claims of the flows, in their order.
+        /// Returns the first match among the oldest demands of the flows, in their order.
         ///
         /// It skips flows in which no allowance exceeds `blocked`, so that a tenant can't slow the
         /// queue down with many divisions.
         ///
         /// - Parameters:
-        ///   - ceiling: The largest allowance that a claim of this flow can have.
+        ///   - ceiling: The largest allowance that a demand of this flow can have.
         ///   - holdsMuch: Whether no flow down to this one holds little.
         func first(
             ceiling: Int, holdsMuch: Bool, blocked: inout Int,
-            where matches: (Claim, _ blocked: inout Int) -> Bool
-        ) -> Claim? {
-            if let claim = self.claims.first, matches(claim, &blocked) { return claim }
+            where matches: (Demand, _ blocked: inout Int) -> Bool
+        ) -> Demand? {
+            if let demand = self.demands.first, matches(demand, &blocked) { return demand }
             for (name, _) in self.backlog {
                 guard blocked < ceiling, let flow = self.divisions[name] else { break }
                 let holdsMuch = holdsMuch && flow.held > ceiling / 4
-                let claim = flow.first(
+                let demand = flow.first(
                     ceiling: holdsMuch ? ceiling / 2 : ceiling, holdsMuch: holdsMuch,
                     blocked: &blocked, where: matches)
-                if let claim { return claim }
+                if let demand { return demand }
             }
             return nil
         }
 
-        /// The newest claim of the longest queue. Of equal queues, it takes the one due last.
-        var excess: Claim? {
+        /// The newest demand of the longest queue. Of equal queues, it takes the one due last.
+        var excess: Demand? {
             let flows = self.backlog.reversed().compactMap { self.divisions[$0.name] }
-            return flows.max { $0.waitingCount < $1.waitingCount }?.excess ?? self.claims.last
+            return flows.max { $0.waitingCount < $1.waitingCount }?.excess ?? self.demands.last
         }
     }
 
     private struct Change {
-        var added: Claim?
+        var added: Demand?
         var removed: UInt64?
         var held = 0
         var cost = 0
@@ -117,10 +117,10 @@ public struct FairQueue: Sendable {
     private let reserve: Int
     private let maxWaiting: Int
     private var root = Flow()
-    /// Whether only claims that may use the reserve are granted.
+    /// Whether only demands that may use the reserve are granted.
     var isRationed = false
 
-    /// - Parameter capacity: In the unit of the claims' sizes, like `reserve`. A larger claim is
+    /// - Parameter capacity: In the unit of the demands' sizes, like `reserve`. A larger demand is
     ///   granted when nothing else is held.
     public init(capacity: Int, reserve: Int = 0, maxWaiting: Int) {
         invariant(capacity > 0 && reserve >= 0, "a resource has a capacity")
@@ -129,11 +129,11 @@ public struct FairQueue: Sendable {
         self.maxWaiting = maxWaiting
     }
 
-    /// The total size of the granted claims.
+    /// The total size of the granted demands.
     public var held: Int { self.root.held }
     public var waitingCount: Int { self.root.waitingCount }
 
-    /// Whether claims are waiting or have had to use the reserve.
+    /// Whether demands are waiting or have had to use the reserve.
     var isContended: Bool { self.waitingCount > 0 || self.held > self.capacity }
 
     /// Returns whether a tenant holds a lot, and more than twice as much as another that waits.
@@ -147,9 +147,9 @@ public struct FairQueue: Sendable {
     func held(by tenant: Tenant) -> Int { self.root.divisions[tenant.name]?.held ?? 0 }
 
     /// Returns whether another tenant or division waits that holds no more than this one. A greedy
-    /// tenant's waiting claims are thus no reason to evict a modest one.
+    /// tenant's waiting demands are thus no reason to evict a modest one.
     ///
-    /// - Parameter includingItself: Whether its own waiting claims count too.
+    /// - Parameter includingItself: Whether its own waiting demands count too.
     func blocks(_ tenant: Tenant, includingItself: Bool) -> Bool {
         var flow = self.root
         for name in tenant.path {
@@ -171,67 +171,68 @@ public struct FairQueue: Sendable {
             || self.held > self.capacity + self.reserve / 4 * 3
     }
 
-    /// Queues a claim.
+    /// Queues a demand.
     ///
-    /// - Returns: If the queue was full, the claim that it dropped: the newest one of the tenant
-    ///   that has the most. That may be `claim` itself.
-    public mutating func append(_ claim: Claim) -> Claim? {
-        self.apply(Change(added: claim), to: claim.tenant)
+    /// - Returns: If the queue was full, the demand that it dropped: the newest one of the tenant
+    ///   that has the most. That may be `demand` itself.
+    public mutating func append(_ demand: Demand) -> Demand? {
+        self.apply(Change(added: demand), to: demand.tenant)
         guard self.waitingCount > self.maxWaiting, let excess = self.root.excess else { return nil }
         self.remove(excess)
         return excess
     }
 
-    /// Withdraws a claim, which must be waiting.
-    public mutating func remove(_ claim: Claim) {
-        self.apply(Change(removed: claim.ticket), to: claim.tenant)
+    /// Withdraws a demand, which must be waiting.
+    public mutating func remove(_ demand: Demand) {
+        self.apply(Change(removed: demand.ticket), to: demand.tenant)
     }
 
-    /// The claim whose turn it is, or `nil` if none can be granted now.
+    /// The demand whose turn it is, or `nil` if none can be granted now.
     ///
-    /// A claim that doesn't fit is overtaken only by claims that may use more of the reserve, so
-    /// small claims can't starve a large one.
-    public var first: Claim? {
+    /// A demand that doesn't fit is overtaken only by demands that may use more of the reserve, so
+    /// small demands can't starve a large one.
+    public var first: Demand? {
         var blocked = -1
         return self.root.first(ceiling: self.reserve, holdsMuch: true, blocked: &blocked) {
-            claim, blocked in
-            let allowance = self.allowance(of: claim)
+            demand, blocked in
+            let allowance = self.allowance(of: demand)
             guard allowance > blocked else { return false }
-            if self.fits(claim, allowance) { return true }
+            if self.fits(demand, allowance) { return true }
             blocked = allowance
             return false
         }
     }
 
     /// Grants `first`.
-    public mutating func popFirst() -> Claim? {
-        guard let claim = self.first else { return nil }
-        let grant = Change(removed: claim.ticket, held: claim.size, cost: claim.cost, isGrant: true)
-        self.apply(grant, to: claim.tenant)
-        return claim
+    public mutating func popFirst() -> Demand? {
+        guard let demand = self.first else { return nil }
+        let grant = Change(
+            removed: demand.ticket, held: demand.size, cost: demand.cost, isGrant: true)
+        self.apply(grant, to: demand.tenant)
+        return demand
     }
 
-    /// Grants a claim if it needn't wait. Otherwise nothing is queued.
-    public mutating func grantAtOnce(_ claim: Claim) -> Bool {
-        guard self.fits(claim, 0) || self.fits(claim, self.allowance(of: claim)) else {
+    /// Grants a demand if it needn't wait. Otherwise nothing is queued.
+    public mutating func grantAtOnce(_ demand: Demand) -> Bool {
+        guard self.fits(demand, 0) || self.fits(demand, self.allowance(of: demand)) else {
             return false
         }
         if self.waitingCount > 0 {
-            self.apply(Change(added: claim), to: claim.tenant)
-            let isFirst = self.first?.ticket == claim.ticket
-            self.remove(claim)
+            self.apply(Change(added: demand), to: demand.tenant)
+            let isFirst = self.first?.ticket == demand.ticket
+            self.remove(demand)
             guard isFirst else { return false }
         }
-        self.apply(Change(held: claim.size, cost: claim.cost, isGrant: true), to: claim.tenant)
+        self.apply(Change(held: demand.size, cost: demand.cost, isGrant: true), to: demand.tenant)
         return true
     }
 
     /// Grants one entry of a table, for which nobody waits.
     public mutating func admit(_ tenant: Tenant) -> Bool {
-        self.grantAtOnce(Claim(ticket: 0, tenant: tenant, size: 1, cost: 0))
+        self.grantAtOnce(Demand(ticket: 0, tenant: tenant, size: 1, cost: 0))
     }
 
-    /// Returns what granted claims held.
+    /// Returns what granted demands held.
     public mutating func release(_ size: Int, of tenant: Tenant) {
         self.apply(Change(held: -size), to: tenant)
     }
@@ -246,18 +247,18 @@ public struct FairQueue: Sendable {
         self.root.apply(change, along: Self.path(of: tenant))
     }
 
-    private func fits(_ claim: Claim, _ allowance: Int) -> Bool {
+    private func fits(_ demand: Demand, _ allowance: Int) -> Bool {
         if self.held == 0 { return true }
         if self.isRationed, allowance == 0 { return false }
-        return self.held + claim.size - allowance <= self.capacity
+        return self.held + demand.size - allowance <= self.capacity
     }
 
-    /// Returns how much of the reserve a claim may use.
-    private func allowance(of claim: Claim) -> Int {
+    /// Returns how much of the reserve a demand may use.
+    private func allowance(of demand: Demand) -> Int {
         var (flow, reserve) = (self.root, self.reserve)
-        for name in Self.path(of: claim.tenant) where reserve > 0 {
+        for name in Self.path(of: demand.tenant) where reserve > 0 {
             guard let inner = flow.divisions[name], inner.held > 0,
-                inner.held + claim.size > reserve / 4
+                inner.held + demand.size > reserve / 4
             else { return reserve }
             (flow, reserve) = (inner, reserve / 2)
         }

@@ -27,11 +27,11 @@ public struct OverloadError: Error, Equatable, Sendable {
     public init(_ resource: SharedResource) { self.resource = resource }
 }
 
-/// What happened to a claim on a resource.
+/// What happened to a demand on a resource.
 public enum UsageEvent: Equatable, Sendable {
     /// The cost is in the resource's own unit: rows, bytes or a fixed weight.
     case used(cost: Int)
-    /// The claim was queued for this long, whatever came of it.
+    /// The demand was queued for this long, whatever came of it.
     case waited(Duration)
     case refused
 }

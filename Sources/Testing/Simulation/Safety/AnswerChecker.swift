@@ -24,7 +24,7 @@ import SimulatedRuntime
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 package final class AnswerChecker: @unchecked Sendable {
     /// A statement that nothing is lost if `gone` leave `nodes`.
-    private struct Claim {
+    private struct Promise {
         let source: String
         let gone: [NodeID]
         let nodes: Set<NodeID>
@@ -45,7 +45,7 @@ package final class AnswerChecker: @unchecked Sendable {
     /// The first wrong answer of each kind.
     package private(set) var violations: [String] = []
     /// The number of statements that were compared with the disks.
-    package private(set) var claimCount = 0
+    package private(set) var promiseCount = 0
     /// Whether the run keeps all chunks within reach, so that even `data_unavailable` is wrong.
     package var expectsAvailability = false
     let surveyor: DiskSurveyor
@@ -89,17 +89,18 @@ package final class AnswerChecker: @unchecked Sendable {
         guard let status = await ask() else { return nil }
         let started = self.cluster.machines.filter(\.isRunning).map { self.cluster.nodeID(of: $0) }
         let running = before.running.union(started)
-        var claims = Self.claims(of: status, since: before, started: started)
+        var promises = Self.promises(of: status, since: before, started: started)
         for member in status.nodes where status.reasonsNotToStop(member.id).isEmpty {
             let gone = [NodeID(member.id)]
-            claims.append(Claim(source: "ok-to-stop", gone: gone, nodes: running, isRelative: true))
+            promises.append(
+                Promise(source: "ok-to-stop", gone: gone, nodes: running, isRelative: true))
         }
         // The JSON and the web app have this number even while nodes are down.
         let choices = DiskSurvey.choices(of: status.toleratedLosses ?? 0, among: running)
         for gone in choices.dropFirst() {
-            claims.append(Claim(source: "toleratedLosses", gone: gone, nodes: running))
+            promises.append(Promise(source: "toleratedLosses", gone: gone, nodes: running))
         }
-        self.verify(claims, since: before)
+        self.verify(promises, since: before)
         self.checkDataLost(in: status, since: before)
         for problem in status.problems
         where self.expectsAvailability && problem.check == .dataUnavailable {
@@ -117,8 +118,8 @@ package final class AnswerChecker: @unchecked Sendable {
 
     func checkDrainedNodes(in survey: DiskSurvey) {
         guard !self.drained.isEmpty else { return }
-        let claim = Claim(source: "a finished drain", gone: self.drained, nodes: survey.nodes)
-        self.verify([claim], since: survey)
+        let promise = Promise(source: "a finished drain", gone: self.drained, nodes: survey.nodes)
+        self.verify([promise], since: survey)
     }
 
     private func status(on machine: SimulatedNode) async -> ClusterStatus? {
@@ -143,22 +144,25 @@ package final class AnswerChecker: @unchecked Sendable {
         guard isDrained == true else { return }
         let nodes = before.nodes.union(self.cluster.machines.map { self.cluster.nodeID(of: $0) })
         self.verify(
-            [Claim(source: "a drain", gone: [node], nodes: nodes, isRelative: true)], since: before)
+            [Promise(source: "a drain", gone: [node], nodes: nodes, isRelative: true)],
+            since: before)
     }
 
     /// Reads the lines that `holdfast status` prints.
-    private static func claims(
+    private static func promises(
         of status: ClusterStatus, since before: DiskSurvey, started: [NodeID]
-    ) -> [Claim] {
+    ) -> [Promise] {
         var silent: Set<NodeID> = []
         for member in status.nodes where member.isResponding {
             guard let age = member.staleSeconds else { continue }
             if Duration.seconds(age) < ReportTable.silenceLimit { silent.insert(NodeID(member.id)) }
         }
         let nodes = before.nodes.union(started).union(silent)
-        var claims: [Claim] = []
+        var promises: [Promise] = []
         func add(_ source: String, _ choices: [[NodeID]]) {
-            claims += choices.map { Claim(source: source, gone: $0, nodes: nodes, silent: silent) }
+            promises += choices.map {
+                Promise(source: source, gone: $0, nodes: nodes, silent: silent)
+            }
         }
         let lines = StatusTable(status).lines
         if lines.contains("HEALTHY") {
@@ -185,22 +189,22 @@ package final class AnswerChecker: @unchecked Sendable {
                 }
             }
         }
-        return claims
+        return promises
     }
 
-    private func verify(_ claims: [Claim], since before: DiskSurvey) {
-        self.claimCount += claims.count
-        let doubtful = claims.filter {
+    private func verify(_ promises: [Promise], since before: DiskSurvey) {
+        self.promiseCount += promises.count
+        let doubtful = promises.filter {
             !self.wrongSources.contains($0.source) && !$0.losses(in: before).isEmpty
         }
         guard !doubtful.isEmpty else { return }
         let after = self.surveyor.survey()
-        for claim in doubtful {
-            let lost = claim.losses(in: before).intersection(claim.losses(in: after))
+        for promise in doubtful {
+            let lost = promise.losses(in: before).intersection(promise.losses(in: after))
             guard let first = lost.min() else { continue }
             self.record(
-                claim.source,
-                "says that nodes \(claim.gone) may go, but that loses \(first) "
+                promise.source,
+                "says that nodes \(promise.gone) may go, but that loses \(first) "
                     + "and \(lost.count - 1) more")
         }
     }

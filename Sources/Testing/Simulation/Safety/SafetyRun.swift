@@ -39,7 +39,7 @@ package final class SafetyRun: @unchecked Sendable {
         let found = self.checker.violations + self.violations + outcome.violations
         let line =
             "seed \(self.simulator.seed): \(found.isEmpty ? "ok" : "FAILED") faults=1"
-            + " nodes=\(self.cluster.settings.nodeCount) operations=\(self.checker.claimCount)"
+            + " nodes=\(self.cluster.settings.nodeCount) operations=\(self.checker.promiseCount)"
             + " virtual_ms=\(outcome.time.nanoseconds / 1_000_000)"
             + " trace=\(String(outcome.traceHash, radix: 16))"
         return (line, found)

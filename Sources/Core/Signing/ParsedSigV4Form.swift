@@ -2,7 +2,7 @@ internal import Primitives
 
 /// The unverified signature of a browser form's POST policy (Amazon S3 API Reference,
 /// "Authenticating requests in browser-based uploads using POST").
-public struct SigV4FormClaim: Equatable, Sendable {
+public struct ParsedSigV4Form: Equatable, Sendable {
     public let accessKey: String
     public let scope: SigV4Scope
     private let signature: [UInt8]
@@ -11,7 +11,7 @@ public struct SigV4FormClaim: Equatable, Sendable {
     ///
     /// - Parameter field: Returns the value of a form field, given its name in lower case.
     /// - Throws: `SigV4Refusal.malformedQuery` if a field is missing or invalid.
-    public static func read(_ field: (String) -> String?) throws(SigV4Refusal) -> SigV4FormClaim {
+    public static func read(_ field: (String) -> String?) throws(SigV4Refusal) -> ParsedSigV4Form {
         guard let credential = field("x-amz-credential"), let date = field("x-amz-date"),
             let signatureText = field("x-amz-signature")
         else {
@@ -21,7 +21,7 @@ public struct SigV4FormClaim: Equatable, Sendable {
         guard field("x-amz-algorithm") == SigV4Canonical.algorithm else {
             throw .malformedQuery("x-amz-algorithm only supports \"AWS4-HMAC-SHA256\"")
         }
-        let (accessKey, scope) = try SigV4Claim.credential(ArraySlice(credential.utf8)) {
+        let (accessKey, scope) = try ParsedSigV4.credential(ArraySlice(credential.utf8)) {
             .malformedQuery("Error parsing the x-amz-credential field; \($0)")
         }
         guard SigV4Date.parse(date) != nil, date.hasPrefix(scope.day) else {
@@ -30,7 +30,7 @@ public struct SigV4FormClaim: Equatable, Sendable {
         guard let signature = Hex.decode(signatureText), signature.count == 32 else {
             throw .malformedQuery("x-amz-signature must be 64 hexadecimal digits")
         }
-        return SigV4FormClaim(accessKey: accessKey, scope: scope, signature: signature)
+        return ParsedSigV4Form(accessKey: accessKey, scope: scope, signature: signature)
     }
 
     /// Verifies the signature over `policy`, which must be the Base64 text as sent.

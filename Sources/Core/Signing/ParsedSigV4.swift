@@ -1,7 +1,7 @@
 // Signing creates and verifies request signatures. The cryptography is injected by the caller. Each
-// scheme has a type for a parsed but unverified signature: `SigV4Claim` and `SigV2Claim` for S3,
-// `SignedURL` for Holdfast's Ed25519 signed URLs, and `CloudFrontClaim` for CloudFront's. Start
-// with `SigV4Claim`. `SigV4Signer` and `URLSigner` are the signing side.
+// scheme has a type for a parsed but unverified signature: `ParsedSigV4` and `ParsedSigV2` for S3,
+// `SignedURL` for Holdfast's Ed25519 signed URLs, and `ParsedCloudFrontSignature` for CloudFront's.
+// Start with `ParsedSigV4`. `SigV4Signer` and `URLSigner` are the signing side.
 
 public import Primitives
 
@@ -9,7 +9,7 @@ public import Primitives
 ///
 /// The caller fetches the signing key for `accessKey` and `scope`, then calls `verdict`. The scope
 /// may name any region.
-public struct SigV4Claim: Equatable, Sendable {
+public struct ParsedSigV4: Equatable, Sendable {
     public static let headerLimitBytes = 8_192
     public static let signedHeadersLimit = 1_024
     /// The maximum lifetime of a presigned URL: seven days.
@@ -34,32 +34,33 @@ public struct SigV4Claim: Equatable, Sendable {
 
     /// Parses a request's signature, or returns `nil` if the request is anonymous.
     ///
-    /// - Parameter earlier: Returns a claim that may have these `repeatedBytes`. A match saves
-    ///   parsing them again. Whichever claim it returns, the result is the same.
+    /// - Parameter earlier: Returns a parsed signature that may have these `repeatedBytes`. A match
+    ///   saves parsing them again. Whichever parsed signature it returns, the result is the same.
     /// - Throws: `SigV4Refusal` if the signature is malformed or omits a required header.
     public static func read(
         _ request: SignableRequest,
-        earlier: (ArraySlice<UInt8>) -> SigV4Claim? = { _ in nil }
-    ) throws(SigV4Refusal) -> SigV4Claim? {
+        earlier: (ArraySlice<UInt8>) -> ParsedSigV4? = { _ in nil }
+    ) throws(SigV4Refusal) -> ParsedSigV4? {
         guard let query = QueryParameters(request.rawQuery) else { throw .malformedTarget }
         let isInHeader = request.contains("authorization")
         let isPresigned = query.contains("X-Amz-Algorithm") || query.contains("X-Amz-Signature")
         if isPresigned && isInHeader { throw .signedTwice }
-        let claim: SigV4Claim
+        let parsed: ParsedSigV4
         if isPresigned {
-            claim = try Self.readQuery(query, of: request)
+            parsed = try Self.readQuery(query, of: request)
         } else if let repeated = try Self.readRepeated(of: request, earlier) {
-            claim = repeated
+            parsed = repeated
         } else if isInHeader {
-            claim = try Self.readHeader(of: request)
+            parsed = try Self.readHeader(of: request)
         } else {
             return nil
         }
-        try claim.checkSignedHeaders(of: request)
-        return claim
+        try parsed.checkSignedHeaders(of: request)
+        return parsed
     }
 
-    /// Verifies the time and the signature. `request` must be the one that the claim was read from.
+    /// Verifies the time and the signature. `request` must be the one that the parsed signature was
+    /// read from.
     public func verdict(
         on request: SignableRequest, key: SigV4SigningKey, now: Timestamp,
         using primitives: any SigningPrimitives
@@ -107,7 +108,7 @@ public struct SigV4Claim: Equatable, Sendable {
             // In a presigned request, an unsigned payload hash is ignored in favor of
             // UNSIGNED-PAYLOAD.
             let isIgnored =
-                self.expiresSeconds != nil && header.name == SigV4Claim.payloadHeader
+                self.expiresSeconds != nil && header.name == ParsedSigV4.payloadHeader
             guard isIgnored || self.signs(header.name) else {
                 throw .unsignedHeader(header.name)
             }

@@ -5,7 +5,7 @@ public import Primitives
 ///
 /// Verification needs the secret key itself, so edges delegate it to a node that may use the
 /// secret.
-public struct SigV2Claim: Equatable, Sendable {
+public struct ParsedSigV2: Equatable, Sendable {
     public let accessKey: String
     /// Whether the signature is in the URL.
     public let isPresigned: Bool
@@ -30,7 +30,7 @@ public struct SigV2Claim: Equatable, Sendable {
     ///   way.
     public static func read(
         _ request: SignableRequest, allowingHeader: Bool = false
-    ) throws(SigV4Refusal) -> SigV2Claim? {
+    ) throws(SigV4Refusal) -> ParsedSigV2? {
         if allowingHeader, let header = request.onlyBytes("authorization"),
             header.starts(with: Self.scheme)
         {
@@ -55,7 +55,7 @@ public struct SigV2Claim: Equatable, Sendable {
         guard let signature = Base64.decode(text), signature.count == Self.signatureBytes else {
             throw .malformedQuery("Signature must be 20 bytes in Base64")
         }
-        return SigV2Claim(
+        return ParsedSigV2(
             accessKey: accessKey, isPresigned: true, time: Timestamp(milliseconds: seconds * 1_000),
             stringsToSign: try Self.texts(of: request, query, dates: [expires]),
             signature: signature, payload: .unsigned)
@@ -67,13 +67,13 @@ public struct SigV2Claim: Equatable, Sendable {
             return now <= self.time ? nil : .expired(at: self.time, serverTime: now)
         }
         let skew: Duration = max(now, self.time) - min(now, self.time)
-        guard skew > SigV4Claim.allowedSkew else { return nil }
+        guard skew > ParsedSigV4.allowedSkew else { return nil }
         return .clockSkewed(requestTime: self.time, serverTime: now)
     }
 
     private static func readHeader(
         _ credential: ArraySlice<UInt8>, of request: SignableRequest
-    ) throws(SigV4Refusal) -> SigV2Claim {
+    ) throws(SigV4Refusal) -> ParsedSigV2 {
         guard let query = QueryParameters(request.rawQuery) else { throw .malformedTarget }
         guard !query.contains(Self.keyParameter), !query.contains("X-Amz-Algorithm") else {
             throw .signedTwice
@@ -91,7 +91,7 @@ public struct SigV2Claim: Equatable, Sendable {
         // Amazon leaves the line of `Date` empty then, but boto and s3cmd don't.
         var dates: [String] = hasAmazonDate ? [""] : []
         if let date = request.only("date"), Self.parseDate(date) != nil { dates.append(date) }
-        return SigV2Claim(
+        return ParsedSigV2(
             accessKey: String(repairing: credential[..<colon]), isPresigned: false, time: time,
             stringsToSign: try Self.texts(of: request, query, dates: dates), signature: signature,
             payload: try Self.readPayload(of: request))
@@ -105,7 +105,7 @@ public struct SigV2Claim: Equatable, Sendable {
     private static func readPayload(
         of request: SignableRequest
     ) throws(SigV4Refusal) -> SigV4Payload {
-        let text = request.only(SigV4Claim.payloadHeader) ?? SigV4Payload.unsigned.text
+        let text = request.only(ParsedSigV4.payloadHeader) ?? SigV4Payload.unsigned.text
         guard !text.hasPrefix("STREAMING-"), !request.contains("x-amz-decoded-content-length")
         else { throw .notImplemented("aws-chunked with Signature Version 2") }
         return try SigV4Payload.read(text).get()

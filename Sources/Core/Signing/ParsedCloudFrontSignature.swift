@@ -17,7 +17,7 @@ public import Primitives
 /// The signature covers the whole URL, including scheme and host, so a proxy in front of an edge
 /// must preserve the client's `Host`. An edge behind a proxy can't tell whether the client used
 /// HTTPS, so both schemes are accepted; anyone with one URL can derive the other anyway.
-public struct CloudFrontClaim: Equatable, Sendable {
+public struct ParsedCloudFrontSignature: Equatable, Sendable {
     private enum PolicyForm: Equatable, Sendable {
         case canned(expirySeconds: Int64)
         case custom([UInt8])
@@ -42,11 +42,11 @@ public struct CloudFrontClaim: Equatable, Sendable {
     ///   - rawQuery: The query, not decoded, or `nil` if the URL has none.
     ///   - cookies: The values of all `Cookie` headers, used only if the query has no signature
     ///     parameter.
-    /// - Returns: The claim, or `nil` if neither has a signature parameter.
+    /// - Returns: The parsed signature, or `nil` if neither has a signature parameter.
     /// - Throws: `SignedURLRefusal.malformed` if a parameter is missing, repeated or invalid.
     public static func read(
         rawQuery: [UInt8]?, cookies: [ArraySlice<UInt8>] = []
-    ) throws(SignedURLRefusal) -> CloudFrontClaim? {
+    ) throws(SignedURLRefusal) -> ParsedCloudFrontSignature? {
         var values = Values()
         var own: [ArraySlice<UInt8>] = []
         for piece in (rawQuery ?? []).split(
@@ -62,7 +62,7 @@ public struct CloudFrontClaim: Equatable, Sendable {
             else { throw .malformed }
         }
         let query = rawQuery == nil || own.isEmpty ? nil : Array(own.joined(separator: [0x26]))
-        if !values.isEmpty { return try CloudFrontClaim(values, ownQuery: query) }
+        if !values.isEmpty { return try ParsedCloudFrontSignature(values, ownQuery: query) }
         for piece in cookies.flatMap({ $0.split(separator: UInt8(ascii: ";")) }) {
             // Of two cookies with the same name, the first has the longer path (RFC 6265 §5.4).
             if let (name, value) = Self.pair(piece.drop { $0 == UInt8(ascii: " ") }),
@@ -74,7 +74,7 @@ public struct CloudFrontClaim: Equatable, Sendable {
                 values[parameter] = Array(value)
             }
         }
-        return values.isEmpty ? nil : try CloudFrontClaim(values, ownQuery: query)
+        return values.isEmpty ? nil : try ParsedCloudFrontSignature(values, ownQuery: query)
     }
 
     private static let cookiePrefix = "CloudFront-"

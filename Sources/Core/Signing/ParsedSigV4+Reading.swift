@@ -3,14 +3,14 @@ internal import Primitives
 /// Parsing of the `Authorization` header and of presigned URLs.
 ///
 /// They work on arrays of bytes, which are several times faster to split than strings.
-extension SigV4Claim {
+extension ParsedSigV4 {
     typealias Bytes = ArraySlice<UInt8>
 
     private static let headerPrefix = Array((SigV4Canonical.algorithm + " ").utf8)
 
     /// Parses `Authorization: AWS4-HMAC-SHA256 Credential=…, SignedHeaders=…, Signature=…`. The
     /// spaces after the commas are optional.
-    static func readHeader(of request: SignableRequest) throws(SigV4Refusal) -> SigV4Claim {
+    static func readHeader(of request: SignableRequest) throws(SigV4Refusal) -> ParsedSigV4 {
         guard let text = request.only("authorization") else {
             throw .malformedHeader("it must appear once and be valid UTF-8.")
         }
@@ -41,7 +41,7 @@ extension SigV4Claim {
             throw .malformedHeader("Signature must be 64 hexadecimal digits.")
         }
         let payload = try Self.readPayload(of: request)
-        return SigV4Claim(
+        return ParsedSigV4(
             accessKey: accessKey, scope: scope, payload: payload.meaning, date: date, time: time,
             expiresSeconds: nil, signedHeaders: signedHeaders, signature: signature,
             payloadText: payload.text,
@@ -51,8 +51,8 @@ extension SigV4Claim {
     /// Acts like `readHeader` if the header differs from an earlier one only in a well-formed
     /// signature, and otherwise returns `nil`.
     static func readRepeated(
-        of request: SignableRequest, _ earlier: (Bytes) -> SigV4Claim?
-    ) throws(SigV4Refusal) -> SigV4Claim? {
+        of request: SignableRequest, _ earlier: (Bytes) -> ParsedSigV4?
+    ) throws(SigV4Refusal) -> ParsedSigV4? {
         guard let bytes = request.onlyBytes("authorization"),
             let known = earlier(bytes.dropLast(64)), known.repeatedBytes == bytes.dropLast(64),
             let signature = Self.readSignature(bytes.suffix(64))
@@ -60,7 +60,7 @@ extension SigV4Claim {
         let (date, time) = try Self.readDate(of: request)
         guard date.hasPrefix(known.scope.day) else { return nil }
         let payload = try Self.readPayload(of: request)
-        return SigV4Claim(
+        return ParsedSigV4(
             accessKey: known.accessKey, scope: known.scope, payload: payload.meaning, date: date,
             time: time, expiresSeconds: nil, signedHeaders: known.signedHeaders,
             signature: signature, payloadText: payload.text, repeatedBytes: known.repeatedBytes)
@@ -69,7 +69,7 @@ extension SigV4Claim {
     /// Parses the `X-Amz-…` parameters of a presigned URL.
     static func readQuery(
         _ query: QueryParameters, of request: SignableRequest
-    ) throws(SigV4Refusal) -> SigV4Claim {
+    ) throws(SigV4Refusal) -> ParsedSigV4 {
         guard let algorithm = query.only("X-Amz-Algorithm"),
             let credential = query.only("X-Amz-Credential"), let date = query.only("X-Amz-Date"),
             let expires = query.only("X-Amz-Expires"),
@@ -99,7 +99,7 @@ extension SigV4Claim {
             throw .malformedQuery("X-Amz-Signature must be 64 hexadecimal digits")
         }
         let payload = try Self.readPayload(of: query, request, signedHeaders: signedHeaders)
-        return SigV4Claim(
+        return ParsedSigV4(
             accessKey: accessKey, scope: scope, payload: payload.meaning, date: date, time: time,
             expiresSeconds: try Self.readExpires(expires), signedHeaders: signedHeaders,
             signature: signature, payloadText: payload.text)
