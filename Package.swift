@@ -403,9 +403,10 @@ let package = Package(
         .target(
             name: "SimulatedAPI",
             dependencies: [
-                "APITesting", "Catalog", "ClusterClient", "Cryptography", "DriveAccess", "Formats",
-                "HTTPSyntax", "HTTPTransport", "IORuntime", "MetaNode", "Node", "ObjectAccess",
-                "Primitives", "Signing", "SimulatedRuntime", "Simulation", "TestSupport", "Wire",
+                "APITesting", "Catalog", "ClusterClient", "Cryptography", "DriveAccess", "EdgeNode",
+                "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "IORuntime", "Mail",
+                "MetaNode", "Node", "ObjectAccess", "Primitives", "Signing", "SimulatedRuntime",
+                "Simulation", "Telemetry", "TestSupport", "Wire",
             ], path: "Tests/Support/SimulatedAPI"),
         .target(
             name: "Exploration",
@@ -561,12 +562,11 @@ let package = Package(
             name: "FilesAPITests",
             dependencies: [
                 "APIDocuments", "APISchema", "Backup", "CacheNode", "Catalog", "ClusterClient",
-                "Compression",
-                "Cryptography", "Delta", "DriveAccess", "EdgeNode", "FileClient", "FilesAPI",
-                "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "Health", "IORuntime", "Mail",
-                "MetaNode", "Node", "ObjectAccess", "OrderedStorage", "Primitives",
-                "RequestSamples", "Signing", "SimulatedAPI", "SimulatedRuntime", "Simulation",
-                "StoreNode", "Telemetry", "TestSupport", "Wire",
+                "Compression", "Cryptography", "Delta", "DriveAccess", "EdgeNode", "FileClient",
+                "FilesAPI", "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "Health",
+                "IORuntime", "Mail", "MetaNode", "Node", "ObjectAccess", "OrderedStorage",
+                "Primitives", "RequestSamples", "Signing", "SimulatedAPI", "SimulatedRuntime",
+                "Simulation", "StoreNode", "Telemetry", "TestSupport", "Wire",
             ], path: "Tests/Edge/FilesAPITests"),
         .testTarget(
             name: "GatewayTests",

@@ -114,10 +114,6 @@ extension APIClient {
         ).string("files.0.origin_url")
         return "/" + url.split(separator: "/", maxSplits: 2)[2]
     }
-
-    func link(_ id: String, _ options: JSONValue = [:]) async throws -> APIResponse {
-        try await self.expect(201, "POST files/\(id)/links", options)
-    }
 }
 
 extension APIResponse {

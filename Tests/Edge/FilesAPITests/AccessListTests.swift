@@ -5,7 +5,7 @@ import Testing
 
 @Suite(.short) struct AccessListTests {
     @Test func `a file has the links of its folders, but not their uploaders`() throws {
-        try ShareLinkTests.run { ben, plans, _, _ in
+        try ShareLinkFixture.run { ben, plans, _, _ in
             let file = try await ben.id("ben/secret/plans/a.txt")
             let secret = try await ben.id("ben/secret")
             let link = try await ben.link(secret)
@@ -22,7 +22,7 @@ import Testing
     }
 
     @Test func `a recipient sees only the links that they manage, in a partial list`() throws {
-        try ShareLinkTests.run { ben, plans, _, ada in
+        try ShareLinkFixture.run { ben, plans, _, ada in
             let file = try await ben.id("ben/secret/plans/a.txt")
             let secret = try await ben.id("ben/secret")
             for folder in [secret, plans] { _ = try await ben.link(folder) }
@@ -41,7 +41,7 @@ import Testing
     }
 
     @Test func `a deleted file has details, except for those who got access later`() throws {
-        try ShareLinkTests.run { ben, plans, _, ada in
+        try ShareLinkFixture.run { ben, plans, _, ada in
             let file = try await ben.id("ben/secret/plans/a.txt")
             _ = try await ben.call("DELETE", "/v1/files/\(file)")
             try await ben.grant("manager", on: plans, to: "ada")

@@ -255,7 +255,7 @@ extension RemoteItem {
             let file = try await ben.expect(201, "PUT content/ben/a", body: content)
             let id = file.string("id")
             try await ben.grant("viewer", on: id, to: "ada")
-            ben.testbed.simulator.network.streamBufferBytes = RevocationProbe.socketBufferBytes
+            ben.testbed.simulator.network.streamBufferBytes = Testbed.socketBufferBytes
             let body = (["files": [["id": "\(id)"]]] as JSONValue).bytes
             let request = try await OpenRequest(
                 ada, "POST fetch", headers: ["Connection: close", "Content-Length: \(body.count)"],

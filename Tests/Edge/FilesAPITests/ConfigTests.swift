@@ -18,16 +18,6 @@ import Testing
         "host": "smtp.example.com", "from": "files@example.com", "password": "hunter2",
     ]
 
-    /// Returns the secret as a meta node's duties get it.
-    static func secret(_ testbed: Testbed, on index: Int = 0) async throws -> String? {
-        let meta = try #require(try testbed.node(index).meta)
-        let result = await testbed.cluster.run(on: testbed[index]) {
-            let deadline = testbed[index].environment.now + .seconds(10)
-            return try? await meta.config.unlock(.mail, on: meta, deadline: deadline)
-        }
-        return try #require(result ?? nil).secret?.secret
-    }
-
     private static func field(_ name: String, _ ada: APIClient) async throws -> JSONValue {
         try await ada.get("config").list("sections").only { $0["name"] == "mail" }.list("fields")
             .only { $0["name"] == .text(name) }
@@ -72,7 +62,7 @@ import Testing
                 ).has(["field": .text(name)])
             }
             try await Self.field("host", ada).has(["value": "", "is_set": false])
-            expectEqual(try await Self.secret(ada.testbed), nil)
+            expectEqual(try await MailFixture.secret(ada.testbed), nil)
         }
     }
 
@@ -82,7 +72,9 @@ import Testing
             var texts = [try await ada.expect(200, "PATCH config/mail", Self.mail).text]
             try await ada.expect(200, "PATCH config/mail", ["host": "smtp.example.com"])
             try await ada.expect(200, "PATCH config/mail", ["from_name": "Fernhill"])
-            for index in 0..<3 { expectEqual(try await Self.secret(testbed, on: index), "hunter2") }
+            for index in 0..<3 {
+                expectEqual(try await MailFixture.secret(testbed, on: index), "hunter2")
+            }
             try await Self.field("password", ada.at(1)).has(["value": "", "is_set": true])
             let cluster = try testbed.node(1).cluster
             let queried = await testbed.cluster.run(on: testbed[1]) {
@@ -101,7 +93,7 @@ import Testing
             for change in erasing {
                 try await ada.expect(200, "PATCH config/mail", Self.mail)
                 try await ada.expect(200, "PATCH config/mail", change)
-                expectEqual(try await Self.secret(testbed), nil)
+                expectEqual(try await MailFixture.secret(testbed), nil)
             }
         }
     }

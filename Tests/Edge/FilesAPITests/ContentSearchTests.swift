@@ -136,7 +136,7 @@ extension APIClient {
     }
 
     @Test func `a mail in base64 is found and shown as text, also through a link`() throws {
-        try ShareLinkTests.run { ben, _, visitor, _ in
+        try ShareLinkFixture.run { ben, _, visitor, _ in
             let body = Base64.encode(Array("<p>Two <b>wal</b>ruses &amp; a seal</p>".utf8))
             let head = "Content-Type: text/html\nContent-Transfer-Encoding: base64"
             let id = try await ben.create("ben/a.eml", "\(head)\n\n\(body)")

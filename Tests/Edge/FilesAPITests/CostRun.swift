@@ -150,10 +150,10 @@ final class CostRun {
         }
         let signer = URLKey(
             id: "K-root", algorithm: .ecdsaP256,
-            publicKey: try #require(Hex.decode(RevocationAccount.signerKey)),
+            publicKey: try #require(Hex.decode(CloudFrontSample.signerKey)),
             wrappedPrivateKey: [], grant: URLKeyGrant(owner: try #require(OwnerID("root"))))
         _ = try await self.testbed.submit(AnyCommand(AddURLKey(signer)), in: .system)
-        self.set("cloudfront", RevocationAccount.cloudFrontQuery)
+        self.set("cloudfront", CloudFrontSample.query)
         try await self.measure(CostSamples.files, in: "CostSamples.files")
         try await self.measure(CostSamples.nextcloud, in: "CostSamples.nextcloud")
         try await self.measure(CostSamples.accounts, in: "CostSamples.accounts")

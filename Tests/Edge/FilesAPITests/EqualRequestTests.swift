@@ -43,10 +43,10 @@ import Wire
         try Self.run(storing: stored) { ben, cache in
             let signer = URLKey(
                 id: "K", algorithm: .ecdsaP256,
-                publicKey: try #require(Hex.decode(RevocationAccount.signerKey)),
+                publicKey: try #require(Hex.decode(CloudFrontSample.signerKey)),
                 wrappedPrivateKey: [], grant: URLKeyGrant(owner: try #require(OwnerID("ben"))))
             _ = try await ben.testbed.submit(AnyCommand(AddURLKey(signer)), in: .system)
-            let cookies = "\(RevocationAccount.cloudFrontQuery)&Key-Pair-Id=K".split(separator: "&")
+            let cookies = "\(CloudFrontSample.query)&Key-Pair-Id=K".split(separator: "&")
                 .map { "CloudFront-\($0)" }.joined(separator: "; ")
             let (valid, line) = (["Cookie": cookies], "GET \(Self.path)")
             let readers = [(ben.anonymous.at(1), 403), (ben.anonymous.through(cache), 307)]

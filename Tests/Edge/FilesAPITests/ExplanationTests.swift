@@ -81,7 +81,7 @@ extension APIClient {
     }
 
     @Test func `the verdict on a link is the outcome of a visit`() throws {
-        try ShareLinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let link = try await ben.link(plans)
             let (url, who) = (link.string("path"), "link=\(link.string("id"))")
             let read = "action=read&path=ben/secret/plans/a.txt&\(who)"
@@ -199,7 +199,7 @@ extension APIClient {
     }
 
     @Test func `a report tells an item that a 404 hides from one that is missing`() throws {
-        try ShareLinkTests.run { ben, plans, _, _ in
+        try ShareLinkFixture.run { ben, plans, _, _ in
             let gone = try await ben.id("ben/secret/plans/a.txt")
             try await ben.expect(200, "DELETE files/\(gone)")
             try await ben.grant("editor", on: plans, to: "ada")

@@ -11,21 +11,21 @@ import Testing
     private static let otherKey = ["Upload-Key": String(repeating: "o", count: 32)]
 
     @Test func `a file request shows its title, which can be changed`() throws {
-        try ShareLinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let link = try await ben.link(plans, ["role": "uploader", "label": "<b>Offers"])
             let path = link.string("path")
             expectTrue(
-                try await ShareLinkTests.page(path, visitor).contains("<h1>&lt;b&gt;Offers</h1>"))
+                try await ShareLinkFixture.page(path, visitor).contains("<h1>&lt;b&gt;Offers</h1>"))
             let line = "PATCH files/\(plans)/links/\(link.string("id"))"
             try await ben.expect(200, line, ["lifetime_seconds": 900]).has(["label": "<b>Offers"])
             try await ben.expect(200, line, ["label": .null]).has(["label": ""])
             expectTrue(
-                try await ShareLinkTests.page(path, visitor).contains("<h1>Upload files</h1>"))
+                try await ShareLinkFixture.page(path, visitor).contains("<h1>Upload files</h1>"))
         }
     }
 
     @Test func `visitors never see the label of another kind of link`() throws {
-        try ShareLinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let link = try await ben.link(plans, ["role": "editor", "label": "Cheapskate"])
             let (path, form) = (link.string("path"), Form.body(files: [("new", [1])]))
             let receipt = try await visitor.expect(
@@ -37,7 +37,7 @@ import Testing
     }
 
     @Test func `the fields after a form's first file aren't kept`() throws {
-        try ShareLinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let path = try await ben.link(plans, ["role": "uploader"]).string("path")
             var form = Form.body(fields: [("sender", "Eve")], files: [("one", [1])])
             form.removeLast("--x--\r\n".utf8.count)
@@ -48,7 +48,7 @@ import Testing
     }
 
     @Test func `a form's fields give its first file a name and a modification time`() throws {
-        try ShareLinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let path = try await ben.link(plans, ["role": "uploader"]).string("path")
             let fields = [("filename", "exact"), ("modified_at", "2001-02-03T04:05:06Z")]
             let form = Form.body(fields: fields, files: [("one", [1]), ("two", [2])])
@@ -63,7 +63,7 @@ import Testing
     }
 
     @Test(.long) func `a form with too many files says how many were stored`() throws {
-        try ShareLinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let path = try await ben.link(plans, ["role": "uploader"]).string("path")
             let form = Form.body(files: (1...1_001).map { ("f\($0)", [1]) })
             let response = try await visitor.expect(
@@ -75,7 +75,7 @@ import Testing
     }
 
     @Test func `the sender is credited on the file, its versions and in the activity`() throws {
-        try ShareLinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let path = try await ben.link(plans, ["role": "uploader"]).string("path")
             for (name, sender) in [("a (2).txt", " Eve\u{202e}\u{1b}\n Ng "), ("a (3).txt", "")] {
                 let form = Form.body(fields: [("sender", sender)], files: [("a.txt", [1])])
@@ -95,7 +95,7 @@ import Testing
     }
 
     @Test(.ci) func `the second file of a form is stored however long the first took`() throws {
-        try ShareLinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let path = try await ben.link(plans, ["role": "uploader"]).string("path")
             // One chunk, because simulated nodes keep an uncommitted chunk for only 18 s.
             let form = Form.body(files: [("first", .large(240_000)), ("second", [1])])
@@ -112,7 +112,7 @@ import Testing
     }
 
     @Test func `an upload resumes at any edge, but only for its sender`() throws {
-        try ShareLinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let path = try await ben.link(plans, ["role": "uploader"]).string("path")
             let content = [UInt8].large((4 << 20) + 5)
             let (first, last) = (Array(content.dropLast(5)), Array(content.suffix(5)))
@@ -153,7 +153,7 @@ import Testing
     }
 
     @Test func `deleting a file request frees the space of its unfinished uploads`() throws {
-        try ShareLinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let link = try await ben.link(plans, ["role": "uploader"])
             let (path, before) = (link.string("path"), try await ben.get("drives").text)
             let file: JSONValue = ["name": "a.txt", "size": .integer((4 << 20) + 5)]
@@ -170,7 +170,7 @@ import Testing
 
     @Test func `a sender can't write to the owner's upload, nor through a link for viewing`() throws
     {
-        try ShareLinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let own = try await ben.expect(201, "POST uploads", ["path": "\(plans)/b", "size": 1])
             let chunk = "?upload=\(own.string("id").dropFirst("ben:".count))&chunk=1"
             for (role, status) in [("uploader", 404), ("viewer", 405)] {

@@ -14,7 +14,7 @@ import Testing
     }
 
     @Test func `a link without a required password can't be created, but can be fixed`() throws {
-        try ShareLinkTests.run { ben, plans, visitor, ada in
+        try ShareLinkFixture.run { ben, plans, visitor, ada in
             let link = try await ben.link(plans)
             let (path, own) = (link.string("path"), "files/\(plans)/links/\(link.string("id"))")
             try await Self.set(["require_password": "on"], ada)
@@ -39,7 +39,7 @@ import Testing
     }
 
     @Test func `clients still get download URLs, but none that could serve as a link`() throws {
-        try ShareLinkTests.run { ben, _, visitor, ada in
+        try ShareLinkFixture.run { ben, _, visitor, ada in
             try await Self.set(["allow": "off"], ada)
             let files: JSONValue = ["files": [["path": "ben/secret/plans/a.txt"]]]
             let url = try await ben.expect(200, "POST download-urls", files).string("files.0.url")
@@ -51,7 +51,7 @@ import Testing
     }
 
     @Test func `a longest lifetime limits old and new links, and their public caching`() throws {
-        try ShareLinkTests.run { ben, plans, visitor, ada in
+        try ShareLinkFixture.run { ben, plans, visitor, ada in
             let old = try await ben.link(plans, ["public_cache_seconds": 86_400])
             let target = "\(old.string("path"))/a.txt"
             try await ben.wait(.seconds(5))
@@ -74,7 +74,7 @@ import Testing
     // MARK: Lists
 
     @Test func `administrators list and revoke all links without learning their secrets`() throws {
-        try ShareLinkTests.run { ben, plans, visitor, ada in
+        try ShareLinkFixture.run { ben, plans, visitor, ada in
             try await ada.createTeam((ben, "manager"))
             var links = [try await ada.link("ada:1"), try await ben.link("crew:1")]
             for _ in 0..<3 { links.append(try await ben.link(plans, ["password": "open sesame"])) }

@@ -6,7 +6,7 @@ import Testing
 
 @Suite(.short) struct PublicPageTests {
     @Test func `every page has the branding, escaped and dark enough for white text`() throws {
-        try ShareLinkTests.run { ben, plans, visitor, ada in
+        try ShareLinkFixture.run { ben, plans, visitor, ada in
             let branding: JSONValue = ["name": "<F>", "color": "#ffffff", "logo": "iVBORw0KGgo="]
             try await ada.expect(204, "PUT branding", branding)
             try await ada.get("branding").has(branding)
@@ -15,7 +15,8 @@ import Testing
                 urls.append(try await ben.link(plans, options).string("url"))
             }
             for url in urls {
-                let page = try await visitor.request("GET \(url)", headers: ShareLinkTests.browser)
+                let page = try await visitor.request(
+                    "GET \(url)", headers: ShareLinkFixture.browser)
                 for part in ["&lt;F&gt;", "757575", "/ui/brand/4c4b6a3be1314ab8.png"] {
                     expectTrue(page.text.contains(part), "\(url) lacks \(part)")
                 }
@@ -36,7 +37,7 @@ import Testing
     /// The simulated process returns the file as the image of its page.
     @Test func `pages of a PDF follow versions, passwords, download limits and revocation`() throws
     {
-        try ShareLinkTests.run { ben, _, visitor, _ in
+        try ShareLinkFixture.run { ben, _, visitor, _ in
             let id = try await ben.create("ben/a.pdf", "%PDF old")
             let old = try await ben.get("files/\(id)").string("version_id")
             try await ben.expect(200, "PUT content/ben/a.pdf", text: "%PDF new")
@@ -63,7 +64,7 @@ import Testing
 
     /// The simulated conversion puts "%PDF " before the file.
     @Test func `an office file is served as a PDF, except under a download limit`() throws {
-        try ShareLinkTests.run { ben, _, visitor, _ in
+        try ShareLinkFixture.run { ben, _, visitor, _ in
             let id = try await ben.create("ben/a.docx", "words")
             let whole = try await ben.get("files/\(id)/pages/all")
             expectEqual(whole.text, "%PDF words")
@@ -82,7 +83,7 @@ import Testing
     }
 
     @Test func `a spreadsheet is served as a grid, except under a download limit`() throws {
-        try ShareLinkTests.run { ben, _, visitor, _ in
+        try ShareLinkFixture.run { ben, _, visitor, _ in
             let id = try await ben.create("ben/a.xlsx", "cells")
             // A file that has its PDF already gets a grid too.
             try await ben.expect(200, "GET files/\(id)/pages/all")
@@ -99,7 +100,7 @@ import Testing
     }
 
     @Test func `a PDF has a URL that ends in its name, except under a download limit`() throws {
-        try ShareLinkTests.run { ben, _, visitor, _ in
+        try ShareLinkFixture.run { ben, _, visitor, _ in
             let id = try await ben.create("ben/a.pdf", "%PDF a")
             let whole = try await ben.get("files/\(id)/pages/a.pdf")
             expectEqual(whole.text, "%PDF a")

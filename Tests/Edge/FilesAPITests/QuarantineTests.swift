@@ -119,7 +119,7 @@ import Testing
                 try await client.expect(403, line)
             }
         }
-        let page = try await ShareLinkTests.page("\(folder.link)/a.txt", ada.anonymous)
+        let page = try await ShareLinkFixture.page("\(folder.link)/a.txt", ada.anonymous)
         expectEqual([page.contains(Self.secret), page.contains("?download")], [mayRead, mayRead])
     }
 

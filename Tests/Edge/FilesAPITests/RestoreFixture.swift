@@ -54,7 +54,7 @@ struct RestoreFixture: Sendable {
         self.accessKey = (key.string("id"), key.string("secret"))
         let signer = URLKey(
             id: "K-ben", algorithm: .ecdsaP256,
-            publicKey: try #require(Hex.decode(RevocationAccount.signerKey)), wrappedPrivateKey: [],
+            publicKey: try #require(Hex.decode(CloudFrontSample.signerKey)), wrappedPrivateKey: [],
             grant: URLKeyGrant(owner: try #require(OwnerID("ben"))))
         _ = try await ben.testbed.submit(AnyCommand(AddURLKey(signer)), in: .system)
     }
@@ -107,7 +107,7 @@ struct RestoreFixture: Sendable {
         let id = try #require(try XMLElement.read(begun.body).all("UploadId").first).text
         self.multipartUpload = "/parts?uploadId=\(id)"
         try await self.s3("PUT", self.multipartUpload + "&partNumber=1", ben, bytes(20_000))
-        self.links.append("/ben-files/big?\(RevocationAccount.cloudFrontQuery)&Key-Pair-Id=K-ben")
+        self.links.append("/ben-files/big?\(CloudFrontSample.query)&Key-Pair-Id=K-ben")
     }
 
     /// Returns the code that cleo's authenticator app shows.

@@ -299,7 +299,7 @@ import Testing
         }
         try Self.cluster(nodes: 1, seed: 2) { testbed in
             _ = try await store.restore(into: testbed).get()
-            expectEqual(try await ConfigTests.secret(testbed), "hunter2")
+            expectEqual(try await MailFixture.secret(testbed), "hunter2")
         }
     }
 

@@ -194,7 +194,7 @@ enum Revocation: CaseIterable, Sendable {
         case .revokeOneURL:
             let url = try #require(account.probes.first { $0.credential == .bucketURL })
             try await s3.expect(200, "POST \(url.line.dropFirst("GET ".count))&revoke=link")
-            let encoded = RevocationAccount.cloudFrontQuery.dropFirst("Policy=".count)
+            let encoded = CloudFrontSample.query.dropFirst("Policy=".count)
                 .prefix { $0 != "_" }
             let number = try #require(Base64.decode("\(encoded)==")).sha256.prefix(16)
             try await s3.expect(

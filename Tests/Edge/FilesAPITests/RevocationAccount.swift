@@ -15,19 +15,6 @@ import Testing
 
 /// A user with one credential of every kind, and a request for every API that takes it.
 struct RevocationAccount: Sendable {
-    /// `openssl` generated the key pair and the signature, over SHA-256 and a policy for all
-    /// buckets whose names begin with `ben`, until the year 2100.
-    static let signerKey = """
-        3059301306072a8648ce3d020106082a8648ce3d03010703420004bdded41fe21dc8e87f5016f4ef492cccb031\
-        c8bd92a4ef140990871448f3595ef76276e414dd0cf8528a236b58996671d65ec34a39a0c001cbd1dca7e3f425\
-        e2
-        """
-    static let cloudFrontQuery = """
-        Policy=eyJTdGF0ZW1lbnQiOlt7IlJlc291cmNlIjoiaHR0cCo6Ly8qL2JlbioiLCJDb25kaXRpb24iOnsiRGF0ZUx\
-        lc3NUaGFuIjp7IkFXUzpFcG9jaFRpbWUiOjQxMDI0NDQ4MDB9fX1dfQ__&Signature=MEYCIQCtebnwTwcMHNxZnd\
-        eJBts4aJD55t2BfhPu9fvPLd95-wIhANBkMsN6gTVdaZPCsPt2l~maVuWshj5K~S4HyBWYfIC7&Hash-Algorithm=\
-        SHA256
-        """
 
     let ben: APIClient
     /// Another user's or a team's drive, in which the user is a manager.
@@ -206,12 +193,12 @@ struct RevocationAccount: Sendable {
         }
         let signer = URLKey(
             id: "K-\(self.name)", algorithm: .ecdsaP256,
-            publicKey: try #require(Hex.decode(Self.signerKey)),
+            publicKey: try #require(Hex.decode(CloudFrontSample.signerKey)),
             wrappedPrivateKey: [], grant: URLKeyGrant(owner: try #require(OwnerID(self.name))))
         _ = try await self.ben.testbed.submit(AnyCommand(AddURLKey(signer)), in: .system)
         self.add(
             .cloudFrontURL,
-            "GET /\(self.bucket)/big?\(Self.cloudFrontQuery)&Key-Pair-Id=K-\(self.name)",
+            "GET /\(self.bucket)/big?\(CloudFrontSample.query)&Key-Pair-Id=K-\(self.name)",
             needsPermission: false)
     }
 
@@ -261,7 +248,7 @@ struct RevocationAccount: Sendable {
     }
 
     private mutating func addOtherBucketProbes(_ content: [UInt8]) async throws {
-        let cookies = "\(Self.cloudFrontQuery)&Key-Pair-Id=K-\(self.name)".split(separator: "&")
+        let cookies = "\(CloudFrontSample.query)&Key-Pair-Id=K-\(self.name)".split(separator: "&")
             .map { "CloudFront-\($0)" }.joined(separator: "; ")
         self.add(
             .cloudFrontCookies, "GET /\(self.bucket)/big", ["Cookie: \(cookies)"],

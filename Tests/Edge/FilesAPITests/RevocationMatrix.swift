@@ -49,7 +49,7 @@ struct RevocationMatrix: Sendable {
         // Stalled downloads take their memory from the block cache.
         settings.access.cacheBytes = 32 << 20
         try Testbed(settings).run(within: .seconds(900)) { testbed in
-            testbed.simulator.network.streamBufferBytes = RevocationProbe.socketBufferBytes
+            testbed.simulator.network.streamBufferBytes = Testbed.socketBufferBytes
             let ada = try await APIClient(testbed, "ada")
             let cache = try await testbed.addCache(networks: ["10.0.0.0/8"])
             try await testbed.cluster.changeCacheSite(

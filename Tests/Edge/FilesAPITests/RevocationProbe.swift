@@ -63,7 +63,6 @@ struct RevocationProbe: Sendable {
 
     /// More than the edge sends between two checks, together with the simulated socket's buffer.
     static let fileBytes = 320 << 10
-    static let socketBufferBytes = 32 << 10
     /// How much of an upload is held back. Half of it is sent first, to see whether the edge stops.
     private static let heldBytes = 2_048
 

@@ -7,41 +7,21 @@ import TestSupport
 import Testing
 
 @Suite struct ShareLinkTests {
-    static let browser = ["Accept": "text/html"]
-
-    /// Runs a test in which `ben` has `secret/other.txt`, and the folder `secret/plans` with
-    /// `a.txt`. The visitor has no session, and uses another edge.
-    static func run(
-        _ test:
-            @escaping @Sendable (
-                _ ben: APIClient, _ plans: String, _ visitor: APIClient, _ ada: APIClient
-            ) async throws -> Void
-    ) throws {
-        try APIClient.run { ada, ben in
-            try await ben.create("ben/secret/plans/a.txt", "plan a")
-            try await ben.create("ben/secret/other.txt")
-            try await test(ben, try await ben.id("ben/secret/plans"), ben.anonymous.at(2), ada)
-        }
-    }
-
-    static func page(_ url: String, _ visitor: APIClient) async throws -> String {
-        try await visitor.expect(200, "GET \(url)", headers: self.browser).text
-    }
-
     // MARK: Viewing
 
     @Test func `a link gives browsers a page, and other clients the content`() throws {
-        try Self.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let link = try await ben.link(plans, ["label": "for eve"])
             let url = link.string("url")
-            let folder = try await visitor.expect(200, "GET \(url)", headers: Self.browser)
+            let folder = try await visitor.expect(
+                200, "GET \(url)", headers: ShareLinkFixture.browser)
             expectTrue(folder.text.contains("a.txt") && !folder.text.contains("secret"))
             expectTrue(!folder.text.contains("for eve"))
             expectTrue(
                 folder.requiredHeader("content-security-policy").contains("script-src 'self'"))
-            let file = try await Self.page("\(url)/a.txt", visitor)
+            let file = try await ShareLinkFixture.page("\(url)/a.txt", visitor)
             expectTrue(file.contains("?download") && file.contains("plan a</pre>"), file)
-            expectEqual(try await Self.page("\(url)/a.txt?download", visitor), "plan a")
+            expectEqual(try await ShareLinkFixture.page("\(url)/a.txt?download", visitor), "plan a")
             let plain = try await visitor.expect(
                 200, "GET \(url)/a.txt", headers: ["Accept": "*/*"])
             expectEqual(plain.text, "plan a")
@@ -51,35 +31,36 @@ import Testing
     }
 
     @Test func `a link opens nothing outside its folder`() throws {
-        try Self.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let url = try await ben.link(plans).string("url")
             for wrong in [
                 "\(url)/none", "\(url)/..", "\(url)/%2e%2e/other.txt", "\(url.dropLast())",
             ] {
-                try await visitor.expect(404, "GET \(wrong)", headers: Self.browser)
+                try await visitor.expect(404, "GET \(wrong)", headers: ShareLinkFixture.browser)
             }
         }
     }
 
     @Test func `a link's page makes blank names visible, and never runs a file's HTML`() throws {
-        try Self.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let url = try await ben.link(plans).string("url")
             try await ben.create("\(plans)/\u{2003}")
-            expectTrue(try await Self.page(url, visitor).contains(">␣</a>"))
+            expectTrue(try await ShareLinkFixture.page(url, visitor).contains(">␣</a>"))
 
             try await ben.create("\(plans)/run.html", "<script>alert(1)</script>")
-            let page = try await Self.page("\(url)/run.html", visitor)
+            let page = try await ShareLinkFixture.page("\(url)/run.html", visitor)
             expectTrue(page.contains("&lt;script&gt;alert(1)") && !page.contains("<script>alert"))
             let shown = try await visitor.expect(
-                200, "GET \(url)/run.html?show", headers: Self.browser)
+                200, "GET \(url)/run.html?show", headers: ShareLinkFixture.browser)
             expectEqual(shown.requiredHeader("content-security-policy"), "sandbox")
-            try await visitor.expect(404, "GET \(url)/run.html?thumbnail=1", headers: Self.browser)
+            try await visitor.expect(
+                404, "GET \(url)/run.html?thumbnail=1", headers: ShareLinkFixture.browser)
         }
     }
 
     @Test(arguments: ["viewer", "uploader", "editor"])
     func `a link allows what its role allows`(role: String) throws {
-        try Self.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let path = try await ben.link(plans, ["role": "\(role)"]).string("path")
             let isUploader = role == "uploader"
             for place in ["", "/a.txt", "?archive", "/none"] {
@@ -98,7 +79,7 @@ import Testing
     }
 
     @Test func `a resumed download doesn't count against the download limit again`() throws {
-        try Self.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             try await ben.create("\(plans)/b.txt", "plan b")
             let path = try await ben.link(plans, ["max_downloads": 2]).string("path")
             func download(_ target: String) async throws -> String {
@@ -128,11 +109,12 @@ import Testing
     // MARK: Passwords and expiry
 
     @Test func `a link with a password opens after the right one is entered`() throws {
-        try Self.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             try await ben.expect(400, "POST files/\(plans)/links", ["password": ""])
                 .has(["field": "password"])
             let url = try await ben.link(plans, ["password": "open sesame"]).string("url")
-            let form = try await visitor.request("GET \(url)", headers: Self.browser).text
+            let form = try await visitor.request("GET \(url)", headers: ShareLinkFixture.browser)
+                .text
             expectTrue(!form.contains("a.txt") && form.contains(#"type="password""#))
             let again = try await visitor.expect(403, "POST \(url)", text: "password=wrong").text
             expectTrue(again != form && again.contains(#"type="password""#))
@@ -145,7 +127,7 @@ import Testing
     }
 
     @Test func `guesses of a link's password are throttled per address, across all edges`() throws {
-        try Self.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let path = try await ben.link(plans, ["password": "open sesame"]).string("path")
             let delay = try await expectThrottling { guess in
                 try await visitor.at(guess % 3).request("POST \(path)", text: "password=\(guess)")
@@ -160,7 +142,7 @@ import Testing
     }
 
     @Test func `a link keeps its URL when its settings change`() throws {
-        try Self.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let link = try await ben.link(plans)
             let (url, line) = (
                 link.string("url"), "PATCH files/\(plans)/links/\(link.string("id"))"
@@ -170,7 +152,8 @@ import Testing
                 200, line, ["password": "open sesame", "lifetime_seconds": 60])
             locked.has(
                 listed.with(["password": true, "expires_at": .text(locked.string("expires_at"))]))
-            let form = try await visitor.request("GET \(url)", headers: Self.browser).text
+            let form = try await visitor.request("GET \(url)", headers: ShareLinkFixture.browser)
+                .text
             expectTrue(!form.contains("a.txt") && form.contains(#"type="password""#))
 
             let change: JSONValue = ["label": "for all", "role": "uploader"]
@@ -178,7 +161,7 @@ import Testing
                 200, line, change.with(["password": .null, "lifetime_seconds": .null])
             )
             .has(listed.with(change))
-            let page = try await Self.page(url, visitor)
+            let page = try await ShareLinkFixture.page(url, visitor)
             expectTrue(page.contains(#"type="file""#), page)
             expectTrue(!page.contains("a.txt") && page.contains("for all"), page)
             try await ben.expect(400, line, ["role": "manager"]).has(["field": "role"])
@@ -186,7 +169,7 @@ import Testing
     }
 
     @Test func `a link stops working when it expires or is deleted`() throws {
-        try Self.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let brief = try await ben.link(plans, ["lifetime_seconds": 1])
             let shortened = try await ben.link(plans)
             let deleted = try await ben.link(plans)
@@ -207,7 +190,7 @@ import Testing
     // MARK: The link's creator
 
     @Test func `a link works only while its creator could still create it`() throws {
-        try Self.run { ben, plans, visitor, ada in
+        try ShareLinkFixture.run { ben, plans, visitor, ada in
             func check(_ link: APIResponse, _ status: Int, _ state: String) async throws {
                 try await visitor.expect(status, "GET \(link.string("url"))")
                 let links = try await ben.get("files/\(plans)/links").list("links")
@@ -228,7 +211,7 @@ import Testing
     }
 
     @Test func `a deleted user's links stop working, and the new owner can delete them`() throws {
-        try Self.run { ben, plans, visitor, ada in
+        try ShareLinkFixture.run { ben, plans, visitor, ada in
             let link = try await ben.link(plans)
             let (id, url) = (link.string("id"), link.string("url"))
             try await visitor.get(url)
@@ -248,7 +231,7 @@ import Testing
     // MARK: Upload links
 
     @Test func `an upload link shows the same page for every path`() throws {
-        try Self.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let path = try await ben.link(plans, ["role": "uploader", "label": "Offers"]).string(
                 "path")
             let page = try await visitor.get(path).text
@@ -261,7 +244,7 @@ import Testing
     }
 
     @Test func `an upload link stores files without replacing or revealing existing ones`() throws {
-        try Self.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let path = try await ben.link(plans, ["role": "uploader"]).string("path")
             func send(_ form: [UInt8]) async throws -> String {
                 try await visitor.expect(200, "POST \(path)", body: form, headers: Form.headers)
@@ -281,7 +264,7 @@ import Testing
     }
 
     @Test func `an upload link needs a folder, and a creator who may still add to it`() throws {
-        try Self.run { ben, plans, visitor, ada in
+        try ShareLinkFixture.run { ben, plans, visitor, ada in
             let file = try await ben.id("ben/secret/other.txt")
             try await ben.expect(409, "POST files/\(file)/links", ["role": "uploader"])
             try await ben.grant("manager", on: plans, to: "ada")
@@ -296,7 +279,7 @@ import Testing
     }
 
     @Test func `a file isn't stored if its link is deleted during the upload`() throws {
-        try Self.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let link = try await ben.link(plans, ["role": "uploader"])
             let form = Form.body(files: [("late", .large(600_000))])
             let headers = [Form.contentType, "Content-Length: \(form.count)", "Connection: close"]
@@ -313,7 +296,7 @@ import Testing
     }
 
     @Test func `an upload link obeys the drive's quota`() throws {
-        try Self.run { ben, plans, visitor, ada in
+        try ShareLinkFixture.run { ben, plans, visitor, ada in
             try await ada.expect(204, "PATCH users/ben", ["quota_bytes": 10, "disabled": .null])
             try await ben.expect(507, "PUT content/ben/large", text: "too large")
             let path = try await ben.link(plans, ["role": "uploader"]).string("path")
@@ -329,10 +312,11 @@ import Testing
     @Test func `the web app and the assets of link pages are served with ETags`() throws {
         try APIClient.run { ada, _ in
             let visitor = ada.anonymous
-            let root = try await visitor.expect(303, "GET /", headers: Self.browser)
+            let root = try await visitor.expect(303, "GET /", headers: ShareLinkFixture.browser)
             expectEqual(root.requiredHeader("location"), "/ui/")
             expectTrue(
-                try await Self.page("/ui/", visitor).lowercased().hasPrefix("<!doctype html>"))
+                try await ShareLinkFixture.page("/ui/", visitor).lowercased().hasPrefix(
+                    "<!doctype html>"))
             expectTrue(try await !visitor.get("/ui/link.js").text.contains("from\"./"))
             let etag = try await visitor.get("/ui/link.css").requiredHeader("etag")
             try await visitor.expect(304, "GET /ui/link.css", headers: ["If-None-Match": etag])

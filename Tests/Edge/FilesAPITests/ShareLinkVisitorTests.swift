@@ -15,16 +15,16 @@ import Testing
     ].map { ["User-Agent": $0, "Accept": "*/*"] }
 
     @Test func `a link ignores what trackers and sentences append to it`() throws {
-        try ShareLinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let file = try await ben.link(try await ben.id("\(plans)/a.txt")).string("path")
-            let page = try await ShareLinkTests.page(file, visitor)
+            let page = try await ShareLinkFixture.page(file, visitor)
             for end in [
                 "?fbclid=x", "?utm_campaign=download", "?showcase", "/", ").", "%3E", "&a=b",
             ] {
-                expectEqual(try await ShareLinkTests.page(file + end, visitor), page, end)
+                expectEqual(try await ShareLinkFixture.page(file + end, visitor), page, end)
             }
             expectEqual(
-                try await ShareLinkTests.page("\(file)?fbclid=x&download", visitor), "plan a")
+                try await ShareLinkFixture.page("\(file)?fbclid=x&download", visitor), "plan a")
             let folder = try await ben.link(plans).string("path")
             let moved = try await visitor.expect(303, "GET \(folder)/a.txt).")
             expectEqual(moved.requiredHeader("location"), "\(folder)/a.txt")
@@ -34,21 +34,21 @@ import Testing
     }
 
     @Test(.ci) func `a folder of 1,001 files has a second page`() throws {
-        try ShareLinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             try await ben.create((1_000..<2_000).map { "\($0)" }, in: plans)
-            let first = try await ShareLinkTests.page(
+            let first = try await ShareLinkFixture.page(
                 try await ben.link(plans).string("path"), visitor)
             expectEqual(first.ranges(of: "<li data-size").count, 1_000)
             let next = try #require(first.firstRange(of: #"rel="next" href=""#))
             let url = String(first[next.upperBound...].prefix { $0 != "\"" })
-            let second = try await ShareLinkTests.page(url, visitor)
+            let second = try await ShareLinkFixture.page(url, visitor)
             expectEqual(second.ranges(of: "<li data-size").count, 1)
             expectTrue(second.contains(">a.txt<") && !second.contains("Next page"))
         }
     }
 
     @Test func `curl gets a file or a folder under its name, and robots get the page`() throws {
-        try ShareLinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             for (id, name) in [(try await ben.id("\(plans)/a.txt"), "a.txt"), (plans, "plans.zip")]
             {
                 let path = try await ben.link(id).string("path")
@@ -62,7 +62,7 @@ import Testing
     }
 
     @Test func `a chat shows a folder's first photo, unless the link is restricted`() throws {
-        try ShareLinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             func preview(_ path: String) async throws -> String {
                 try await visitor.expect(200, "GET \(path)", headers: Self.robots[0]).text
             }
@@ -84,7 +84,7 @@ import Testing
     }
 
     @Test func `robots and probes don't use up a download`() throws {
-        try ShareLinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let content = String(repeating: "private ", count: 100)
             try await ben.create("\(plans)/once.txt", content)
             let file = try await ben.id("\(plans)/once.txt")
@@ -109,7 +109,7 @@ import Testing
     }
 
     @Test func `a script must ask for a download only if the link has a limit`() throws {
-        try ShareLinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let file = try await ben.id("\(plans)/a.txt")
             let unlimited = try await ben.link(file).string("path")
             for agent in ["python-requests/2.32.3", "Python-urllib/3.12"] {
@@ -127,7 +127,7 @@ import Testing
     }
 
     @Test func `a program needs a link's password, and a robot learns no name`() throws {
-        try ShareLinkTests.run { ben, plans, visitor, _ in
+        try ShareLinkFixture.run { ben, plans, visitor, _ in
             let path = try await ben.link(plans, ["password": "a:b"]).string("path") + "/a.txt"
             func basic(_ password: String) -> [String: String] {
                 ["Authorization": "Basic " + Base64.encode(Array(":\(password)".utf8))]

@@ -8,20 +8,6 @@ import Simulation
 import TestSupport
 import Testing
 
-extension APIClient {
-    /// Saves a text and a state at a URL that ends with `?` or `&`.
-    @discardableResult
-    func saveText(
-        _ status: Int = 200, _ text: String, _ state: String = "state", at url: String,
-        over etag: String, id: UInt8
-    ) async throws -> APIResponse {
-        let name = Hex.encode([0, 0, 0, 0, 0, 0, 0, id] as [UInt8])
-        return try await self.expect(
-            status, "PUT \(url)size=\(text.utf8.count)&save_id=\(name)", text: text + state,
-            headers: ["If-Match": etag])
-    }
-}
-
 @Suite struct TextEditingTests {
     private static func base64(_ text: String) -> String { Base64.encode(Array(text.utf8)) }
 

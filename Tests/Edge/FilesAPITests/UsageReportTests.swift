@@ -70,7 +70,7 @@ import Testing
     @Test func `a link's views and downloads are counted at all edges`() throws {
         try APIClient.run { _, ben in
             let url = try await ben.link(try await ben.create("ben/a.txt")).string("url")
-            _ = try await ShareLinkTests.page(url, ben.anonymous)
+            _ = try await ShareLinkFixture.page(url, ben.anonymous)
             for edge in [0, 1, 1, 1] {
                 try await ben.anonymous.at(edge).expect(200, "GET \(url)?download")
             }

@@ -10,6 +10,9 @@ import Simulation
 import Testing
 
 extension Testbed {
+    /// A socket buffer so small that a response stalls until the client reads on.
+    package static let socketBufferBytes = 32 << 10
+
     /// Creates a user with `APIClient.password`, signs them in, and returns the session's token.
     /// The user `ada` is an administrator.
     package func signIn(_ user: UserName, lifetimeSeconds: UInt32 = 86_400) async throws -> String {

@@ -1,25 +1,26 @@
+import APITesting
 import Cryptography
 import Formats
 import Primitives
-import SimulatedAPI
+import Simulation
 import TestSupport
 import Testing
 
 /// Steps that many tests take to prepare what they check.
 extension APIClient {
     /// Returns the ID of the file or folder at `DRIVE/PATH`.
-    func id(_ path: String) async throws -> String {
+    package func id(_ path: String) async throws -> String {
         try await self.get("files?path=\(path)").string("id")
     }
 
     /// Creates a file and its folders, and returns its ID.
     @discardableResult
-    func create(_ path: String, _ text: String = "x") async throws -> String {
+    package func create(_ path: String, _ text: String = "x") async throws -> String {
         try await self.expect(201, "PUT content/\(path)?parents=true", text: text).string("id")
     }
 
     /// Creates files below a folder in batches. By default each contains its own relative path.
-    func create(
+    package func create(
         _ paths: [String], in folder: String, text: (String) -> String = { $0 }
     ) async throws {
         for start in stride(from: 0, to: paths.count, by: 1_000) {
@@ -38,16 +39,16 @@ extension APIClient {
         }
     }
 
-    func content(_ path: String) async throws -> String {
+    package func content(_ path: String) async throws -> String {
         try await self.get("content/\(path)").text
     }
 
-    func names(in folder: String) async throws -> [String] {
+    package func names(in folder: String) async throws -> [String] {
         try await self.get("files/\(folder)/children").rows("files", "name")
     }
 
     /// Returns all pages of a listing whose target has a query already.
-    func pages(_ target: String) async throws -> [APIResponse] {
+    package func pages(_ target: String) async throws -> [APIResponse] {
         var pages = [try await self.get(target)]
         while let cursor = pages.last?.value("next_cursor").text {
             pages.append(try await self.get("\(target)&cursor=\(cursor)"))
@@ -56,26 +57,26 @@ extension APIClient {
     }
 
     /// Returns the user's drives, as "name role".
-    func drives() async throws -> Set<String> {
+    package func drives() async throws -> Set<String> {
         Set(try await self.get("drives").rows("drives", "name", "role"))
     }
 
     /// Returns a drive's audit log, newest first, as "action user name".
-    func auditLog(_ drive: String) async throws -> [String] {
+    package func auditLog(_ drive: String) async throws -> [String] {
         try await self.get("audit?drive=\(drive)").rows("entries", "action", "username", "name")
     }
 
-    func grant(_ role: String, on file: String, to user: String) async throws {
+    package func grant(_ role: String, on file: String, to user: String) async throws {
         try await self.expect(
             201, "POST files/\(file)/grants", ["username": "\(user)", "role": "\(role)"])
     }
 
-    func link(_ file: String, _ options: JSONValue = [:]) async throws -> APIResponse {
+    package func link(_ file: String, _ options: JSONValue = [:]) async throws -> APIResponse {
         try await self.expect(201, "POST files/\(file)/links", options)
     }
 
     /// Creates the team `crew`, and waits until each member has its drive.
-    func createTeam(_ members: (user: APIClient, role: String)...) async throws {
+    package func createTeam(_ members: (user: APIClient, role: String)...) async throws {
         try await self.expect(201, "POST teams", ["name": "crew"])
         for (user, role) in members {
             try await self.expect(204, "PUT teams/crew/members/\(user.name)", ["role": "\(role)"])
@@ -86,20 +87,21 @@ extension APIClient {
     }
 
     /// Creates another user in this cluster, and signs them in.
-    func addUser(_ name: String) async throws -> APIClient {
+    package func addUser(_ name: String) async throws -> APIClient {
         try await APIClient(self.testbed, name)
     }
 
     /// Waits for the second within which every edge learns of a revocation.
-    func waitForRevocation() async throws { try await self.wait(.seconds(1)) }
+    package func waitForRevocation() async throws { try await self.wait(.seconds(1)) }
 }
 
 /// A `multipart/form-data` body.
-enum Form {
-    static let headers = ["Content-Type": "multipart/form-data; boundary=x"]
-    static let contentType = "Content-Type: multipart/form-data; boundary=x"
+package enum Form {
+    package static let headers = ["Content-Type": "multipart/form-data; boundary=x"]
+    package static let contentType = "Content-Type: multipart/form-data; boundary=x"
 
-    static func body(fields: [(String, String)] = [], files: [(String, [UInt8])]) -> [UInt8] {
+    package static func body(fields: [(String, String)] = [], files: [(String, [UInt8])]) -> [UInt8]
+    {
         let start = "--x\r\nContent-Disposition: form-data; name="
         var body: [UInt8] = []
         for (name, value) in fields { body += "\(start)\"\(name)\"\r\n\r\n\(value)\r\n".utf8 }
@@ -110,28 +112,28 @@ enum Form {
         return body + Array("--x--\r\n".utf8)
     }
 
-    static func file(_ name: String, _ text: String) -> [UInt8] {
+    package static func file(_ name: String, _ text: String) -> [UInt8] {
         self.body(files: [(name, Array(text.utf8))])
     }
 }
 
 extension [UInt8] {
     /// The size of the blocks of a content hash, and of an upload's chunks by default.
-    static let blockBytes = 4 << 20
+    package static let blockBytes = 4 << 20
 
-    var sha256: String { Hex.encode(SHA256.hash(self)) }
-    var md5: String { Hex.encode(MD5.hash(self)) }
+    package var sha256: String { Hex.encode(SHA256.hash(self)) }
+    package var md5: String { Hex.encode(MD5.hash(self)) }
     /// The SHA-256 of the SHA-256s of all blocks.
-    var contentHash: String { self.chunks().flatMap { SHA256.hash($0) }.sha256 }
+    package var contentHash: String { self.chunks().flatMap { SHA256.hash($0) }.sha256 }
 
-    func chunks(of size: Int = Self.blockBytes) -> [[UInt8]] {
+    package func chunks(of size: Int = Self.blockBytes) -> [[UInt8]] {
         stride(from: 0, to: Swift.max(self.count, 1), by: size).map {
             Array(self[$0..<Swift.min($0 + size, self.count)])
         }
     }
 
     /// Returns content that is quick to generate, and whose chunks all differ.
-    static func large(_ count: Int) -> [UInt8] {
+    package static func large(_ count: Int) -> [UInt8] {
         var content = bytes(4_099)
         while content.count < count { content += content }
         return Array(content[..<count])

@@ -1,3 +1,4 @@
+import APITesting
 import Catalog
 import ClusterClient
 import Cryptography
@@ -8,7 +9,6 @@ import IORuntime
 import Node
 import ObjectAccess
 import Primitives
-import SimulatedAPI
 import SimulatedRuntime
 import Simulation
 import Synchronization
@@ -17,39 +17,39 @@ import Testing
 import Wire
 
 /// An identity provider that issues whatever token a test asks for.
-final class ForgingProvider: Sendable {
-    static let issuer = "https://id.example.com/realm/"
+package final class ForgingProvider: Sendable {
+    package static let issuer = "https://id.example.com/realm/"
     /// It changes when it is escaped.
-    static let secret = "s3cret+with:signs"
+    package static let secret = "s3cret+with:signs"
 
-    struct State {
-        var key: P256PrivateKey
-        var keyID = "1"
-        var isDown = false
-        var grants: [String: (challenge: String, token: String, userInfo: JSONValue)] = [:]
-        var keyRequests = 0
+    package struct State: Sendable {
+        package var key: P256PrivateKey
+        package var keyID = "1"
+        package var isDown = false
+        package var grants: [String: (challenge: String, token: String, userInfo: JSONValue)] = [:]
+        package var keyRequests = 0
     }
 
     /// A sign-in that a browser has begun.
-    struct Flow {
-        let parameters: [String: String]
-        var cookie: String
+    package struct Flow: Sendable {
+        package let parameters: [String: String]
+        package var cookie: String
 
-        init(url: String, _ response: APIResponse) {
+        package init(url: String, _ response: APIResponse) {
             self.init(url: url, cookie: response.requiredHeader("set-cookie"))
         }
 
-        init(url: String, cookie: String) {
+        package init(url: String, cookie: String) {
             self.parameters = ForgingProvider.form(url.drop { $0 != "?" }.dropFirst().utf8)
             self.cookie = String(cookie.prefix { $0 != ";" })
         }
     }
 
-    let state: Mutex<State>
+    package let state: Mutex<State>
     private let browser: APIClient
 
     /// Starts the provider, and sets it as the cluster's.
-    init(_ client: APIClient, _ settings: [String: String] = [:]) async throws {
+    package init(_ client: APIClient, _ settings: [String: String] = [:]) async throws {
         self.state = Mutex(State(key: try Self.makeKey()))
         self.browser = client.anonymous
         try await client.testbed.serve("https://id.example.com") { try await self.answer($0) }
@@ -60,11 +60,11 @@ final class ForgingProvider: Sendable {
         try await client.testbed.configure(.signOn, defaults.merging(settings) { $1 })
     }
 
-    static func makeKey() throws -> P256PrivateKey {
+    package static func makeKey() throws -> P256PrivateKey {
         try P256PrivateKey(pem: P256PrivateKey.generatePEM())
     }
 
-    var now: Int { Int(self.browser.testbed[0].environment.wallClock.seconds) }
+    package var now: Int { Int(self.browser.testbed[0].environment.wallClock.seconds) }
 
     private static func form(_ bytes: some Sequence<UInt8>) -> [String: String] {
         func text(_ bytes: ArraySlice<UInt8>?) -> String {
@@ -115,7 +115,7 @@ final class ForgingProvider: Sendable {
         }
     }
 
-    static func jwk(_ key: P256PrivateKey) -> JSONValue {
+    package static func jwk(_ key: P256PrivateKey) -> JSONValue {
         [
             "kty": "EC", "crv": "P-256", "x": .text(Base64.encodeForURL(key.point.x)),
             "y": .text(Base64.encodeForURL(key.point.y)),
@@ -123,7 +123,8 @@ final class ForgingProvider: Sendable {
     }
 
     /// Returns a token that is valid unless the arguments say otherwise. `null` removes a claim.
-    func token(_ changes: JSONValue, header: JSONValue = [:], key: P256PrivateKey? = nil) throws
+    package func token(_ changes: JSONValue, header: JSONValue = [:], key: P256PrivateKey? = nil)
+        throws
         -> String
     {
         let state = self.state.withLock { $0 }
@@ -142,7 +143,7 @@ final class ForgingProvider: Sendable {
     }
 
     /// Lets a user in, and returns the code.
-    func authorize(
+    package func authorize(
         _ flow: Flow, _ claims: JSONValue, userInfo: JSONValue = [:], header: JSONValue = [:],
         key: P256PrivateKey? = nil
     ) throws -> String {
@@ -163,14 +164,14 @@ final class ForgingProvider: Sendable {
     // MARK: The browser
 
     /// Begins a sign-in, or with a client, a sign-in for its session.
-    func begin(_ body: JSONValue = [:], as client: APIClient? = nil) async throws -> Flow {
+    package func begin(_ body: JSONValue = [:], as client: APIClient? = nil) async throws -> Flow {
         let line = client == nil ? "POST sso/sign-ins" : "POST me/sso"
         let response = try await (client ?? self.browser).expect(201, line, body)
         return Flow(url: response.string("url"), response)
     }
 
     /// Returns a flow that no edge has begun.
-    func forge(
+    package func forge(
         _ purpose: SignOnFlow.Purpose, redirectURI: String = "https://localhost/v1/sso/callback"
     ) async throws -> Flow {
         let flow = SignOnFlow(
@@ -188,14 +189,14 @@ final class ForgingProvider: Sendable {
 
     /// Comes back from the provider, at another edge if there is one.
     @discardableResult
-    func finish(_ flow: Flow, code: String) async throws -> APIResponse {
+    package func finish(_ flow: Flow, code: String) async throws -> APIResponse {
         try await self.browser.at(self.browser.testbed.cluster.machines.count - 1).request(
             "GET sso/callback?state=\(flow.parameters["state"] ?? "")&code=\(code)",
             headers: ["Cookie": flow.cookie])
     }
 
     @discardableResult
-    func attempt(_ claims: JSONValue, _ body: JSONValue = [:], as client: APIClient? = nil)
+    package func attempt(_ claims: JSONValue, _ body: JSONValue = [:], as client: APIClient? = nil)
         async throws -> APIResponse
     {
         let flow = try await self.begin(body, as: client)
@@ -203,12 +204,12 @@ final class ForgingProvider: Sendable {
     }
 
     @discardableResult
-    func signIn(_ claims: JSONValue, _ body: JSONValue = [:]) async throws -> APIClient {
+    package func signIn(_ claims: JSONValue, _ body: JSONValue = [:]) async throws -> APIClient {
         try await self.client(of: self.attempt(claims, body))
     }
 
     /// Returns a client with the session that a response has set.
-    func client(of response: APIResponse) async throws -> APIClient {
+    package func client(of response: APIResponse) async throws -> APIClient {
         let cookies = response.headers.all("set-cookie").map { String(decoding: $0, as: UTF8.self) }
         let tokens = cookies.compactMap { $0.firstMatch(of: /holdfast-session=([^;]+)/)?.1 }
         let token = try #require(tokens.first, "\(response.text)")
@@ -218,7 +219,7 @@ final class ForgingProvider: Sendable {
     }
 
     @discardableResult
-    func logOut(_ claims: JSONValue, key: P256PrivateKey? = nil) async throws -> Int {
+    package func logOut(_ claims: JSONValue, key: P256PrivateKey? = nil) async throws -> Int {
         let event: JSONValue = [
             "events": ["http://schemas.openid.net/event/backchannel-logout": [:]]
         ]
@@ -227,7 +228,7 @@ final class ForgingProvider: Sendable {
     }
 
     /// Links a signed-in user to an identity, and suspends them at once.
-    static func suspend(_ client: APIClient) async throws {
+    package static func suspend(_ client: APIClient) async throws {
         let (name, testbed) = (try #require(UserName(client.name)), client.testbed)
         let group = try #require(try testbed.node(0).cluster.group(owning: name.slot))
         let link = LinkIdentity(
@@ -242,7 +243,7 @@ final class ForgingProvider: Sendable {
 
 extension APIResponse {
     /// Checks that the page of a sign-in refuses it, and says why.
-    func refuses(_ reason: String, sourceLocation: SourceLocation = #_sourceLocation) {
+    package func refuses(_ reason: String, sourceLocation: SourceLocation = #_sourceLocation) {
         let hasSession = self.headers.all("set-cookie").contains {
             String(decoding: $0, as: UTF8.self).contains("holdfast-session")
         }

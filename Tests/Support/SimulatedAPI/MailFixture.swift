@@ -1,25 +1,31 @@
+import APITesting
 import Catalog
+import ClusterClient
 import EdgeNode
 import Formats
 import Gateway
+import IORuntime
 import Mail
-import SimulatedAPI
+import MetaNode
+import Node
+import Primitives
 import SimulatedRuntime
 import Simulation
+import Telemetry
 import Testing
 
 /// A cluster with a mail server, in which `ada` and `ben` have addresses.
-struct MailFixture: Sendable {
+package struct MailFixture: Sendable {
     /// The claims of these addresses are in `AccountPolicy.slot`, which every cluster has.
-    static let (adas, bens) = ("ada198688@example.org", "ben40079@example.org")
-    static let unused = "new11438@example.org"
-    static let site = "https://files.example.com"
+    package static let (adas, bens) = ("ada198688@example.org", "ben40079@example.org")
+    package static let unused = "new11438@example.org"
+    package static let site = "https://files.example.com"
 
-    let ada: APIClient
-    let ben: APIClient
-    var server: SimulatedMailServer { self.ada.testbed.cluster.mailServer }
+    package let ada: APIClient
+    package let ben: APIClient
+    package var server: SimulatedMailServer { self.ada.testbed.cluster.mailServer }
 
-    static func run(_ test: @escaping @Sendable (MailFixture) async throws -> Void) throws {
+    package static func run(_ test: @escaping @Sendable (MailFixture) async throws -> Void) throws {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 3
         settings.edge.publicURL = PublicURL(Self.site)
@@ -29,7 +35,7 @@ struct MailFixture: Sendable {
         try Testbed(settings).run(within: .seconds(3_000)) { try await test(MailFixture($0)) }
     }
 
-    init(_ testbed: Testbed) async throws {
+    package init(_ testbed: Testbed) async throws {
         testbed.simulator.network.names["smtp.example.com"] = ["93.184.216.99"]
         try await testbed.configure(
             .mail,
@@ -47,14 +53,14 @@ struct MailFixture: Sendable {
     }
 
     /// The subjects of the messages to an address, without the one that the setup has caused.
-    func subjects(to address: String) -> [String] {
+    package func subjects(to address: String) -> [String] {
         self.server.received.dropFirst().map(\.message)
             .filter { "\($0.recipient)" == address }.map(\.body.subject)
     }
 
     /// Waits for the `count`th message with a subject.
     @discardableResult
-    func mail(
+    package func mail(
         _ subject: String, to address: String = Self.bens, count: Int = 1,
         sourceLocation: SourceLocation = #_sourceLocation
     ) async throws -> MailMessage {
@@ -67,14 +73,24 @@ struct MailFixture: Sendable {
         return found[count - 1]
     }
 
-    func askForReset(_ login: String = "ben") async throws {
+    /// Returns the secret as a meta node's duties get it.
+    package static func secret(_ testbed: Testbed, on index: Int = 0) async throws -> String? {
+        let meta = try #require(try testbed.node(index).meta)
+        let result = await testbed.cluster.run(on: testbed[index]) {
+            let deadline = testbed[index].environment.now + .seconds(10)
+            return try? await meta.config.unlock(.mail, on: meta, deadline: deadline)
+        }
+        return try #require(result ?? nil).secret?.secret
+    }
+
+    package func askForReset(_ login: String = "ben") async throws {
         try await self.ada.anonymous.expect(204, "POST password-reset", ["username": .text(login)])
     }
 }
 
 extension MailMessage {
     /// The token at the end of the link.
-    var token: JSONValue {
+    package var token: JSONValue {
         .text(String(self.body.button?.url.split(separator: "/").last ?? ""))
     }
 }
