@@ -518,6 +518,13 @@ let package = Package(
             ],
             path: "Tests/Runtime/RocksStoreTests"),
         .testTarget(
+            name: "ACMETests",
+            dependencies: [
+                "Catalog", "ClusterClient", "Cryptography", "Formats", "HTTPSyntax", "Health",
+                "IORuntime", "MetaNode", "Node", "ObjectAccess", "Primitives", "SimulatedAPI",
+                "SimulatedRuntime", "Simulation", "TestSupport",
+            ], path: "Tests/Cluster/ACMETests"),
+        .testTarget(
             name: "ChunkStoreTests",
             dependencies: [
                 "Catalog", "ChunkProtocol", "ChunkStore", "Health", "IORuntime", "OrderedStorage",

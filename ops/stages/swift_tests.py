@@ -22,7 +22,9 @@ STAGES = {
     "ExplorationTests": "simulations", "EtcdComparisonTests": "etcd-raft",
 }
 # Killed simulated nodes leak their memory, so the suites of these targets are divided among processes.
-LARGE_TARGETS = "FilesAPITests", "SimulationTests", "WorkloadsTests"
+LARGE_TARGETS = {
+    "ACMETests", "FilesAPITests", "SimulationTests", "WorkloadsTests",
+}
 # The short tier skips the tests that leak most. So its suites share a process, up to this many tests, which
 # saves most of a second for each. In later tiers, each suite has its own.
 MAX_SHARED_TEST_COUNT = 80
