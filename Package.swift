@@ -618,6 +618,11 @@ let package = Package(
                 "Telemetry", "TestSupport", "WebDAV",
             ], path: "Tests/Edge/WebDAVTests"),
         .testTarget(
+            name: "WebUITests",
+            dependencies: [
+                "Formats", "HTTPSyntax", "Primitives", "SimulatedAPI", "Simulation", "TestSupport",
+            ], path: "Tests/Edge/WebUITests"),
+        .testTarget(
             name: "FileClientTests",
             dependencies: [
                 "APIDocuments", "Backup", "Cryptography", "FileClient", "Formats", "HTTPSyntax",
