@@ -568,18 +568,21 @@ let package = Package(
         .testTarget(
             name: "FilesAPITests",
             dependencies: [
-                "APIDocuments", "APISchema", "Backup", "CacheNode", "Catalog", "ClusterClient",
-                "Compression", "Cryptography", "Delta", "DriveAccess", "EdgeNode", "FileClient",
-                "FilesAPI", "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "Health",
-                "IORuntime", "Mail", "MetaNode", "Node", "ObjectAccess", "OrderedStorage",
-                "Primitives", "RequestSamples", "Signing", "SimulatedAPI", "SimulatedRuntime",
-                "Simulation", "StoreNode", "Telemetry", "TestSupport", "Wire",
+                "APIDocuments", "APISchema", "Backup", "Catalog", "ClusterClient", "Compression",
+                "Cryptography", "Delta", "DriveAccess", "EdgeNode", "FileClient", "FilesAPI",
+                "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "Health", "IORuntime", "Mail",
+                "MetaNode", "Node", "ObjectAccess", "OrderedStorage", "Primitives",
+                "RequestSamples", "Signing", "SimulatedAPI", "SimulatedRuntime", "Simulation",
+                "StoreNode", "Telemetry", "TestSupport", "Wire",
             ], path: "Tests/Edge/FilesAPITests"),
         .testTarget(
             name: "GatewayTests",
             dependencies: [
-                "CachePolicy", "Catalog", "Cryptography", "Gateway", "HTTPSyntax", "IORuntime",
-                "ObjectAccess", "Primitives", "Signing",
+                "CacheNode", "CachePolicy", "Catalog", "ClusterClient", "Cryptography", "Delta",
+                "DriveAccess", "EdgeNode", "Formats", "Gateway", "HTTPSyntax", "HTTPTransport",
+                "Health", "IORuntime", "MetaNode", "Node", "ObjectAccess", "Primitives", "Signing",
+                "SimulatedAPI", "SimulatedRuntime", "Simulation", "Telemetry", "TestSupport",
+                "Wire",
             ], path: "Tests/Edge/GatewayTests"),
         .testTarget(
             name: "NextcloudAPITests",

@@ -119,7 +119,7 @@ struct StyleTests {
             .compactMap { $0.firstMatch(of: #/(\w+):/#).map { String($0.1) } }
         // Counting `verify` finds a conformance that is spelled otherwise. The protocol has one.
         try #expect(search(#"\bsince \w+: Identity<"#).count == types.count + 1)
-        let matrix = try Checkout.text("Tests/Edge/FilesAPITests/RevocationProbe.swift")
+        let matrix = try Checkout.text("Tests/Edge/GatewayTests/RevocationProbe.swift")
         #expect(
             types.filter { !matrix.contains(": \"\($0)\"\n") } == [],
             "add a case to RevocationProbe.Credential, with the type as its verifier")
