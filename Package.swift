@@ -555,8 +555,12 @@ let package = Package(
                 "Telemetry", "TestSupport", "Wire",
             ], path: "Tests/Edge/CacheNodeTests"),
         .testTarget(
-            name: "DriveAccessTests", dependencies: ["Catalog", "DriveAccess"],
-            path: "Tests/Edge/DriveAccessTests"),
+            name: "DriveAccessTests",
+            dependencies: [
+                "Catalog", "ClusterClient", "DriveAccess", "Formats", "HTTPSyntax", "Health",
+                "IORuntime", "MetaNode", "Node", "ObjectAccess", "OrderedStorage", "Primitives",
+                "SimulatedAPI", "SimulatedRuntime", "Simulation", "Telemetry", "TestSupport",
+            ], path: "Tests/Edge/DriveAccessTests"),
         .testTarget(
             name: "EdgeNodeTests",
             dependencies: [
