@@ -542,9 +542,10 @@ let package = Package(
             name: "MetaNodeTests",
             dependencies: [
                 "Catalog", "CatalogSupport", "ChunkProtocol", "ClusterClient", "Consensus",
-                "Cryptography", "Health", "IORuntime", "MetaNode", "OrderedStorage",
-                "PeerTransport", "Placement", "Primitives", "SimulatedRuntime", "Telemetry",
-                "TestSupport", "Wire",
+                "Cryptography", "DriveAccess", "Formats", "HTTPSyntax", "HTTPTransport", "Health",
+                "IORuntime", "Mail", "MetaNode", "Node", "ObjectAccess", "OrderedStorage",
+                "PeerTransport", "Placement", "Primitives", "Signing", "SimulatedAPI",
+                "SimulatedRuntime", "Simulation", "Telemetry", "TestSupport", "Wire",
             ], path: "Tests/Cluster/MetaNodeTests"),
         .testTarget(
             name: "CacheNodeTests",
@@ -577,7 +578,7 @@ let package = Package(
                 "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "Health", "IORuntime", "Mail",
                 "MetaNode", "Node", "ObjectAccess", "OrderedStorage", "Primitives",
                 "RequestSamples", "Signing", "SimulatedAPI", "SimulatedRuntime", "Simulation",
-                "StoreNode", "Telemetry", "TestSupport", "Wire",
+                "StoreNode", "Telemetry", "TestSupport",
             ], path: "Tests/Edge/FilesAPITests"),
         .testTarget(
             name: "GatewayTests",
