@@ -573,7 +573,7 @@ let package = Package(
         .testTarget(
             name: "FilesAPITests",
             dependencies: [
-                "APIDocuments", "APISchema", "Backup", "Catalog", "ClusterClient", "Compression",
+                "APIDocuments", "APISchema", "Catalog", "ClusterClient", "Compression",
                 "Cryptography", "Delta", "DriveAccess", "EdgeNode", "FileClient", "FilesAPI",
                 "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "Health", "IORuntime", "Mail",
                 "MetaNode", "Node", "ObjectAccess", "OrderedStorage", "Primitives",
@@ -641,9 +641,10 @@ let package = Package(
             name: "BackupTests",
             dependencies: [
                 "Backup", "Catalog", "ChunkProtocol", "ChunkStore", "ClusterClient", "Cryptography",
-                "Health", "IORuntime", "MetaNode", "Node", "OrderedStorage", "Placement",
-                "Primitives", "SimulatedAPI", "SimulatedRuntime", "Simulation", "StoreNode",
-                "Telemetry", "TestSupport", "Wire",
+                "EdgeNode", "Formats", "Gateway", "HTTPSyntax", "Health", "IORuntime", "Mail",
+                "MetaNode", "Node", "OrderedStorage", "Placement", "Primitives", "Signing",
+                "SimulatedAPI", "SimulatedRuntime", "Simulation", "StoreNode", "Telemetry",
+                "TestSupport", "Wire",
             ], path: "Tests/Programs/BackupTests"),
         .testTarget(
             name: "ClusterTests",
