@@ -638,6 +638,13 @@ let package = Package(
                 "Telemetry", "TestSupport",
             ], path: "Tests/Client/FileClientTests"),
         .testTarget(
+            name: "SyncAgentTests",
+            dependencies: [
+                "APITesting", "Catalog", "FileClient", "Formats", "IORuntime", "MetaNode",
+                "ObjectAccess", "Primitives", "SimulatedRuntime", "Simulation", "StoreNode",
+                "SyncAgent", "Telemetry", "TestSupport", "Workloads",
+            ], path: "Tests/Client/SyncAgentTests"),
+        .testTarget(
             name: "BackupTests",
             dependencies: [
                 "Backup", "Catalog", "ChunkProtocol", "ChunkStore", "ClusterClient", "Cryptography",
@@ -697,15 +704,8 @@ let package = Package(
                 "FileClient", "Formats", "HTTPSyntax", "Health", "IORuntime", "Linearizability",
                 "MetaNode", "Node", "ObjectAccess", "OrderedStorage", "PeerTransport", "Placement",
                 "Primitives", "SimulatedAPI", "SimulatedRuntime", "Simulation", "StoreNode",
-                "Telemetry", "TestSupport", "Wire",
+                "Telemetry", "TestSupport", "Wire", "Workloads",
             ], path: "Tests/Testing/SimulationTests"),
-        .testTarget(
-            name: "WorkloadsTests",
-            dependencies: [
-                "APITesting", "Catalog", "FileClient", "Formats", "IORuntime", "MetaNode",
-                "ObjectAccess", "Primitives", "SimulatedRuntime", "Simulation", "StoreNode",
-                "SyncAgent", "Telemetry", "TestSupport", "Workloads",
-            ], path: "Tests/Testing/WorkloadsTests"),
         .testTarget(
             name: "TidyTests", dependencies: ["TestSupport"], path: "Tests/Tidy",
             resources: [.copy("banned-terms.txt")]),

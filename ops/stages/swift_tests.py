@@ -18,13 +18,13 @@ TIERS = "plain", "short", "ci", "full", "long"
 # The stage of each test target that isn't in `unit`. Those of `sockets` have real deadlines or time limits.
 STAGES = {
     **dict.fromkeys(["HTTPSyntaxTests", "HTTPTransportTests", "IORuntimeTests", "PeerTransportTests"], "sockets"),
-    "ClusterTests": "processes", "SimulationTests": "simulations", "WorkloadsTests": "simulations",
+    "ClusterTests": "processes", "SimulationTests": "simulations", "SyncAgentTests": "simulations",
     "ExplorationTests": "simulations", "EtcdComparisonTests": "etcd-raft",
 }
 # Killed simulated nodes leak their memory, so the suites of these targets are divided among processes.
 LARGE_TARGETS = {
     "ACMETests", "BackupTests", "DriveAccessTests", "FilesAPITests", "GatewayTests", "MetaNodeTests",
-    "SimulationTests", "WebUITests", "WorkloadsTests",
+    "SimulationTests", "SyncAgentTests", "WebUITests",
 }
 # The short tier skips the tests that leak most. So its suites share a process, up to this many tests, which
 # saves most of a second for each. In later tiers, each suite has its own.
