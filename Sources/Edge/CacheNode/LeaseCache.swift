@@ -52,7 +52,7 @@ package struct LeaseCache<Value: Sendable>: Sendable {
     private var floor: UInt64 = 0
     /// The number of the last response. Within an epoch, the edge counts them upwards.
     private var lastResponse: UInt64 = 0
-    /// For each group, the time on this node's clock before which all its changes are in the feed.
+    /// The time on this node's clock, by group, before which all its changes are in the feed.
     private var confirmations: [GroupID: Instant] = [:]
     private let capacityBytes: Int
     private var entries: FairCache<ReuseKey, Entry>
