@@ -56,17 +56,6 @@ def test_the_dialog_shows_the_link_of_a_folder_above_and_offers_one_to_an_outsid
     assert sorted(link["label"] for link in user.send("GET", f"files/{file['id']}/links")["links"]) == ["", "For eve@example.net"]
 
 
-def test_the_dialog_works_with_an_edge_of_the_first_release(cluster, user, sign_in):
-    user.send("PUT", f"content/{user.name}/plan.txt", b"plan", status=201)
-    bob = cluster.add_user()
-    ada = sign_in(user, allow=["404"], routes={"**/v1/files/*/access": lambda route: route.fulfill(status=404, json={})})
-    ada.open_sharing("plan.txt")
-    expect(ada.page.get_by_role("dialog")).to_contain_text("Others may have access")
-    ada.share(bob.name, "Can view")
-    expect(ada.role(bob.name)).to_have_text("Can view")
-    ada.create_link()
-
-
 def test_the_dialog_lists_who_has_access_through_a_team_of_the_user(cluster, user, sign_in):
     admin, bob, eve = cluster.add_user("--administrator", prefix="admin"), cluster.add_user(), cluster.add_user()
     own, foreign = unique("team"), unique("team")

@@ -1,17 +1,11 @@
 // API calls for sharing and links.
 
-import {canLink, canShare} from "../core/roles.js";
 import {send} from "./client.js";
 import {wholeList} from "./lists.js";
 
 /** @param {Item} file @returns {Promise<Access>} */
 export async function accessTo(file) {
-    const {linked_folders: folders, ...access} = await send("GET", `files/${file.id}/access`).catch(async error => {
-        if (error.status !== 404) throw error;
-        // An edge that still runs release 0.1.0 has only these two lists.
-        const [grants, links] = await Promise.all([canShare(file) ? grantsOn(file) : [], canLink(file) ? linksTo(file) : []]);
-        return {grants, links, linked_folders: /** @type {Reply<"files/ID/access">["linked_folders"]} */ ([]), complete: false};
-    });
+    const {linked_folders: folders, ...access} = await send("GET", `files/${file.id}/access`);
     return {...access, inherited: folders.flatMap(({folder, links}) => links.map(link => ({...link, through: folder})))};
 }
 

@@ -11,8 +11,8 @@ import {compress, noteTransfer, pauseCompression} from "./compression.js";
  */
 const stallTimeoutMilliseconds = {min: 10_000, max: 60_000};
 /**
- * How a compressed body fails where a plain one may succeed. An edge that is busy, or of release 0.1.0, responds with
- * 415, which a page of another origin may see as a network error. A body that a proxy or browser has damaged gets 400.
+ * How a compressed body fails where a plain one may succeed. An edge that is busy responds with 415, which a page of
+ * another origin may see as a network error. A body that a proxy or browser has damaged gets 400.
  */
 const codingStatuses = [0, 400, 415];
 
