@@ -89,7 +89,8 @@ public struct FrameHeader: Equatable, Sendable {
         let start = bytes.count
         bytes.append(contentsOf: Self.blank)
         write(&bytes)
-        // A slice that is alive when the header is stored would make that copy all of `bytes`.
+        // An `ArraySlice` that is alive when the header is stored would make that copy all of
+        // `bytes`.
         let header = bytes.withUnsafeBytes { all -> FrameHeader in
             let payload = UnsafeRawBufferPointer(rebasing: all[(start + Self.sizeBytes)...])
             return FrameHeader(

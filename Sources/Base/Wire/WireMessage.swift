@@ -29,7 +29,7 @@ extension WireMessage {
         try self.init(decoding: bytes[...])
     }
 
-    /// Decodes a message from a slice, with the same checks as for an array.
+    /// Decodes a message from an `ArraySlice`, with the same checks as for an array.
     public init(decoding bytes: ArraySlice<UInt8>) throws(FormatError) {
         var reader = ByteReader(bytes)
         try self.init(from: &reader)

@@ -1,29 +1,29 @@
 import Primitives
 
-/// Identifies a cached block.
-@Memberwise public struct BlockKey: Hashable, Sendable {
+/// Identifies a cached slice.
+@Memberwise public struct SliceKey: Hashable, Sendable {
     public let chunk: ChunkName
-    /// The index of the block within its chunk.
-    public let block: Int
+    /// The index of the slice within its chunk.
+    public let slice: Int
 }
 
-/// Decides which blocks a disk cache holds.
+/// Decides which slices a disk cache holds.
 ///
-/// A block is admitted on its second request, so a scan writes and evicts nothing. First requests
+/// A slice is admitted on its second request, so a scan writes and evicts nothing. First requests
 /// are remembered in a ghost queue that covers as many bytes as the disk, as in S3-FIFO (Yang et
-/// al., SOSP 2023). A block that takes longer to be requested again would not have stayed until
+/// al., SOSP 2023). A slice that takes longer to be requested again would not have stayed until
 /// then anyway. Eviction is by SIEVE.
 public struct DiskIndex: Sendable {
-    /// A block on disk.
+    /// A slice on disk.
     @Memberwise public struct Entry: Equatable, Sendable {
-        @Label("_") public let key: BlockKey
+        @Label("_") public let key: SliceKey
         public let sizeBytes: Int
-        /// A hash by which the block's chunk can be found, or `nil`.
+        /// A hash by which the slice's chunk can be found, or `nil`.
         public private(set) var label: UInt64?
     }
 
     private struct Request: Hashable {
-        let key: BlockKey
+        let key: SliceKey
         let frame: Int
     }
 
@@ -35,9 +35,9 @@ public struct DiskIndex: Sendable {
 
     private let capacityBytes: Int
     /// It never evicts by itself, because the caller must delete what is evicted.
-    private var entries = SieveCache<BlockKey, Entry>(capacityBytes: .max)
+    private var entries = SieveCache<SliceKey, Entry>(capacityBytes: .max)
     private var ghosts: SieveCache<Request, Void>
-    private var labels: [UInt64: BlockKey] = [:]
+    private var labels: [UInt64: SliceKey] = [:]
 
     public init(capacityBytes: Int) {
         self.capacityBytes = capacityBytes
@@ -48,17 +48,17 @@ public struct DiskIndex: Sendable {
     public var usedBytes: Int { self.entries.sizeBytes }
     public var count: Int { self.entries.count }
 
-    public func entry(for key: BlockKey) -> Entry? { self.entries.peek(key) }
+    public func entry(for key: SliceKey) -> Entry? { self.entries.peek(key) }
 
     public func chunk(labelled label: UInt64) -> ChunkName? { self.labels[label]?.chunk }
 
-    /// Records a request, whichever tier served it, and returns whether to add the block.
+    /// Records a request, whichever tier served it, and returns whether to add the slice.
     ///
     /// - Parameters:
-    ///   - frame: Where the request began. A scan in small ranges visits each block many times, but
+    ///   - frame: Where the request began. A scan in small ranges visits each slice many times, but
     ///     at different frames.
     ///   - sizeBytes: The size of the part that was requested.
-    public mutating func noteRequest(for key: BlockKey, frame: Int, sizeBytes: Int) -> Bool {
+    public mutating func noteRequest(for key: SliceKey, frame: Int, sizeBytes: Int) -> Bool {
         guard self.entries.value(for: key) == nil else { return false }
         let request = Request(key: key, frame: frame)
         if self.ghosts.contains(request) { return true }
@@ -87,16 +87,16 @@ public struct DiskIndex: Sendable {
         }
         guard isAdded else { return (evicted, false) }
         self.entries.insert(entry, for: entry.key, sizeBytes: size)
-        // If new entries were unvisited, the hand could stay close behind them forever. The blocks
+        // If new entries were unvisited, the hand could stay close behind them forever. The slices
         // of a large file would then evict each other, while stale ones fill the disk.
         _ = self.entries.value(for: entry.key)
         if let label = entry.label { self.labels[label] = entry.key }
         return (evicted, true)
     }
 
-    /// Removes a block and returns its entry, if it has one.
+    /// Removes a slice and returns its entry, if it has one.
     @discardableResult
-    public mutating func remove(_ key: BlockKey) -> Entry? {
+    public mutating func remove(_ key: SliceKey) -> Entry? {
         guard let entry = self.entries.peek(key) else { return nil }
         self.entries.remove(key)
         self.removeLabel(of: entry)

@@ -47,7 +47,7 @@ extension Array<SealedFrame> {
     }
 
     /// Splits an encrypted chunk into its frames. If it is too short, so are the last frames.
-    public func slices(of sealed: [UInt8]) -> [ArraySlice<UInt8>] {
+    public func pieces(of sealed: [UInt8]) -> [ArraySlice<UInt8>] {
         var rest = sealed[...]
         return self.map { frame in
             defer { rest = rest.dropFirst(Int(frame.sealedBytes)) }

@@ -35,7 +35,7 @@ struct XMLReader {
     private var malformed: XMLElement.Failure { .malformed(offset: self.position) }
 
     mutating func readDocument(elementLimit: Int) throws(XMLElement.Failure) -> XMLElement {
-        // If the whole input is valid UTF-8, so is every slice between ASCII delimiters.
+        // If the whole input is valid UTF-8, so is every range between ASCII delimiters.
         guard String(validating: self.bytes, as: UTF8.self) != nil else { throw self.malformed }
         self.take("\u{feff}")
         var elementCount = 0

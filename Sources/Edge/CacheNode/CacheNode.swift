@@ -3,7 +3,7 @@
 //
 // Start with `CacheResponder`, which every request passes through. `LeaseClient` gets leases from
 // an edge through `OriginClient`, `LeaseFollower` keeps them in a `LeaseCache` and follows their
-// drops, and `LeaseTransfer` fetches the blocks of one response.
+// drops, and `LeaseTransfer` fetches the slices of one response.
 
 import Cryptography
 import EdgeNode
@@ -20,7 +20,7 @@ import Wire
 ///
 /// It responds with 503 until an edge has answered.
 package final class CacheNode: Sendable {
-    /// How long a download waits for an edge. The node's `BlockReader` needs this as its timeout.
+    /// How long a download waits for an edge. The node's `SliceReader` needs this as its timeout.
     package static let maxPause: Duration = .seconds(60)
     private static let reportPause: Duration = .seconds(1)
     private static let reportTimeout: Duration = .seconds(4)
@@ -36,12 +36,12 @@ package final class CacheNode: Sendable {
     /// Creates a node that isn't listening yet.
     ///
     /// - Parameters:
-    ///   - diskDirectory: The directory of the disk tier of `blocks`.
+    ///   - diskDirectory: The directory of the disk tier of `slices`.
     ///   - https: The TLS configuration for clients, or `nil` to serve plain HTTP only.
     ///   - wrap: Returns the responder for clients, given the one that serves the cache.
     package init(
         _ settings: EdgeSettings, environment: any Environment, origin: OriginClient,
-        blocks: BlockReader, diskDirectory: String?, https: (any ChannelSecurity)?,
+        slices: SliceReader, diskDirectory: String?, https: (any ChannelSecurity)?,
         wrap: (any HTTPResponder) -> any HTTPResponder,
         registry: MetricsRegistry, meter: any UsageMeter, logger: Logger
     ) {
@@ -52,16 +52,16 @@ package final class CacheNode: Sendable {
             environment, node: origin.node, registry: registry, logger: logger, drives: nil)
         let responder = CacheResponder(
             environment: environment,
-            client: LeaseClient(origin: origin, follower: follower, blocks: blocks),
+            client: LeaseClient(origin: origin, follower: follower, slices: slices),
             warming: WarmingBudget(
-                directory: diskDirectory, blocks: blocks, environment: environment),
+                directory: diskDirectory, slices: slices, environment: environment),
             registry: registry, meter: meter,
             accessLog: AccessLog(isOn: settings.logsAccess, logger: logger), denials: self.denials)
         func server(_ security: (any ChannelSecurity)?) -> HTTPServer {
             HTTPServer(
                 environment, settings: settings.http, security: security,
                 responder: wrap(responder),
-                isLowOnMemory: { blocks.isLowOnMemory })
+                isLowOnMemory: { slices.isLowOnMemory })
         }
         self.plain = server(nil)
         self.secure = https.map(server)

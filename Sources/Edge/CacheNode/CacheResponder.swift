@@ -72,7 +72,7 @@ final class CacheResponder: HTTPResponder {
         self.environment = environment
         self.client = client
         self.warming = warming
-        self.hot = HotPath(blocks: client.blocks, meter: meter, registry: registry)
+        self.hot = HotPath(slices: client.slices, meter: meter, registry: registry)
         self.meter = meter
         self.accessLog = accessLog
         self.denials = denials
@@ -170,7 +170,7 @@ final class CacheResponder: HTTPResponder {
         let body: [UInt8]? =
             switch lease.content {
             case .inline(let bytes): bytes
-            case .chunks(let run, _): self.hot.blocks.hotBytes(of: run)
+            case .chunks(let run, _): self.hot.slices.hotBytes(of: run)
             }
         guard let body,
             let head = self.hot.head(
@@ -362,7 +362,7 @@ final class CacheResponder: HTTPResponder {
             }
         }
         let reader = ObjectReader(
-            head: head, content: content, blocks: self.client.blocks, loop: exchange.loop)
+            head: head, content: content, slices: self.client.slices, loop: exchange.loop)
         guard exchange.head.headers.first("prefer")?.elementsEqual("warm".utf8) == true,
             exchange.head.method == .get
         else { return try await lease.response.serve(reader, to: exchange, as: use) }

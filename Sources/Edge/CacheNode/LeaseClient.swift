@@ -37,7 +37,7 @@ import Synchronization
 
     let origin: OriginClient
     let follower: LeaseFollower
-    let blocks: BlockReader
+    let slices: SliceReader
     /// The labels whose content may be on its way with a lease, and who waits for it.
     private let arriving = Mutex<[UInt64: [OneShot<Bool>]]>([:])
 
@@ -68,7 +68,7 @@ import Synchronization
         defer { if isFirst, let label { self.endArrival(of: label) } }
         let have = label.flatMap { label in
             ticket != nil && (!isFirst || self.origin.isNetworkSlow)
-                ? "*" : self.blocks.cachedChunk(labelled: label).map { "\($0)" }
+                ? "*" : self.slices.cachedChunk(labelled: label).map { "\($0)" }
         }
         let request = try self.outgoing(received, requestClass, have: have, isShared: key != nil)
         let isHopeless = { isAbandoned() || self.follower.isCutOff }
@@ -105,14 +105,14 @@ import Synchronization
     ///
     /// - Returns: A ticket of `missQueue`, which the caller must release.
     /// - Throws: 503 if the node is cut off, or 429 if the turn doesn't come.
-    func awaitTurn(isBlock: Bool = false, on loop: any EventLoop, by deadline: Instant) async throws
+    func awaitTurn(isSlice: Bool = false, on loop: any EventLoop, by deadline: Instant) async throws
         -> FairBudget.Ticket
     {
         let (own, follower) = (TenantContext.current, self.follower)
         let context = TenantContext(
             own.tenant, meter: own.meter, isAbandoned: { follower.isCutOff })
         guard loop.now < deadline, !follower.isCutOff else { throw Refusal.cutOff("no answer") }
-        let (queue, size) = (self.origin.missQueue, self.origin.missSize(isBlock: isBlock))
+        let (queue, size) = (self.origin.missQueue, self.origin.missSize(isSlice: isSlice))
         let ticket =
             if let shared = SharedTurn.current {
                 await shared.take(size, from: queue, for: context, on: loop, by: deadline)
@@ -138,7 +138,7 @@ import Synchronization
     /// Waits for the request that may bring a lease's content. If it doesn't, readers fetch that.
     private func awaitContent(of lease: ContentLease, label: UInt64, on loop: any EventLoop) async {
         guard case .chunks(let run, _) = lease.content, let chunk = run.wholeRequest?.chunk.name,
-            lease.response.mayStore, self.blocks.cachedChunk(labelled: label) != chunk
+            lease.response.mayStore, self.slices.cachedChunk(labelled: label) != chunk
         else { return }
         let arrived = OneShot<Bool>()
         guard self.arriving.withLock({ $0[label]?.append(arrived) != nil }) else { return }
@@ -186,16 +186,16 @@ import Synchronization
         SHA256.hash(Array(head.path)).prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
     }
 
-    /// Moves the frames that came with a lease to the block cache, if that may keep them.
+    /// Moves the frames that came with a lease to the slice cache, if that may keep them.
     private func storeContent(
         of lease: inout ContentLease, label: UInt64
     ) throws -> LeaseUse.Source {
         guard case .chunks(let run, let frames) = lease.content else { return .issuedWithContent }
         guard let request = run.wholeRequest else { return .issued }
-        if lease.response.mayStore { self.blocks.label(label, request.chunk.name) }
+        if lease.response.mayStore { self.slices.label(label, request.chunk.name) }
         guard let frames else { return .issued }
         if lease.response.mayStore {
-            try self.blocks.insert(frames, for: request)
+            try self.slices.insert(frames, for: request)
             lease.content = .chunks(run, frames: nil)
         } else {
             lease.content = .inline(try request.verify(frames).plain)

@@ -8,7 +8,7 @@ import Primitives
 import Synchronization
 import Wire
 
-/// One response that a cache node serves from a lease. It fetches the blocks that aren't cached,
+/// One response that a cache node serves from a lease. It fetches the slices that aren't cached,
 /// and knows whether the response may continue.
 ///
 /// If the edge has lost the lease, or stopped confirming it, the transfer presents its request
@@ -185,7 +185,7 @@ final class LeaseTransfer: ChunkSource {
             }
         }
         return try await self.client.awaitTurn(
-            isBlock: path == CachePath.frames, on: self.loop, by: deadline)
+            isSlice: path == CachePath.frames, on: self.loop, by: deadline)
     }
 
     /// Makes a call about the lease, and repeats it across an outage or a change of edge.

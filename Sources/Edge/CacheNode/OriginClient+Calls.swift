@@ -27,7 +27,7 @@ extension OriginClient {
         return try await self.message(in: response, on: loop, by: deadline, isAbandoned)
     }
 
-    /// A block of sealed frames is the largest message.
+    /// A slice of sealed frames is the largest message.
     fileprivate static let maxMessageBytes = 2 << 20
     private static let maxReadBytes = 64 << 10
     /// How long a message may pause after its deadline. A line that loses packets stalls often.

@@ -72,7 +72,7 @@ package final class OriginClient: Sendable {
     private static let frameBytes = 64 << 10
 
     let node: NodeID
-    /// The misses that are at the edge. At 80 ms, this allows 300 small files or blocks a second.
+    /// The misses that are at the edge. At 80 ms, this allows 300 small files or slices a second.
     package let missQueue = FairBudget(
         .originConnections, capacity: 24, reserve: 8, maxWaiting: 16_384)
     private let loop: any EventLoop
@@ -150,9 +150,9 @@ package final class OriginClient: Sendable {
         }
     }
 
-    /// Returns how much of `missQueue` a request takes. At 2 Mbit/s, 24 blocks at once would each
+    /// Returns how much of `missQueue` a request takes. At 2 Mbit/s, 24 slices at once would each
     /// need 100 s. So a slow network carries one, and another tenant's from the reserve.
-    func missSize(isBlock: Bool) -> Int { isBlock && self.isNetworkSlow ? 16 : 1 }
+    func missSize(isSlice: Bool) -> Int { isSlice && self.isNetworkSlow ? 16 : 1 }
 
     // MARK: Requests
 

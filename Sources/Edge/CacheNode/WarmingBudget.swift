@@ -22,13 +22,13 @@ import Synchronization
     private static let reserveBytes: UInt64 = 4 << 30
 
     private let directory: String?
-    private let blocks: BlockReader
+    private let slices: SliceReader
     private let environment: any Environment
     private let runs = Mutex<[String: Run]>([:])
 
     /// Returns the disk tier's size limit, or less if its file system is too small.
     func capacityBytes(on loop: any EventLoop) async -> UInt64 {
-        let disk = self.blocks.status.disk
+        let disk = self.slices.status.disk
         guard let directory = self.directory else { return disk.capacityBytes }
         let (files, result) = (self.environment.files, OneShot<UInt64>())
         // The disk may hang, so the call runs in a task that the request can abandon.

@@ -55,7 +55,7 @@ package struct DriveObjects: ObjectStore {
             let head = try await self.head(of: found, in: drive)
             guard !key.isFolder else {
                 return ObjectReader(
-                    head: head, content: .inline([]), blocks: self.objects.blocks, loop: loop)
+                    head: head, content: .inline([]), slices: self.objects.slices, loop: loop)
             }
             self.drives.reads.note(found.item, in: drive.name, by: drive.subject, on: loop)
             if found.scan != nil {

@@ -99,11 +99,11 @@ package final class EdgeNode: Sendable {
             leases: LeaseTable(
                 access, capacityBytes: settings.leaseCacheBytes, denials: self.denials,
                 registry: registry),
-            hot: HotPath(blocks: access.blocks, meter: meter, registry: registry),
+            hot: HotPath(slices: access.slices, meter: meter, registry: registry),
             metrics: EdgeMetrics(registry), meter: meter, traffic: drives.traffic,
             denials: self.denials, logger: logger,
             settings: settings)
-        let isLowOnMemory = { @Sendable in access.blocks.isLowOnMemory }
+        let isLowOnMemory = { @Sendable in access.slices.isLowOnMemory }
         func server(_ security: (any ChannelSecurity)?) -> HTTPServer {
             HTTPServer(
                 environment, settings: settings.http, security: security, responder: wrap(router),
@@ -150,8 +150,8 @@ package final class EdgeNode: Sendable {
         self.cluster.loop.spawn { await self.cluster.probeLeaders() }
         let ports = EdgePorts(http: edge.port, https: secure?.port)
         self.cluster.loop.spawn { await self.cluster.publish(ports) }
-        let blocks = self.drives.objects.blocks
-        self.cluster.loop.spawn { await self.cluster.publish(reports: { CacheReport(blocks) }) }
+        let slices = self.drives.objects.slices
+        self.cluster.loop.spawn { await self.cluster.publish(reports: { CacheReport(slices) }) }
     }
 
     /// Serves a connection whose certificate belongs to a cache node.

@@ -136,7 +136,7 @@ final class EdgeRouter: HTTPResponder {
         guard let key = requestClass.reuseKey, requestClass.credential != .shareLink,
             HotPath.accepts(request), !request.head.headers.contains("origin"),
             let hit = self.leases.find(key, for: request, at: began), !hit.needsReadIndex,
-            let body = self.hot.blocks.hotBytes(of: hit.content),
+            let body = self.hot.slices.hotBytes(of: hit.content),
             let head = self.hot.head(
                 of: hit.response, body: body, for: request.head, as: hit.use, id: id,
                 commonHeaders: headers),

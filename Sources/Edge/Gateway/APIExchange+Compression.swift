@@ -82,7 +82,8 @@ extension APIExchange {
                 if rest.isEmpty {
                     if let bytes = try await next() { rest = bytes } else { isAtEnd = true }
                 }
-                // A slice retains its whole block, which is charged only until the next call.
+                // An `ArraySlice` retains its whole slice, which is charged only until the next
+                // call.
                 let part = rest.prefix(pieceBytes - piece.count)
                 if part.count == pieceBytes { piece = part } else { piece += part }
                 rest = part.count < rest.count ? rest.dropFirst(part.count) : []

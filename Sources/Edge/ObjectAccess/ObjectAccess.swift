@@ -27,7 +27,7 @@ package final class ObjectAccess: ObjectStore {
     package let bodies: BodyWriter
     let currentObjects: CurrentObjects
     let chunkReader: ChunkReader
-    package let blocks: BlockReader
+    package let slices: SliceReader
     private let rules: TTLCache<Slot, LinkRules>
 
     package init(
@@ -41,7 +41,7 @@ package final class ObjectAccess: ObjectStore {
             lifetime: Authorization.period, maxEntries: 1)
         self.chunkReader = ChunkReader(
             environment: environment, cluster: cluster, counters: self.counters.stores)
-        self.blocks = BlockReader(
+        self.slices = SliceReader(
             settings, environment: environment, registry: registry, logger: logger,
             timeout: cluster.settings.callTimeout)
         self.buckets = Buckets(environment: environment, metadata: self.metadata)
@@ -64,7 +64,7 @@ package final class ObjectAccess: ObjectStore {
         self.buckets = bodies.buckets
         self.currentObjects = access.currentObjects
         self.chunkReader = access.chunkReader
-        self.blocks = access.blocks
+        self.slices = access.slices
         self.rules = access.rules
     }
 
@@ -152,7 +152,7 @@ package struct ObjectAccessSettings: Sendable, Equatable {
     package var intakeBudgetBytes = 64 << 20
     /// How long an upload in progress waits for more of that memory.
     package var intakeTimeout: Duration = .seconds(30)
-    /// The initial size of the block cache.
+    /// The initial size of the slice cache.
     package var cacheBytes = 128 << 20
     package var diskCache = DiskCacheSettings()
     /// The size of the cache for heads, inline objects and missing keys.

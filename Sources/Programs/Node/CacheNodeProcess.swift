@@ -17,7 +17,7 @@ import Telemetry
 package final class CacheNodeProcess: Sendable {
     package let registry: MetricsRegistry
     package let origin: OriginClient
-    package let blocks: BlockReader
+    package let slices: SliceReader
     package let node: CacheNode
     package let publicCertificate: PublicCertificate
     private let admin: HTTPServer
@@ -38,13 +38,13 @@ package final class CacheNodeProcess: Sendable {
         let origin = try await Self.makeOriginClient(startup, logger: logger)
         var access = options.access
         access.diskCache.directory = access.diskCache.directory ?? options.dataDirectory + "/cache"
-        let blocks = BlockReader(
+        let slices = SliceReader(
             access, environment: environment, registry: registry, logger: logger,
             timeout: CacheNode.maxPause)
         let site = PublicCertificate(startup, cluster: nil)
         let node = CacheNode(
             startup.options.edge, environment: environment, origin: origin,
-            blocks: blocks, diskDirectory: access.diskCache.directory, https: security.https,
+            slices: slices, diskDirectory: access.diskCache.directory, https: security.https,
             wrap: {
                 ACMEResponder(
                     site: site, httpsPort: configuration.https.port,
@@ -59,15 +59,15 @@ package final class CacheNodeProcess: Sendable {
         startup.loop.spawn { await site.renew() }
         let source = CacheNodeStatus(
             configuration: configuration, process: ProcessMetrics(startup), origin: origin,
-            blocks: blocks, node: node, certificate: site)
-        MemoryWatch(startup: startup, blocks: blocks).start()
+            slices: slices, node: node, certificate: site)
+        MemoryWatch(startup: startup, slices: slices).start()
         NameWatch(startup: startup).start()
         origin.start { source.cacheReport }
         self.admin = try await startup.startAdmin(source) {
             node.dropLeases()
-            return await blocks.purge()
+            return await slices.purge()
         }
-        (self.registry, self.origin, self.blocks, self.node) = (registry, origin, blocks, node)
+        (self.registry, self.origin, self.slices, self.node) = (registry, origin, slices, node)
         (self.loop, self.logger, self.publicCertificate) = (startup.loop, startup.logger, site)
     }
 
@@ -110,12 +110,12 @@ private struct CacheNodeStatus: AdminSource {
     let configuration: NodeConfiguration
     let process: ProcessMetrics
     let origin: OriginClient
-    let blocks: BlockReader
+    let slices: SliceReader
     let node: CacheNode
     let certificate: PublicCertificate
 
     var cacheReport: CacheReport {
-        var report = CacheReport(self.blocks)
+        var report = CacheReport(self.slices)
         report.isReady = self.node.notReadyReason == nil
         report.acmeProblem = self.certificate.problem
         return report

@@ -1,6 +1,6 @@
 /// How much memory a node has, and how it is divided. ops/reference/memory.md has the same table.
 package struct MemoryShares: Sendable {
-    /// The parts that have a share. The block cache gets whatever they leave unused.
+    /// The parts that have a share. The slice cache gets whatever they leave unused.
     package enum Part: CaseIterable, Sendable {
         case uploads, downloads, peerRequests, peerResponses
         case bodies, work, responses, connections, optionalBuffers

@@ -5,11 +5,11 @@ import IORuntime
 import ObjectAccess
 import Telemetry
 
-/// Keeps the process within `--memory`, by resizing the block cache as `MemoryGovernor` decides,
+/// Keeps the process within `--memory`, by resizing the slice cache as `MemoryGovernor` decides,
 /// and by rationing the memory of requests if that is not enough.
 struct MemoryWatch: Sendable {
     let startup: NodeStartup
-    let blocks: BlockReader
+    let slices: SliceReader
     /// Count the bytes that the node receives, as an edge and as a store.
     var uploads: [Counter] = []
 
@@ -34,9 +34,9 @@ struct MemoryWatch: Sendable {
             self.startup.options.edge.http.pools?.setOverLimit(Int(resident) > limit)
             let uploaded: UInt64 = self.uploads.reduce(0) { $0 + $1.value }
             let decision = governor.measured(
-                residentBytes: Int(resident), cachedBytes: self.blocks.memoryBytes,
+                residentBytes: Int(resident), cachedBytes: self.slices.memoryBytes,
                 uploadedBytes: uploaded)
-            if let capacity = decision.capacityBytes { self.blocks.resizeMemory(to: capacity) }
+            if let capacity = decision.capacityBytes { self.slices.resizeMemory(to: capacity) }
             if decision.releasesFreeMemory {
                 await environment.blocking(.compute) { environment.releaseFreeMemory() }
             }

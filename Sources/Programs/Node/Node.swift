@@ -64,7 +64,7 @@ package final class Node: Sendable {
         node.loop.spawn { await node.joinCluster() }
         var uploads = [node.access.counters.writes.bytesPut]
         if let store = node.store { uploads.append(store.counters.bytesStored) }
-        MemoryWatch(startup: startup, blocks: node.access.blocks, uploads: uploads).start()
+        MemoryWatch(startup: startup, slices: node.access.slices, uploads: uploads).start()
         NameWatch(startup: startup).start()
         node.maintenance?.start()
         node.status.start()
@@ -117,7 +117,7 @@ package final class Node: Sendable {
             maintenance: maintenance, certificate: started?.certificate,
             edge: edge)
         router.serve(status: status)
-        self.admin = try await startup.startAdmin(status, on: admin) { await access.blocks.purge() }
+        self.admin = try await startup.startAdmin(status, on: admin) { await access.slices.purge() }
         (self.maintenance, self.status) = (maintenance, status)
         (self.identity, self.registry) = (startup.identity, startup.registry)
         (self.loop, self.logger) = (startup.loop, startup.logger)

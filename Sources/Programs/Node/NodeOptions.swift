@@ -94,7 +94,7 @@ package struct NodeOptions: Sendable {
     package var searchIndexBytes: Int { self.memory[.searchIndexes] }
 
     /// Sets the most that each part may use. They are rarely full, and `MemoryWatch` gives whatever
-    /// they leave to the block cache.
+    /// they leave to the slice cache.
     private mutating func divideMemory() {
         let (total, shares) = (self.memoryBytes, self.memory)
         self.access.cacheBytes = total / 4

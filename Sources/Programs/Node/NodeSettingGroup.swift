@@ -141,7 +141,7 @@ package struct NodeSettingGroup: Sendable {
         settings: [
             .directory(
                 "cache-dir", \.access.diskCache.directory,
-                "Where to cache encrypted blocks. Its contents may be deleted at any time. Without "
+                "Where to cache encrypted slices. Its contents may be deleted at any time. Without "
                     + "it, a cache node uses cache/ in its data directory, and an edge has no "
                     + "disk cache."),
             .size(

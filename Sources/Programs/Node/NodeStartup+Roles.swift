@@ -148,7 +148,7 @@ extension NodeStartup {
         guard let path = self.options.edge.geoIPDatabase else { return }
         let loop = self.environment.loopRoles.background
         loop.spawn {
-            // The block cache gives way to the database, of which an update holds two copies.
+            // The slice cache gives way to the database, of which an update holds two copies.
             await cluster.locator.follow(
                 path, limitBytes: self.options.memoryBytes / 4, from: self.options.edge.location,
                 in: self.environment, on: loop, logger: self.logger.component("edge"))

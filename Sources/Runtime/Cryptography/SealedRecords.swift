@@ -61,7 +61,7 @@ struct UnsentRecord {
             if count == 0 { return false }
             self.payload = self.payload.dropFirst(max(0, count - self.head.count))
             self.head = self.head.dropFirst(count)
-            // An empty slice would still retain its array.
+            // An empty `ArraySlice` would still retain its array.
             if self.countBytes == 0 { self = UnsentRecord() }
         }
         return true

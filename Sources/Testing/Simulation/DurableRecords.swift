@@ -54,7 +54,7 @@ package struct DurableRecords {
             bytes += page
         }
         bytes.removeFirst(header.headerBytes)
-        let record = StoredRecord(name, body: header.frames.slices(of: bytes))
+        let record = StoredRecord(name, body: header.frames.pieces(of: bytes))
         return record.frames == header.frames ? record : nil
     }
 

@@ -42,7 +42,7 @@ extension FuzzTarget {
             return PartialRecord(bytes, etag: "a", sizeBytes: 20 << 20)
         },
         Self("disk.cache-block", bytes: [Self.blockSample], Self.block),
-        .text("disk.cache-name", "1-2.0.100.ab") { BlockFiles.entry(named: $0) },
+        .text("disk.cache-name", "1-2.0.100.ab") { SliceFiles.entry(named: $0) },
         .text("disk.backup-time", "2026-12-27T10:39:20.123Z") { BackupRecord.parseTime($0) },
         .text("disk.backup-name", "packs/ab-100") { BlobIndex.headerBytes(of: $0) },
         Self(
@@ -127,13 +127,13 @@ extension FuzzTarget {
     }
 
     private static func block(_ bytes: [UInt8]) throws -> VerifiedFrames? {
-        let entry = DiskIndex.Entry(BlockKey(chunk: Self.chunk, block: 0), sizeBytes: bytes.count)
+        let entry = DiskIndex.Entry(SliceKey(chunk: Self.chunk, slice: 0), sizeBytes: bytes.count)
         let reference = ChunkReference(name: Self.chunk, plainLength: 12, sealedLength: 28)
         let request = sample(FrameRequest(0..<1, of: reference, key: Self.key))
         return try Self.withDisk { files in
-            let blocks = BlockFiles(in: "/d", files)
-            try Self.create(blocks.path(of: entry), bytes, files)
-            return try blocks.read(request, from: entry)
+            let slices = SliceFiles(in: "/d", files)
+            try Self.create(slices.path(of: entry), bytes, files)
+            return try slices.read(request, from: entry)
         }
     }
 

@@ -5,11 +5,11 @@ import Testing
 struct DiskIndexTests {
     private static let size = 1 << 20
 
-    private static func key(_ number: Int) -> BlockKey {
-        BlockKey(chunk: ChunkName(high: 1, low: UInt64(number)), block: 0)
+    private static func key(_ number: Int) -> SliceKey {
+        SliceKey(chunk: ChunkName(high: 1, low: UInt64(number)), slice: 0)
     }
 
-    /// Requests blocks as a reader does, and returns how many were on disk.
+    /// Requests slices as a reader does, and returns how many were on disk.
     @discardableResult
     private func request(_ numbers: Range<Int>, from index: inout DiskIndex) -> Int {
         var hits = 0
@@ -22,7 +22,7 @@ struct DiskIndexTests {
         return hits
     }
 
-    @Test func `a block is admitted on its second request`() {
+    @Test func `a slice is admitted on its second request`() {
         var index = DiskIndex(capacityBytes: 10 * Self.size)
         #expect((0..<3).map { _ in self.request(0..<4, from: &index) } == [0, 0, 4])
     }
@@ -45,7 +45,7 @@ struct DiskIndexTests {
 
     @Test func `a new working set replaces one that is no longer read`() {
         var index = DiskIndex(capacityBytes: 10 * Self.size)
-        // All but the newest block are read again, which leaves SIEVE's hand at the newest.
+        // All but the newest slice are read again, which leaves SIEVE's hand at the newest.
         for _ in 0..<2 { self.request(0..<10, from: &index) }
         self.request(0..<9, from: &index)
         for _ in 0..<2 { self.request(100..<108, from: &index) }
@@ -66,7 +66,7 @@ struct DiskIndexTests {
     func `deleting what is evicted keeps files and labels equal to the index`(seed: UInt64) {
         var random = SeededGenerator(seed: seed)
         var index = DiskIndex(capacityBytes: 100_000)
-        var files: [BlockKey: DiskIndex.Entry] = [:]
+        var files: [SliceKey: DiskIndex.Entry] = [:]
         for _ in 0..<500 {
             let number = Int.random(in: 0..<40, using: &random)
             let key = Self.key(number)

@@ -87,7 +87,7 @@ struct Branch: Sendable {
     }
 
     /// The bytes that the cache node's process has served without having had them.
-    var missBytes: UInt64? { self.cache.process?.blocks.status.missBytes }
+    var missBytes: UInt64? { self.cache.process?.slices.status.missBytes }
 
     /// Returns how many requests had an outcome, such as `leased`.
     func requests(_ outcome: String) -> Int? {

@@ -125,7 +125,7 @@ import Testing
         }
     }
 
-    @Test func `a reader doesn't wait for a block in a greedy tenant's queue`() throws {
+    @Test func `a reader doesn't wait for a slice in a greedy tenant's queue`() throws {
         try Branch.run { branch in
             let content = bytes(2 << 20)
             let (id, url) = try await branch.publish("a", content)

@@ -61,7 +61,7 @@ import Testing
         try Branch.run { branch in
             let content = bytes(2_000_000)
             let request = try await branch.open("GET \(try await branch.publish("a", content).url)")
-            let budget = try #require(branch.cache.process).blocks.budget
+            let budget = try #require(branch.cache.process).slices.budget
             try await branch.ben.wait(.seconds(2))
             expectTrue(budget.held > 0)
             try await branch.ben.wait(.seconds(11))
@@ -98,7 +98,7 @@ import Testing
                 ("no-cache", 70_000, "fwd=stale; detail=memory"),
             ]
             for (number, (control, size, status)) in cases.enumerated() {
-                expectEqual(branch.cache.process?.blocks.status.memory.usedBytes, 0)
+                expectEqual(branch.cache.process?.slices.status.memory.usedBytes, 0)
                 try await branch.ben.expect(
                     200, "PUT /ben/\(number)", body: bytes(size),
                     headers: ["Cache-Control": control]

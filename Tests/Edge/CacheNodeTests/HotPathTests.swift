@@ -47,8 +47,8 @@ import Testing
         }
     }
 
-    /// Settings under which a file of 1 MiB is one cached block.
-    private static var wholeBlocks: SimulatedClusterSettings {
+    /// Settings under which a file of 1 MiB is one cached slice.
+    private static var wholeSlices: SimulatedClusterSettings {
         var settings = SimulatedClusterSettings()
         settings.access.chunkBytes = 1 << 20
         settings.access.cacheBytes = 16 << 20
@@ -65,7 +65,7 @@ import Testing
 
     @Test(.ci, arguments: [false, true], [100, 30_000, 1 << 20])
     func `a hot response equals an ordinary one`(atCache: Bool, size: Int) throws {
-        try Branch.run(Self.wholeBlocks) { branch in
+        try Branch.run(Self.wholeSlices) { branch in
             let file = try await HotFile(branch, atCache: atCache, size: size)
             let before = file.hotCount
             let hot = try await file.client.get(file.url)
@@ -89,7 +89,7 @@ import Testing
     func `a stalled client gets the rest unless access has ended`(
         atCache: Bool, isRevoked: Bool
     ) throws {
-        try Branch.run(Self.wholeBlocks) { branch in
+        try Branch.run(Self.wholeSlices) { branch in
             let file = try await HotFile(branch, atCache: atCache, size: 1 << 20)
             // Its `Host` has no port, so it may need another lease.
             _ = try await OpenRequest(file.client, "GET \(file.url)", at: file.machine).read()

@@ -15,7 +15,7 @@ import Testing
 
 /// How the client library downloads when its network has a cache node.
 @Suite(.short) struct CachedDownloadTests {
-    /// Two blocks that don't compress.
+    /// Two slices that don't compress.
     private static let large = bytes([UInt8].blockBytes + 300_000)
     private static let small = bytes(40_000, 2)
     private static let tiny = bytes(100, 3)
@@ -121,8 +121,8 @@ private struct Office {
     let root: RemoteFolder
     let cache: SimulatedCache
 
-    var status: BlockCacheStatus {
-        get throws { try #require(self.cache.process).blocks.status }
+    var status: SliceCacheStatus {
+        get throws { try #require(self.cache.process).slices.status }
     }
 
     func path(_ name: String) -> RemotePath {

@@ -46,7 +46,7 @@ struct RevocationMatrix: Sendable {
         settings.nodeCount = 3
         // Access keys have random slots.
         settings.hasAllSlots = true
-        // Stalled downloads take their memory from the block cache.
+        // Stalled downloads take their memory from the slice cache.
         settings.access.cacheBytes = 32 << 20
         try Testbed(settings).run(within: .seconds(900)) { testbed in
             testbed.simulator.network.streamBufferBytes = Testbed.socketBufferBytes

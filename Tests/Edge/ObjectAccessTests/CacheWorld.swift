@@ -11,7 +11,7 @@ import TestSupport
 import Testing
 import Wire
 
-/// A simulated machine with a `BlockReader` and no cluster.
+/// A simulated machine with a `SliceReader` and no cluster.
 struct CacheWorld: Sendable {
     let simulator = Simulator(seed: 1)
     let node: SimulatedNode
@@ -29,15 +29,15 @@ struct CacheWorld: Sendable {
     /// Runs `work` in a new process, which ends with it.
     func run(
         endingWith end: CrashKind = .killed, sourceLocation: SourceLocation = #_sourceLocation,
-        _ work: @escaping @Sendable (BlockReader) async throws -> Void
+        _ work: @escaping @Sendable (SliceReader) async throws -> Void
     ) {
         let environment = self.node.isRunning ? self.node.environment : self.node.restart()
         self.simulator.spawn("work", on: environment.simulatedLoops[0]) {
             do {
-                let blocks = BlockReader(
+                let slices = SliceReader(
                     self.settings, environment: environment, registry: MetricsRegistry())
                 try await self.settle()
-                try await work(blocks)
+                try await work(slices)
             } catch { Issue.record("\(error)", sourceLocation: sourceLocation) }
         }
         let outcome = self.simulator.run(for: .seconds(600))
@@ -49,18 +49,18 @@ struct CacheWorld: Sendable {
     /// Waits for the disk's queue.
     func settle() async throws { try await self.loop.sleep(for: .milliseconds(200)) }
 
-    func reader(_ file: RemoteFile, _ blocks: BlockReader) -> ObjectReader {
-        ObjectReader(head: file.head, content: .chunks(file), blocks: blocks, loop: self.loop)
+    func reader(_ file: RemoteFile, _ slices: SliceReader) -> ObjectReader {
+        ObjectReader(head: file.head, content: .chunks(file), slices: slices, loop: self.loop)
     }
 
     /// Reads a file, checks its bytes, and returns the tier of each part.
     @discardableResult
     func read(
-        _ file: RemoteFile, _ blocks: BlockReader, _ range: Range<Int>? = nil,
+        _ file: RemoteFile, _ slices: SliceReader, _ range: Range<Int>? = nil,
         mayStore: Bool = true, sourceLocation: SourceLocation = #_sourceLocation
     ) async throws -> [CacheTier?] {
         let range = range ?? 0..<file.bytes.count
-        let reader = self.reader(file, blocks)
+        let reader = self.reader(file, slices)
         reader.mayStore = mayStore
         reader.restrict(to: UInt64(range.lowerBound)..<UInt64(range.upperBound))
         var (bytes, tiers): ([UInt8], [CacheTier?]) = ([], [])
@@ -114,7 +114,7 @@ final class RemoteFile: ChunkSource {
             checksums: [], attributes: ObjectAttributes())
     }
 
-    /// Creates a file of one block.
+    /// Creates a file of one slice.
     convenience init(number: UInt64 = 1) throws {
         try self.init(someBytes(100_000, seed: number), number: number)
     }
@@ -145,7 +145,7 @@ final class RemoteFile: ChunkSource {
     ) async throws -> VerifiedFrames {
         let frames = try self.frames(request)
         // A real loop starts a reader's fetches in order, but the simulator shuffles them. The line
-        // would then idle whenever the block that the reader waits for comes last.
+        // would then idle whenever the slice that the reader waits for comes last.
         let place = Int(request.chunk.name.low) * 128 + request.frames.lowerBound
         try await Self.sleep(for: .nanoseconds(place), on: loop)
         let arrival = self.line.withLock { line in

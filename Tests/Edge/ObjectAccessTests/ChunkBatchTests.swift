@@ -50,7 +50,7 @@ struct ChunkBatchTests {
     ) async throws -> [[UInt8]?] {
         let bucket = try AccessWorld.bucket
         let results = await world.access.read(small: objects, in: bucket, on: world.loop)
-        expectEqual(world.access.blocks.budget.held, 0)
+        expectEqual(world.access.slices.budget.held, 0)
         return results.map { result -> [UInt8]? in
             guard case .success(let bytes)? = result else { return nil }
             return bytes

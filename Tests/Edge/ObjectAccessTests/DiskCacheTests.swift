@@ -16,16 +16,16 @@ struct DiskCacheTests {
     {
         let (world, file) = (CacheWorld(memoryBytes: 16 << 20), try RemoteFile())
         defer { world.simulator.discard() }
-        world.run { blocks throws in
-            try await expectEqual(world.read(file, blocks), [nil])
+        world.run { slices throws in
+            try await expectEqual(world.read(file, slices), [nil])
             #expect(world.node.disk.filePaths.isEmpty)
-            try await expectEqual(world.read(file, blocks), [.memory])
-            #expect(blocks.status.memory.usedBytes < 101_000)
+            try await expectEqual(world.read(file, slices), [.memory])
+            #expect(slices.status.memory.usedBytes < 101_000)
         }
-        world.run { blocks throws in
-            try await expectEqual(world.read(file, blocks), [.disk])
-            try await expectEqual(world.read(file, blocks), [.memory])
-            let status = blocks.status
+        world.run { slices throws in
+            try await expectEqual(world.read(file, slices), [.disk])
+            try await expectEqual(world.read(file, slices), [.memory])
+            let status = slices.status
             expectEqual([status.disk.hits, status.memory.hits, status.misses], [1, 1, 0])
             #expect(status.disk.hitBytes == 100_000 && status.disk.usedBytes == 102_400)
         }
@@ -36,22 +36,22 @@ struct DiskCacheTests {
         let world = CacheWorld(memoryBytes: 8 << 20)
         defer { world.simulator.discard() }
         let file = try RemoteFile(someBytes(10 << 20))
-        world.run { blocks throws in
-            #expect(try await world.read(file, blocks).allSatisfy { $0 == nil })
+        world.run { slices throws in
+            #expect(try await world.read(file, slices).allSatisfy { $0 == nil })
             #expect(world.node.disk.filePaths.isEmpty)
-            try await world.read(file, blocks)
+            try await world.read(file, slices)
             let fetches = file.fetches.count
-            #expect(try await world.read(file, blocks).contains(.disk))
+            #expect(try await world.read(file, slices).contains(.disk))
             expectEqual(file.fetches.count, fetches)
         }
     }
 
-    @Test func `a repeated range stores only its block, of which other ranges then hit`() throws {
+    @Test func `a repeated range stores only its slice, of which other ranges then hit`() throws {
         let (world, file) = (CacheWorld(), try RemoteFile(someBytes(3 << 20)))
         defer { world.simulator.discard() }
-        world.run { blocks throws in
-            for _ in 0..<2 { try await world.read(file, blocks, 1_200_000..<1_200_010) }
-            try await expectEqual(world.read(file, blocks, 1_500_000..<1_700_000), [.disk])
+        world.run { slices throws in
+            for _ in 0..<2 { try await world.read(file, slices, 1_200_000..<1_200_010) }
+            try await expectEqual(world.read(file, slices, 1_500_000..<1_700_000), [.disk])
             expectEqual(file.fetches, [18..<19, 16..<32])
             expectEqual(world.node.disk.filePaths.count, 1)
         }
@@ -61,18 +61,18 @@ struct DiskCacheTests {
         let world = CacheWorld(memoryBytes: 16 << 20)
         defer { world.simulator.discard() }
         let file = try RemoteFile(someBytes(400_000), chunkBytes: 100_000)
-        world.run { blocks throws in
-            for _ in 0..<3 { try await world.read(file, blocks, mayStore: false) }
+        world.run { slices throws in
+            for _ in 0..<3 { try await world.read(file, slices, mayStore: false) }
             expectEqual(file.fetches.count, 12)
             do {
-                let abandoned = world.reader(file, blocks)
+                let abandoned = world.reader(file, slices)
                 abandoned.mayStore = false
                 _ = try await abandoned.next()
                 try await world.settle()
                 #expect(try await !abandoned.warm())
             }
             try await world.settle()
-            #expect(blocks.status.memory.usedBytes == 0 && world.node.disk.filePaths.isEmpty)
+            #expect(slices.status.memory.usedBytes == 0 && world.node.disk.filePaths.isEmpty)
         }
     }
 
@@ -80,9 +80,9 @@ struct DiskCacheTests {
         var world = CacheWorld(diskBytes: 500_000)
         defer { world.simulator.discard() }
         let files = try (1...8).map { try RemoteFile(number: $0) }
-        world.run { [world] blocks throws in
+        world.run { [world] slices throws in
             for file in files {
-                for _ in 0..<2 { try await world.read(file, blocks) }
+                for _ in 0..<2 { try await world.read(file, slices) }
                 #expect(world.node.disk.usedBytes <= 500_000)
             }
             expectEqual(world.node.disk.filePaths.count, 4)
@@ -97,15 +97,15 @@ struct DiskCacheTests {
         let world = CacheWorld(memoryBytes: 16 << 20)
         defer { world.simulator.discard() }
         let file = try RemoteFile(someBytes(600_000), chunkBytes: 100_000, chunksPerRun: 4)
-        world.run { blocks throws in
-            #expect(try await world.reader(file, blocks).warm())
+        world.run { slices throws in
+            #expect(try await world.reader(file, slices).warm())
             world.node.disk.loseFile(world.node.disk.filePaths[0])
-            #expect(try await world.reader(file, blocks).warm())
-            #expect(try await world.read(file, blocks).allSatisfy { $0 == .disk })
-            #expect(file.fetches.count == 7 && blocks.budget.held == 0)
-            #expect(await blocks.purge())
-            #expect(world.node.disk.filePaths.isEmpty && blocks.status.disk.usedBytes == 0)
-            #expect(try await world.read(file, blocks).allSatisfy { $0 == nil })
+            #expect(try await world.reader(file, slices).warm())
+            #expect(try await world.read(file, slices).allSatisfy { $0 == .disk })
+            #expect(file.fetches.count == 7 && slices.budget.held == 0)
+            #expect(await slices.purge())
+            #expect(world.node.disk.filePaths.isEmpty && slices.status.disk.usedBytes == 0)
+            #expect(try await world.read(file, slices).allSatisfy { $0 == nil })
         }
     }
 
@@ -117,18 +117,18 @@ struct DiskCacheTests {
         let request = try #require(file.whole.wholeRequest)
         let (frames, other) = (try file.frames(request), try RemoteFile(number: 2))
         let wrong = try other.frames(try #require(other.whole.wholeRequest))
-        world.run { blocks throws in
-            blocks.label(42, request.chunk.name)
+        world.run { slices throws in
+            slices.label(42, request.chunk.name)
             #expect(throws: AccessError.self) {
-                try blocks.insert(wrong, for: request)
+                try slices.insert(wrong, for: request)
             }
-            expectNil(blocks.cachedChunk(labelled: 42))
-            try blocks.insert(try SealedFrames(decoding: frames.encoded), for: request)
-            expectEqual(blocks.cachedChunk(labelled: 42), request.chunk.name)
-            try await expectEqual(world.read(file, blocks), [nil])
-            try await world.read(file, blocks)
+            expectNil(slices.cachedChunk(labelled: 42))
+            try slices.insert(try SealedFrames(decoding: frames.encoded), for: request)
+            expectEqual(slices.cachedChunk(labelled: 42), request.chunk.name)
+            try await expectEqual(world.read(file, slices), [nil])
+            try await world.read(file, slices)
         }
-        world.run { blocks in expectEqual(blocks.cachedChunk(labelled: 42), request.chunk.name) }
+        world.run { slices in expectEqual(slices.cachedChunk(labelled: 42), request.chunk.name) }
         #expect(file.fetches.isEmpty)
     }
 
@@ -138,12 +138,12 @@ struct DiskCacheTests {
     func `a damaged file is never served, and is replaced`(offset: UInt64) throws {
         let (world, file) = (CacheWorld(), try RemoteFile())
         defer { world.simulator.discard() }
-        world.run { blocks throws in
-            for _ in 0..<2 { try await world.read(file, blocks) }
+        world.run { slices throws in
+            for _ in 0..<2 { try await world.read(file, slices) }
             let path = try #require(world.node.disk.filePaths.first)
             #expect(world.node.disk.flipBits(1, in: path, at: offset))
-            try await expectEqual(world.read(file, blocks), [nil])
-            try await expectEqual(world.read(file, blocks), [.disk])
+            try await expectEqual(world.read(file, slices), [nil])
+            try await expectEqual(world.read(file, slices), [.disk])
         }
     }
 
@@ -153,9 +153,9 @@ struct DiskCacheTests {
         for _ in 0..<4 {
             // The same file each time, but the connection's clock must restart with the machine's.
             let file = try RemoteFile(someBytes(1_000_000), chunkBytes: 70_000)
-            world.run(endingWith: .powerCut) { blocks in
-                for _ in 0..<2 { try await world.read(file, blocks) }
-                #expect(try await world.read(file, blocks).allSatisfy { $0 == .disk })
+            world.run(endingWith: .powerCut) { slices in
+                for _ in 0..<2 { try await world.read(file, slices) }
+                #expect(try await world.read(file, slices).allSatisfy { $0 == .disk })
             }
         }
     }
@@ -163,15 +163,15 @@ struct DiskCacheTests {
     @Test func `the directory can be deleted while the node runs`() throws {
         let (world, file, other) = (CacheWorld(), try RemoteFile(), try RemoteFile(number: 2))
         defer { world.simulator.discard() }
-        world.run { blocks throws in
-            for each in [file, other, file, other] { try await world.read(each, blocks) }
+        world.run { slices throws in
+            for each in [file, other, file, other] { try await world.read(each, slices) }
             let environment = world.node.environment
             try await environment.blocking(
                 .disk,
                 throwing: { () throws(FileError) in try environment.files.removeTree("/cache") })
-            try await expectEqual(world.read(file, blocks), [nil])
-            try await expectEqual(world.read(file, blocks), [.disk])
-            #expect(blocks.status.disk.usedBytes == 102_400 && blocks.status.diskError == nil)
+            try await expectEqual(world.read(file, slices), [nil])
+            try await expectEqual(world.read(file, slices), [.disk])
+            #expect(slices.status.disk.usedBytes == 102_400 && slices.status.diskError == nil)
         }
     }
 
@@ -181,8 +181,8 @@ struct DiskCacheTests {
     func `a bad disk only slows reads, and is used again once it works`(fault: Fault) throws {
         let (world, old, new) = (CacheWorld(), try RemoteFile(), try RemoteFile(number: 2))
         defer { world.simulator.discard() }
-        world.run { blocks throws in
-            for _ in 0..<2 { try await world.read(old, blocks) }
+        world.run { slices throws in
+            for _ in 0..<2 { try await world.read(old, slices) }
             let disk = world.node.disk
             switch fault {
             case .errors:
@@ -192,16 +192,16 @@ struct DiskCacheTests {
             case .hanging: disk.conditions.queueingDelay = .seconds(100)...(.seconds(100))
             }
             let began = world.loop.now
-            for _ in 0..<3 { for file in [old, new] { try await world.read(file, blocks) } }
+            for _ in 0..<3 { for file in [old, new] { try await world.read(file, slices) } }
             #expect(world.loop.now - began < .seconds(5))
-            #expect(blocks.status.diskError != nil)
+            #expect(slices.status.diskError != nil)
 
             disk.conditions = DiskConditions()
             disk.capacityBytes = disk.sizeBytes
             try await world.loop.sleep(for: .seconds(101))
-            for _ in 0..<2 { try await world.read(new, blocks) }
-            try await expectEqual(world.read(new, blocks), [.disk])
-            expectNil(blocks.status.diskError)
+            for _ in 0..<2 { try await world.read(new, slices) }
+            try await expectEqual(world.read(new, slices), [.disk])
+            expectNil(slices.status.diskError)
         }
     }
 
@@ -210,21 +210,21 @@ struct DiskCacheTests {
     @Test func `concurrent misses share one fetch`() throws {
         let (world, file) = (CacheWorld(), try RemoteFile())
         defer { world.simulator.discard() }
-        world.run { blocks throws in
+        world.run { slices throws in
             try await withThrowingTaskGroup(of: Void.self) { group in
-                for _ in 0..<20 { group.addTask { try await world.read(file, blocks) } }
+                for _ in 0..<20 { group.addTask { try await world.read(file, slices) } }
                 try await group.waitForAll()
             }
-            #expect(file.fetches.count == 1 && blocks.status.misses == 1)
+            #expect(file.fetches.count == 1 && slices.status.misses == 1)
         }
     }
 
-    @Test func `read-ahead fills a high-latency connection, and fetches no block twice`() throws {
+    @Test func `read-ahead fills a high-latency connection, and fetches no slice twice`() throws {
         let world = CacheWorld(memoryBytes: 32 << 20)
         defer { world.simulator.discard() }
         let file = try RemoteFile(someBytes(32 << 20), chunkBytes: 2 << 20)
-        world.run { blocks throws in
-            let (reader, began) = (world.reader(file, blocks), world.loop.now)
+        world.run { slices throws in
+            let (reader, began) = (world.reader(file, slices), world.loop.now)
             while try await reader.next() != nil {}
             let atFullRate = Duration.nanoseconds(file.bytes.count * RemoteFile.nanosecondsPerByte)
             // The connection is idle only for the first round trip, and while the window grows.
@@ -233,7 +233,7 @@ struct DiskCacheTests {
         }
     }
 
-    @Test func `an encoded run has only its own keys, and frames are requested by the block`()
+    @Test func `an encoded run has only its own keys, and frames are requested by the slice`()
         throws
     {
         let file = try RemoteFile(someBytes(3 << 20), chunkBytes: 2 << 20)

@@ -29,7 +29,7 @@ struct FrameReadTests {
     // MARK: Bad frames
 
     @Test(arguments: [StoreBehavior.corrupt, .badChecksum])
-    func `only the bad frame of a block is read again, and the copy is reported`(
+    func `only the bad frame of a slice is read again, and the copy is reported`(
         behavior: StoreBehavior
     ) throws {
         let world = try AccessWorld(Self.settings())
@@ -113,7 +113,7 @@ struct FrameReadTests {
 
     // MARK: Streams
 
-    /// Four incompressible blocks, of which the last ends in a short frame.
+    /// Four incompressible slices, of which the last ends in a short frame.
     private static let large: [UInt8] = {
         var generator = SeededGenerator(seed: 1)
         let frame = generator.bytes(SealedLayout.frameBytes + 1)
@@ -136,7 +136,7 @@ struct FrameReadTests {
             let began = world.loop.now
             let isSame = try await world.get("k") == body
             #expect(isSame && world.loop.now - began < .milliseconds(150))
-            // Only the blocks that were in flight.
+            // Only the slices that were in flight.
             #expect((1...3).contains(counters.streamFallbacks.value))
             try await world.loop.sleep(for: .seconds(1))
             expectEqual(world.cluster.reported.count, reports)
@@ -157,7 +157,7 @@ struct FrameReadTests {
         try Self.stream(reports: 1) { $0.behaviors[$1] = .corruptAfter(.milliseconds(20)) }
     }
 
-    @Test func `a streamed block is returned in the buffer in which it arrived`() throws {
+    @Test func `a streamed slice is returned in the buffer in which it arrived`() throws {
         let world = try AccessWorld(Self.settings { $0.cacheBytes = 0 })
         world.run {
             _ = try await world.put("k", Self.large)
@@ -168,12 +168,12 @@ struct FrameReadTests {
             var addresses: [UnsafeRawPointer?] = []
             var bytes: [UInt8] = []
             for _ in 0..<4 {
-                let block = try await reader.fill()
-                addresses.append(block.withUnsafeBytes { $0.baseAddress })
-                bytes += block
-                reader.advance(by: block.count)
+                let slice = try await reader.fill()
+                addresses.append(slice.withUnsafeBytes { $0.baseAddress })
+                bytes += slice
+                reader.advance(by: slice.count)
             }
-            // Prefetched blocks arrive in any order.
+            // Prefetched slices arrive in any order.
             let arrivals = zip(
                 world.cluster.frameReads.suffix(4), world.cluster.untaggedBodies.suffix(4))
             let buffers = arrivals.sorted { $0.0.lowerBound < $1.0.lowerBound }.map { $0.1 }
@@ -188,7 +188,7 @@ struct FrameReadTests {
 
     // MARK: Ranges
 
-    @Test func `a small range fetches only its frames, and the whole block on the second read`()
+    @Test func `a small range fetches only its frames, and the whole slice on the second read`()
         throws
     {
         let world = try AccessWorld(Self.settings())
@@ -208,7 +208,7 @@ struct FrameReadTests {
         }
     }
 
-    @Test func `a range fetches whole blocks in the middle and only frames at its ends`()
+    @Test func `a range fetches whole slices in the middle and only frames at its ends`()
         throws
     {
         let world = try AccessWorld(Self.settings())
@@ -236,7 +236,7 @@ struct FrameReadTests {
                 while try await reader.next() != nil {}
             }
             expectEqual(world.cluster.frameReads.count, 4)
-            #expect(world.access.blocks.memoryBytes == 0 && world.access.blocks.budget.held == 0)
+            #expect(world.access.slices.memoryBytes == 0 && world.access.slices.budget.held == 0)
         }
     }
 

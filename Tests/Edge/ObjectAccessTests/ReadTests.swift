@@ -105,7 +105,7 @@ struct ReadTests {
         }
     }
 
-    @Test func `concurrent readers fetch each block once`() throws {
+    @Test func `concurrent readers fetch each slice once`() throws {
         let world = try AccessWorld()
         let body = someBytes(3 * Self.chunk)
         world.run {
@@ -120,8 +120,8 @@ struct ReadTests {
                 try await group.waitForAll()
             }
             expectEqual(world.cluster.chunkReads.count, 3)
-            expectEqual(world.access.counters.reads.blockMisses.value, 3)
-            #expect(world.access.counters.reads.blocksCoalesced.value > 0)
+            expectEqual(world.access.counters.reads.sliceMisses.value, 3)
+            #expect(world.access.counters.reads.slicesCoalesced.value > 0)
         }
     }
 
@@ -142,7 +142,7 @@ struct ReadTests {
         }
     }
 
-    @Test func `the next two blocks are prefetched, but never past the range`()
+    @Test func `the next two slices are prefetched, but never past the range`()
         throws
     {
         let world = try AccessWorld()
@@ -179,7 +179,7 @@ struct ReadTests {
                 _ = try await reader.next()
             }
             let isSame = try await world.get("k").count == 4 * Self.chunk
-            #expect(isSame, "cancelled blocks are fetched again")
+            #expect(isSame, "cancelled slices are fetched again")
         }
     }
 }

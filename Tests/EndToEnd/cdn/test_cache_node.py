@@ -90,7 +90,7 @@ def test_overwrites_and_revocations_reach_the_cache(cluster, user, file):
     wait_for("both are refused", lambda: (fetch(by_link).status, fetch(by_signature).status) == (404, 403), seconds=2)
 
 
-def test_concurrent_misses_share_a_fetch_and_a_range_fetches_only_its_block(cluster, user, file, content):
+def test_concurrent_misses_share_a_fetch_and_a_range_fetches_only_its_slice(cluster, user, file, content):
     url = signed_url(user, file)
     assert bytes_fetched(cluster, lambda: fetch(url, Range="bytes=2000000-2000099")) < FILE_BYTES / 2
     with concurrent.futures.ThreadPoolExecutor(8) as pool:

@@ -17,7 +17,7 @@ def can_read_without_blocking(file):
     return (5, 9) <= KERNEL <= (6, 10)
 
 
-def test_cached_blocks_need_no_lookup_and_survive_eviction_but_are_still_authenticated(tmp_path):
+def test_cached_slices_need_no_lookup_and_survive_eviction_but_are_still_authenticated(tmp_path):
     with Cluster(tmp_path / "cluster", nodes=1) as cluster:
         user, content = cluster.add_user(), os.urandom(4 << 20)
         path = f"content/{user.name}/large"

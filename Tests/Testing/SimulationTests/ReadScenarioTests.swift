@@ -114,7 +114,7 @@ import Testing
                         _ = try await reader.next()
                         stalled.append(reader)
                     }
-                    let heldBytes = access.blocks.budget.held
+                    let heldBytes = access.slices.budget.held
                     let reader = try await access.read(
                         key, in: bucket, on: loop, deadline: loop.now + .seconds(20))
                     var found: [UInt8] = []
@@ -126,7 +126,7 @@ import Testing
                 } catch { return .failure(AccessError(of: error)) }
             }
             #expect(try #require(heldBytes).get() <= 2 << 20)
-            expectEqual(access.blocks.budget.held, 0)
+            expectEqual(access.slices.budget.held, 0)
         }
     }
 }

@@ -185,19 +185,21 @@ struct BlockUpload: Sendable {
                 // The chunk itself needs no base, and shows whether the file has changed.
             }
         }
-        let slice = FileSlice(self.file, range, self.client.environment, self.tally.progress, check)
+        let section = FileSection(
+            self.file, range, self.client.environment, self.tally.progress, check)
         do throws(FileClientError) {
             guard
-                let stored = try await self.send(request, bodyBytes: range.count, body: slice.body)
+                let stored = try await self.send(
+                    request, bodyBytes: range.count, body: section.body)
             else {
-                slice.rollBack()
+                section.rollBack()
                 return try await self.send(request, inRanges: range, nil, check)
             }
-            self.tally.finished(movedBytes: slice.sizeBytes, countedBytes: slice.countedBytes)
+            self.tally.finished(movedBytes: section.sizeBytes, countedBytes: section.countedBytes)
             return stored.file
         } catch {
-            slice.rollBack()
-            if let failure = slice.error { throw .file(failure) }
+            section.rollBack()
+            if let failure = section.error { throw .file(failure) }
             guard case .refused(let refusal, _) = error, refusal.code == "wrong-digest" else {
                 throw error
             }

@@ -72,10 +72,10 @@ struct BucketStore: RemoteStore {
     ) async throws(FileClientError) {
         let source = try await UploadSource(path, self.client.environment, progress)
         let attributes = UploadAttributes(source.status, keepsTime: keepsTime)
-        if case .file(let slice) = source.content, source.sizeBytes > self.maxWholeBytes {
+        if case .file(let section) = source.content, source.sizeBytes > self.maxWholeBytes {
             let record = await UploadRecordFile(for: object, of: self.client)
             let upload = PartUpload(
-                client: self.client, object: object, path: path, file: slice.file,
+                client: self.client, object: object, path: path, file: section.file,
                 status: source.status, headers: attributes.headers, recordFile: record,
                 tally: PartTally(progress, isResumable: record != nil))
             return try await upload.run()

@@ -41,9 +41,9 @@ extension DriveStore {
         let source = try await UploadSource(path, self.client.environment, progress)
         let attributes = UploadAttributes(source.status, keepsTime: keepsTime)
         switch source.content {
-        case .file(let slice):
+        case .file(let section):
             try await self.put(
-                slice.file, at: path, source.status, as: object, attributes, progress)
+                section.file, at: path, source.status, as: object, attributes, progress)
         case .whole(let bytes, _):
             try await source.send(in: self.client.permits) { () async throws(FileClientError) in
                 try await self.put(bytes, as: object, subject: path, attributes) { source.body() }

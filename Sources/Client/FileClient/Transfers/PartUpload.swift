@@ -77,24 +77,24 @@ struct PartUpload: Sendable {
     /// Uploads one part, unless an identical one is already there.
     private func send(_ index: Int, of opened: Opened) async throws(FileClientError) -> UploadedPart
     {
-        let slice = FileSlice(
+        let section = FileSection(
             self.file, opened.plan.range(index), self.client.environment, self.tally.progress)
-        let (number, hash) = (index + 1, try await slice.hash())
+        let (number, hash) = (index + 1, try await section.hash())
         if let there = opened.there[number], there.sha256 == Base64.encode(hash),
-            there.sizeBytes == slice.sizeBytes
+            there.sizeBytes == section.sizeBytes
         {
-            self.tally.finished(keptBytes: slice.sizeBytes)
+            self.tally.finished(keptBytes: section.sizeBytes)
             return there
         }
         do throws(FileClientError) {
             let part = try await opened.upload.put(
-                part: number, hash, sizeBytes: slice.sizeBytes, subject: self.path
-            ) { slice.body() }
-            self.tally.finished(movedBytes: slice.sizeBytes, countedBytes: slice.countedBytes)
+                part: number, hash, sizeBytes: section.sizeBytes, subject: self.path
+            ) { section.body() }
+            self.tally.finished(movedBytes: section.sizeBytes, countedBytes: section.countedBytes)
             return part
         } catch {
-            slice.rollBack()
-            if let failure = slice.error { throw .file(failure) }
+            section.rollBack()
+            if let failure = section.error { throw .file(failure) }
             if case .refused(let refusal, _) = error, refusal.isDigestMismatch {
                 throw .changedWhileSent(path: self.path)
             }

@@ -9,7 +9,7 @@ final class UploadSource {
         /// The content of a file that fits in one buffer, and its SHA-256. The file is closed.
         case whole([UInt8], hash: [UInt8])
         /// A larger file, which closes when its last reference is released.
-        case file(FileSlice)
+        case file(FileSection)
     }
 
     let sizeBytes: UInt64
@@ -41,15 +41,15 @@ final class UploadSource {
         (self.sizeBytes, self.status, self.progress) = (size, status, progress)
         self.content =
             whole.map { .whole($0, hash: $1) }
-            ?? .file(FileSlice(file, 0..<size, environment, progress))
+            ?? .file(FileSection(file, 0..<size, environment, progress))
     }
 
     /// Returns the SHA-256 of the content, reading the whole file if necessary.
     func hash() async throws(FileClientError) -> [UInt8] {
         switch self.content {
         case .whole(_, let hash): return hash
-        case .file(let slice):
-            let hash = try await slice.hash()
+        case .file(let section):
+            let hash = try await section.hash()
             self.knownHash = hash
             return hash
         }
@@ -62,9 +62,9 @@ final class UploadSource {
             self.progress.moved(Int(self.sizeBytes - self.countedBytes))
             self.countedBytes = self.sizeBytes
             return .bytes(bytes)
-        case .file(let slice):
-            if self.knownHash == nil { slice.digest = SHA256Digest() }
-            return slice.body()
+        case .file(let section):
+            if self.knownHash == nil { section.digest = SHA256Digest() }
+            return section.body()
         }
     }
 
@@ -72,7 +72,7 @@ final class UploadSource {
     var sent: (sha256: [UInt8]?, md5: [UInt8]?) {
         switch self.content {
         case .whole(let bytes, let hash): (hash, MD5.hash(bytes))
-        case .file(let slice): (self.knownHash ?? slice.digest?.finish(), nil)
+        case .file(let section): (self.knownHash ?? section.digest?.finish(), nil)
         }
     }
 
@@ -82,9 +82,9 @@ final class UploadSource {
     {
         do throws(FileClientError) { try await permits.holding(request) } catch {
             self.progress.rolledBack(self.countedBytes)
-            guard case .file(let slice) = self.content else { throw error }
-            slice.rollBack()
-            throw slice.error.map { .file($0) } ?? error
+            guard case .file(let section) = self.content else { throw error }
+            section.rollBack()
+            throw section.error.map { .file($0) } ?? error
         }
     }
 }

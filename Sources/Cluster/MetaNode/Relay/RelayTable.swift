@@ -292,7 +292,7 @@ package struct RelayTable: Sendable {
             let member = self.members[ticket], let stored = self.messages[number]
         else { return nil }
         let cost = stored.message.costBytes
-        // A slice keeps the storage of the elements that it has dropped.
+        // An `ArraySlice` keeps the storage of the elements that it has dropped.
         if member.queue.isEmpty { self.members[ticket]?.queue = [] }
         self.members[ticket]?.queuedBytes -= cost
         let rest = self.tenantBytes[member.tenant.name, default: 0] - cost

@@ -6,7 +6,7 @@ import ObjectAccess
 import Primitives
 import Telemetry
 
-/// Answers a plain GET from a valid lease and one block in memory, synchronously and without an
+/// Answers a plain GET from a valid lease and one slice in memory, synchronously and without an
 /// `APIExchange` or a reader. Edges and cache nodes share it. See ops/design/cdn.md.
 package struct HotPath: Sendable {
     /// Request headers that need the ordinary path.
@@ -16,13 +16,13 @@ package struct HotPath: Sendable {
     ]
     private static let headerBytes = 768
 
-    package let blocks: BlockReader
+    package let slices: SliceReader
     private let meter: any UsageMeter
     private let responses: Counter
     private var cacheStatus = HeaderBlock()
 
-    package init(blocks: BlockReader, meter: any UsageMeter, registry: MetricsRegistry) {
-        self.blocks = blocks
+    package init(slices: SliceReader, meter: any UsageMeter, registry: MetricsRegistry) {
+        self.slices = slices
         self.meter = meter
         self.responses = registry.counter(
             "holdfast_hot_responses_total",
@@ -52,7 +52,7 @@ package struct HotPath: Sendable {
         return OutgoingResponse(.ok, headers: headers)
     }
 
-    /// Sends what the connection takes without waiting, so that a slow client holds no block.
+    /// Sends what the connection takes without waiting, so that a slow client holds no slice.
     ///
     /// - Returns: Whether that was all. Otherwise `ReadyResponse.serve` must continue with the same
     ///   lease, under the read budget and the checks of a running request.
@@ -62,7 +62,7 @@ package struct HotPath: Sendable {
     ) -> Bool {
         let count = transport.respondNow(head, body: body)
         self.responses.add()
-        self.blocks.countHot(count, of: response.head)
+        self.slices.countHot(count, of: response.head)
         guard count == body.count else { return false }
         transport.attribute(to: tenant)
         self.meter.record(requests: 1, bytes: UInt64(count), by: tenant)

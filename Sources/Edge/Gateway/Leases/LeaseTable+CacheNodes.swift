@@ -37,7 +37,7 @@ import Wire
 /// watched, and starts `monitor`. Its check fails, which wakes that poll, and the response lists
 /// the lease as revoked. Node 9 ends ben's download.
 ///
-/// Here a *block* is 1 MiB of a chunk, and a *run* is a list of consecutive chunks with their keys.
+/// A *slice* is 1 MiB of a chunk, and a *run* is a list of consecutive chunks with their keys.
 extension LeaseTable {
     /// A file up to this size comes with its lease.
     private static let maxAttachedBytes: UInt64 = 256 << 10
@@ -48,7 +48,7 @@ extension LeaseTable {
     /// How long transfers can extend a lease. A longer one presents its request again.
     private static let maxTransferTime: Duration = .seconds(6 * 3_600)
     private static let maxRequestBytes = 1 << 20
-    /// The size of a block, within which a request's frames must lie.
+    /// The size of a slice, within which a request's frames must lie.
     private static let maxFramesBytes = 1 << 20
     /// How often a waiting poll makes sure that the groups' confirmations are renewed.
     private static let pollTick: Duration = .milliseconds(250)
@@ -128,7 +128,7 @@ extension LeaseTable {
             self.lacks(request.chunk.name, of: head, exchange),
             exchange.memory.reserveNow(2 * Int(head.size), for: .response)
         else { return .chunks(run, frames: nil) }
-        let frames = try await self.access.blocks.sealedFrames(
+        let frames = try await self.access.slices.sealedFrames(
             request, from: source, on: exchange.loop)
         return .chunks(run, frames: frames)
     }
@@ -159,7 +159,7 @@ extension LeaseTable {
         guard let frames = run.request(request.frames, at: request.position) else {
             throw Self.outOfRange
         }
-        return try await self.access.blocks.sealedFrames(frames, from: source, on: exchange.loop)
+        return try await self.access.slices.sealedFrames(frames, from: source, on: exchange.loop)
     }
 
     private static let outOfRange = Refusal(.invalidRequest, "The lease has no such content")

@@ -160,7 +160,7 @@ package final class LeaseTable: Sendable {
         // download would continue after its access was revoked.
         exchange.authorization.adoptChecks(of: lease.access)
         let reader = ObjectReader(
-            head: lease.response.head, content: lease.content, blocks: self.access.blocks,
+            head: lease.response.head, content: lease.content, slices: self.access.slices,
             loop: exchange.loop)
         try await lease.response.serve(reader, to: exchange, as: hit.use)
     }

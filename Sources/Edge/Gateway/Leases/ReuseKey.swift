@@ -102,7 +102,7 @@ package struct ReuseKey: Hashable, Sendable {
         return Self.isSame(first, second)
     }
 
-    /// Compares eight bytes at a time, whereas a slice compares them one by one.
+    /// Compares eight bytes at a time, whereas an `ArraySlice` compares them one by one.
     private static func isSame(_ a: ArraySlice<UInt8>, _ b: ArraySlice<UInt8>) -> Bool {
         guard a.count == b.count, a.count >= 8 else { return a == b }
         return a.withUnsafeBytes { (first: UnsafeRawBufferPointer) -> Bool in

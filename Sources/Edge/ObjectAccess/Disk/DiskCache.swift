@@ -13,7 +13,7 @@ package struct DiskCacheSettings: Sendable, Equatable {
     package init() {}
 }
 
-/// The disk tier: encrypted blocks in files. This is the shell of `DiskIndex` and `BlockFiles`.
+/// The disk tier: encrypted slices in files. This is the shell of `DiskIndex` and `SliceFiles`.
 ///
 /// Reads run concurrently. All changes go through one queue, so that the deletion of a file can't
 /// overtake its next write. No method throws or waits for long: a disk that fails or hangs is
@@ -34,8 +34,8 @@ final class DiskCache: Sendable {
         var isLoaded = false
         var jobs = Fifo<(job: Job, done: OneShot<Bool>)>()
         var isWorking = false
-        /// The blocks that are queued or being written.
-        var unwritten: [BlockKey: SealedFrames] = [:]
+        /// The slices that are queued or being written.
+        var unwritten: [SliceKey: SealedFrames] = [:]
         var readCount = 0
         /// The last failure of each kind of access, until one succeeds.
         var failures: [Access: (reason: String, retry: Instant)] = [:]
@@ -56,7 +56,7 @@ final class DiskCache: Sendable {
 
     let capacityBytes: Int
     private let environment: any Environment
-    private let files: BlockFiles
+    private let files: SliceFiles
     private let logger: Logger
     private let metrics: DiskCacheMetrics
     private let queueBudget = FairBudget(capacity: DiskCache.maxQueuedBytes)
@@ -70,14 +70,14 @@ final class DiskCache: Sendable {
         guard let directory = settings.directory, settings.capacityBytes > 0 else { return nil }
         self.capacityBytes = settings.capacityBytes
         self.environment = environment
-        self.files = BlockFiles(in: directory, environment.files)
+        self.files = SliceFiles(in: directory, environment.files)
         self.logger = logger.component("disk-cache")
         self.metrics = DiskCacheMetrics(registry, capacityBytes: settings.capacityBytes)
         self.state = Mutex(State(index: DiskIndex(capacityBytes: settings.capacityBytes)))
         self.submit(.load)
     }
 
-    func contains(_ key: BlockKey) -> Bool {
+    func contains(_ key: SliceKey) -> Bool {
         self.state.withLock { $0.index.entry(for: key) != nil }
     }
 
@@ -85,8 +85,8 @@ final class DiskCache: Sendable {
         self.state.withLock { $0.index.chunk(labelled: label) }
     }
 
-    /// Records a request, and returns whether the caller should `store` the block.
-    func noteRequest(for key: BlockKey, frame: Int, sizeBytes: Int) -> Bool {
+    /// Records a request, and returns whether the caller should `store` the slice.
+    func noteRequest(for key: SliceKey, frame: Int, sizeBytes: Int) -> Bool {
         self.state.withLock { state in
             state.index.noteRequest(for: key, frame: frame, sizeBytes: sizeBytes)
                 && state.unwritten[key] == nil
@@ -98,7 +98,7 @@ final class DiskCache: Sendable {
         return self.state.withLock { !$0.isPaused(.write, at: now) }
     }
 
-    func describe(in status: inout BlockCacheStatus) {
+    func describe(in status: inout SliceCacheStatus) {
         status.disk.capacityBytes = UInt64(self.capacityBytes)
         self.state.withLock { state in
             status.disk.usedBytes = UInt64(state.index.usedBytes)
@@ -108,9 +108,9 @@ final class DiskCache: Sendable {
 
     // MARK: Reading
 
-    /// Returns verified frames of one block, or `nil` if the disk doesn't provide them in time.
+    /// Returns verified frames of one slice, or `nil` if the disk doesn't provide them in time.
     func read(_ request: FrameRequest, on loop: any EventLoop) async -> VerifiedFrames? {
-        let (key, now) = (request.block, loop.now)
+        let (key, now) = (request.slice, loop.now)
         let (unwritten, entry) = self.state.withLock { state -> (SealedFrames?, DiskIndex.Entry?) in
             if let sealed = state.unwritten[key] { return (sealed, nil) }
             guard let entry = state.index.entry(for: key), state.readCount < Self.maxReads,
@@ -119,7 +119,7 @@ final class DiskCache: Sendable {
             state.readCount += 1
             return (nil, entry)
         }
-        if let unwritten, request.frames == request.blockFrames {
+        if let unwritten, request.frames == request.sliceFrames {
             do { return try request.verify(unwritten) } catch { return nil }
         }
         guard let entry else { return nil }
@@ -144,7 +144,7 @@ final class DiskCache: Sendable {
             }
             if let frames { return frames }
         } catch { self.fail(.read, "\(error)") }
-        // The block may just have been evicted, which is no damage.
+        // The slice may just have been evicted, which is no damage.
         if let damaged = self.state.withLock({ $0.index.remove(entry.key) }) {
             self.metrics.damaged.add()
             self.submit(.remove(damaged))
@@ -154,14 +154,14 @@ final class DiskCache: Sendable {
 
     // MARK: Changing
 
-    /// Queues a verified block for writing.
+    /// Queues a verified slice for writing.
     ///
     /// - Returns: Whether it was written, once that is known; or `nil` if it was not queued.
     func store(
-        _ sealed: SealedFrames, as key: BlockKey, label: UInt64?, on loop: any EventLoop
+        _ sealed: SealedFrames, as key: SliceKey, label: UInt64?, on loop: any EventLoop
     ) async -> OneShot<Bool>? {
         guard self.isWritable else { return nil }
-        let size = BlockFiles.sizeBytes(of: sealed)
+        let size = SliceFiles.sizeBytes(of: sealed)
         let deadline = loop.now + Self.queueTimeout
         guard let ticket = await self.queueBudget.take(size, on: loop, by: deadline) else {
             if !Task.isCancelled { self.fail(.write, "writes are too slow") }
@@ -172,7 +172,7 @@ final class DiskCache: Sendable {
             .write(DiskIndex.Entry(key, sizeBytes: size, label: label), sealed, ticket))
     }
 
-    /// Deletes all blocks, including those that are queued.
+    /// Deletes all slices, including those that are queued.
     func purge() -> OneShot<Bool> { self.submit(.purge) }
 
     @discardableResult
@@ -279,7 +279,7 @@ final class DiskCache: Sendable {
     }
 
     private func withFiles<Value: Sendable>(
-        _ work: @escaping @Sendable (BlockFiles) throws(FileError) -> Value
+        _ work: @escaping @Sendable (SliceFiles) throws(FileError) -> Value
     ) async throws(FileError) -> Value {
         try await self.environment.blocking(
             .cache, throwing: { () throws(FileError) in try work(self.files) })
@@ -320,7 +320,7 @@ private struct DiskCacheMetrics {
             "holdfast_cache_disk_written_bytes_total", help: "Bytes written to the disk cache.")
         self.damaged = registry.counter(
             "holdfast_cache_disk_damaged_blocks_total",
-            help: "Blocks of the disk cache that were missing or failed verification.")
+            help: "Slices of the disk cache that were missing or failed verification.")
         self.errors = registry.counter(
             "holdfast_cache_disk_errors_total",
             help: "Failures and timeouts of the disk cache.")

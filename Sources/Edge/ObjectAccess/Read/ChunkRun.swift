@@ -49,18 +49,18 @@ package struct ChunkRun: WireMessage, Equatable {
     }
 
     /// Returns a request for frames of the chunk that contains `position`, or `nil` if the run has
-    /// no such frames or they are in different blocks.
+    /// no such frames or they are in different slices.
     package func request(_ frames: Range<Int>, at position: UInt64) -> FrameRequest? {
-        var cursor = BlockCursor(self)
+        var cursor = SliceCursor(self)
         guard let request = cursor.location(at: position)?.request(frames),
-            frames.upperBound <= request.blockFrames.upperBound
+            frames.upperBound <= request.sliceFrames.upperBound
         else { return nil }
         return request
     }
 
-    /// A request for all of the run, or `nil` unless it is a single block.
+    /// A request for all of the run, or `nil` unless it is a single slice.
     package var wholeRequest: FrameRequest? {
-        var cursor = BlockCursor(self)
+        var cursor = SliceCursor(self)
         guard let first = cursor.location(at: self.start), first.range == self.range else {
             return nil
         }

@@ -17,7 +17,7 @@ package protocol ChunkSource: Sendable {
     /// Chunks come one run at a time, because an object may have fifty thousand.
     func run(at position: UInt64, deadline: Instant) async throws -> ChunkRun
 
-    /// Fetches frames of one block, bypassing this node's caches.
+    /// Fetches frames of one slice, bypassing this node's caches.
     func fetch(
         _ request: FrameRequest, on loop: any EventLoop, deadline: Instant
     ) async throws -> VerifiedFrames

@@ -24,7 +24,7 @@ package final class FileBlocks {
 
     private let reader: ObjectReader
     private let acceptsUnboundDigests: Bool
-    private var cursor: BlockCursor?
+    private var cursor: SliceCursor?
     /// The digests of the blocks that had none.
     package private(set) var spanning = SpanningBlocks()
     /// The bytes that were read for those digests.
@@ -118,11 +118,11 @@ package final class FileBlocks {
         return (chunks, holds ? digest : nil)
     }
 
-    private func location(at position: UInt64) async throws -> BlockCursor.Location? {
+    private func location(at position: UInt64) async throws -> SliceCursor.Location? {
         var location = self.cursor?.location(at: position)
         if location == nil, case .chunks(let source) = self.reader.content {
-            let deadline = self.reader.blocks.deadline
-            self.cursor = BlockCursor(try await source.run(at: position, deadline: deadline))
+            let deadline = self.reader.slices.deadline
+            self.cursor = SliceCursor(try await source.run(at: position, deadline: deadline))
             location = self.cursor?.location(at: position)
         }
         return location
@@ -203,7 +203,7 @@ package final class FileBlocks {
         var hasher = PieceHasher(pieceBytes: pieceBytes, kind: crc)
         while let bytes = try await self.reader.next() {
             let (before, isLast) = (hasher, self.reader.remainingBytes == 0)
-            let (after, pieces) = await self.reader.blocks.environment.blocking(.compute) {
+            let (after, pieces) = await self.reader.slices.environment.blocking(.compute) {
                 () -> (PieceHasher, [Piece]) in
                 var hasher = before
                 let pieces = hasher.update(bytes, isLast: isLast)

@@ -107,19 +107,19 @@ package struct FrameRequest: Sendable {
         self.frames.reduce(0) { $0 + self.layout.plainRange(ofFrame: $1).count }
     }
 
-    /// The block that contains the first frame.
-    var block: BlockKey {
-        BlockKey(chunk: self.chunk.name, block: self.frames.lowerBound / BlockCache.framesPerBlock)
+    /// The slice that contains the first frame.
+    var slice: SliceKey {
+        SliceKey(chunk: self.chunk.name, slice: self.frames.lowerBound / SliceCache.framesPerSlice)
     }
 
-    /// The frames of that block.
-    var blockFrames: Range<Int> {
-        let first = self.block.block * BlockCache.framesPerBlock
-        return first..<min(first + BlockCache.framesPerBlock, self.layout.frameCount)
+    /// The frames of that slice.
+    var sliceFrames: Range<Int> {
+        let first = self.slice.slice * SliceCache.framesPerSlice
+        return first..<min(first + SliceCache.framesPerSlice, self.layout.frameCount)
     }
 }
 
-/// Encrypted frames, as the stores have them. On the wire there is at most one block of them.
+/// Encrypted frames, as the stores have them. On the wire there is at most one slice of them.
 @Memberwise package struct SealedFrames: WireMessage, Equatable {
     /// The encrypted size of each frame.
     package let lengths: [Int]
@@ -143,7 +143,7 @@ package struct FrameRequest: Sendable {
     }
 
     static func readLengths(from reader: inout ByteReader) throws(FormatError) -> [Int] {
-        try reader.readArray(field: "frame lengths", limit: BlockCache.framesPerBlock) {
+        try reader.readArray(field: "frame lengths", limit: SliceCache.framesPerSlice) {
             reader throws(FormatError) -> Int in
             let length: UInt32 = try reader.read()
             guard SealedFrame.lengths.contains(length) else {

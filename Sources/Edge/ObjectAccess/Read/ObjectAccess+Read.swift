@@ -93,18 +93,18 @@ extension ObjectAccess {
             } catch { results[index] = .failure(error) }
         }
         let size = wanted.reduce(0) { $0 + Int($1.request.chunk.plainLength) }
-        if size > 0, let ticket = self.blocks.budget.takeNow(size) {
-            defer { self.blocks.budget.release(ticket) }
+        if size > 0, let ticket = self.slices.budget.takeNow(size) {
+            defer { self.slices.budget.release(ticket) }
             let found = await self.chunkReader.read(
                 all: wanted.map { $0.request }, in: bucket.slot, on: loop, deadline: deadline)
             for (chunk, frames) in zip(wanted, found) {
                 results[chunk.index] = frames.map { $0.plain }
-                self.blocks.counters.blockMisses.add()
-                self.blocks.counters.count(Int(chunk.request.chunk.plainLength), from: nil)
+                self.slices.counters.sliceMisses.add()
+                self.slices.counters.count(Int(chunk.request.chunk.plainLength), from: nil)
             }
         }
         for case .success(let bytes)? in results {
-            self.blocks.counters.bytesRead.add(UInt64(bytes.count))
+            self.slices.counters.bytesRead.add(UInt64(bytes.count))
         }
         return results
     }
@@ -148,7 +148,7 @@ extension ObjectAccess {
         case .unknown, .manifest(.inline):
             throw AccessError.broken("version \(head.version) was loaded without its manifest")
         }
-        return ObjectReader(head: head, content: opened, blocks: self.blocks, loop: loop)
+        return ObjectReader(head: head, content: opened, slices: self.slices, loop: loop)
     }
 
     /// Returns the head of a key's current version, without a precomputed `HashedObject`.

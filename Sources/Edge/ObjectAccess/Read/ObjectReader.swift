@@ -8,8 +8,8 @@ import Telemetry
 /// Reads a byte range of one version sequentially. The caller pulls one part at a time, and each
 /// part is authenticated before it is returned.
 ///
-/// In this file a *block* is 1 MiB of a chunk, the unit of the caches, and not a drive's 4 MiB. A
-/// *part* is a block or some of its frames. A *load* (`BlockLoad`) fetches a part once for all
+/// A *slice* is 1 MiB of a chunk, the unit of the caches. A
+/// *part* is a slice or some of its frames. A *load* (`SliceLoad`) fetches a part once for all
 /// readers that want it. From its start to its end, it has a *ticket*: its share of the node's read
 /// memory, which is 96 MiB by default.
 ///
@@ -18,7 +18,7 @@ import Telemetry
 /// memory and stop all other downloads. So a reader refers to its part only weakly, and fetches it
 /// again if it is gone. Four things can keep a part in memory, each for another need:
 ///
-/// - The block cache, for later requests. It evicts without asking the reader.
+/// - The slice cache, for later requests. It evicts without asking the reader.
 /// - `held`, for this reader's next calls. A timer empties it if the client is slow.
 /// - `whileFilled`, while the caller waits for the cluster, which has deadlines.
 /// - `lent`, for a caller of `next`. That can't be taken back, so all such *loans* together have a
@@ -31,39 +31,39 @@ import Telemetry
 /// - A reader never waits for memory while it holds loads that have some.
 /// - A reader isn't refused because another reader of the same part has lost access.
 ///
-/// For example, ada downloads 100 MiB that aren't cached. `fill` fetches block 0 and starts on
-/// blocks 1 and 2, so `held` has 3 MiB. The caller sends 200 KiB of `available` and calls
+/// For example, ada downloads 100 MiB that aren't cached. `fill` fetches slice 0 and starts on
+/// slices 1 and 2, so `held` has 3 MiB. The caller sends 200 KiB of `available` and calls
 /// `advance`. Then ada's laptop sleeps. After 10 s, or 250 ms if memory is low, the timer drops the
-/// three loads, and `block` becomes `nil`. When she returns, `available` is empty, and `fill`
+/// three loads, and `slice` becomes `nil`. When she returns, `available` is empty, and `fill`
 /// fetches only the frame from 192 to 256 KiB. The steps grow again if she keeps up.
 ///
 /// One task uses a reader at a time.
 package final class ObjectReader {
-    /// The number of blocks that `warm` fetches at a time, enough for 400 Mbit/s at 80 ms.
+    /// The number of slices that `warm` fetches at a time, enough for 400 Mbit/s at 80 ms.
     private static let warmWindow = 4
-    /// The largest read-ahead windows in blocks. Stores are nearer than a cache node's edge.
+    /// The largest read-ahead windows in slices. Stores are nearer than a cache node's edge.
     private static let maxWindow = (cached: 8, streamed: 3)
 
     package let head: ObjectHead
     package let content: ReadableContent
     /// Whether caches may keep what is read.
     package var mayStore = true
-    /// Whether the content is likely to be read here again. Otherwise it bypasses the block cache.
+    /// Whether the content is likely to be read here again. Otherwise it bypasses the slice cache.
     package var usesCache: Bool
     /// The tier that served the last part, or `nil` if it had to be fetched. It is `.memory` before
     /// the first part, and for inline content.
     package private(set) var tier: CacheTier? = .memory
-    let blocks: BlockReader
+    let slices: SliceReader
     private let loop: any EventLoop
     /// The unread remainder of the range, as offsets in the object.
     private var rest: Range<UInt64>
     /// The cursor over the current run of chunks, or `nil` before the first run is loaded.
-    private var cursor: BlockCursor?
+    private var cursor: SliceCursor?
     /// The bytes of the current part. A strong reference would let a stalled client keep them after
     /// their ticket was released, so that no budget would count them.
-    private weak var block: CachedBlock?
-    /// The current part's range in the object, and the means to fetch it. It outlives `block`.
-    private var part: (range: Range<UInt64>, fetch: BlockFetch)?
+    private weak var slice: CachedSlice?
+    /// The current part's range in the object, and the means to fetch it. It outlives `slice`.
+    private var part: (range: Range<UInt64>, fetch: SliceFetch)?
     /// The offset up to which parts have been counted as hits or misses. Bytes that are fetched
     /// again for a slow client must not look like a second request, which would admit them to the
     /// disk tier.
@@ -73,18 +73,18 @@ package final class ObjectReader {
     /// The loads of the current part and of the prefetched ones, between calls of `fill`.
     private let held = HeldLoads()
     /// The load whose bytes the caller of `next` has.
-    private var lent: BlockLoad?
+    private var lent: SliceLoad?
     private var ahead: ReadAhead
 
     package init(
-        head: ObjectHead, content: ReadableContent, blocks: BlockReader, loop: any EventLoop
+        head: ObjectHead, content: ReadableContent, slices: SliceReader, loop: any EventLoop
     ) {
         self.head = head
         self.content = content
-        self.blocks = blocks
+        self.slices = slices
         self.loop = loop
-        self.id = blocks.budget.newTicket()
-        self.usesCache = blocks.disk != nil
+        self.id = slices.budget.newTicket()
+        self.usesCache = slices.disk != nil
         self.rest = 0..<head.size
         self.ahead = ReadAhead(self.rest, of: head.size)
     }
@@ -96,18 +96,18 @@ package final class ObjectReader {
         self.ahead = ReadAhead(self.rest, of: self.head.size)
         (self.part, self.countedEnd) = (nil, 0)
         // The current part may also hold the new range.
-        self.held.keep(Array(self.held.take().prefix(1)), of: self.blocks, on: self.loop)
+        self.held.keep(Array(self.held.take().prefix(1)), of: self.slices, on: self.loop)
     }
 
-    /// Sets `usesCache` if the content is a single block that was recently opened this way before.
+    /// Sets `usesCache` if the content is a single slice that was recently opened this way before.
     /// So a popular file is read and decrypted twice, and a scan of many files evicts nothing.
     package func useCacheIfRepeated() {
-        guard !self.usesCache, self.head.size <= BlockCache.blockBytes,
+        guard !self.usesCache, self.head.size <= SliceCache.sliceBytes,
             case .chunks(let source) = self.content, let chunks = source.onlyRun?.chunks,
             chunks.count == 1
         else { return }
-        self.usesCache = self.blocks.memory.isRepeated(
-            BlockKey(chunk: chunks[0].name, block: 0), sizeBytes: Int(self.head.size))
+        self.usesCache = self.slices.memory.isRepeated(
+            SliceKey(chunk: chunks[0].name, slice: 0), sizeBytes: Int(self.head.size))
     }
 
     package var remainingBytes: UInt64 { UInt64(self.rest.count) }
@@ -124,13 +124,13 @@ package final class ObjectReader {
         }
         var bytes = try await self.fill()
         if let (range, fetch) = self.part {
-            // The caller may keep the bytes for long, and a slice retains its whole block. So the
-            // block must count as a loan, and have a ticket even if it came from the cache, which
-            // may evict it meanwhile.
+            // The caller may keep the bytes for long, and an `ArraySlice` retains its whole slice.
+            // So the slice must count as a loan, and have a ticket even if it came from the cache,
+            // which may evict it meanwhile.
             let frames = fetch.location.frames(covering: range)
-            let load = self.blocks.memory.load(frames, of: fetch.location)
-            if !self.blocks.isLowOnMemory, load.hasStarted || fetch.cachedBlock != nil,
-                load.lend(fetch.location.bytes(of: load.key.frames).count, from: self.blocks.loans),
+            let load = self.slices.memory.load(frames, of: fetch.location)
+            if !self.slices.isLowOnMemory, load.hasStarted || fetch.cachedSlice != nil,
+                load.lend(fetch.location.bytes(of: load.key.frames).count, from: self.slices.loans),
                 fetch.startNow(load)
             {
                 self.lent = load
@@ -158,15 +158,15 @@ package final class ObjectReader {
         if case .inline(let bytes) = self.content {
             return bytes.dropFirst(Int(self.rest.lowerBound)).prefix(self.rest.count)
         }
-        guard let range = self.part?.range, let block = self.block else { return [] }
-        return block.plain.dropFirst(Int(self.rest.lowerBound - range.lowerBound))
+        guard let range = self.part?.range, let slice = self.slice else { return [] }
+        return slice.plain.dropFirst(Int(self.rest.lowerBound - range.lowerBound))
             .prefix(self.rest.count)
     }
 
     /// Consumes bytes of `available`.
     package func advance(by count: Int) {
         self.rest = self.rest.dropFirst(count)
-        self.blocks.counters.bytesRead.add(UInt64(count))
+        self.slices.counters.bytesRead.add(UInt64(count))
     }
 
     /// Waits until bytes are `available`, unless the range has ended, and returns them.
@@ -181,52 +181,52 @@ package final class ObjectReader {
         }
         let (position, began) = (self.rest.lowerBound, self.loop.now)
         self.ahead.asked(at: began, isRepeat: self.part?.range.contains(position) == true)
-        // Blocks from the page cache never suspend the reader, which must not keep the loop.
+        // Slices from the page cache never suspend the reader, which must not keep the loop.
         if self.part != nil { await LoopAccount.awaitTurn() }
         let fetch = self.fetch(try await self.location(at: position, in: source), source)
         // Take the loads away from the timer, since it isn't the client that is slow now. Those
         // that have been read to their end release their memory.
         var loads = self.held.take().filter { $0.end > position }
-        let (block, range) = try await self.load(fetch, &loads)
+        let (slice, range) = try await self.load(fetch, &loads)
         // Offsets come from the manifest. With another size, the client would get bytes at the
         // wrong positions, or too few.
-        guard block.plain.count == range.count else {
+        guard slice.plain.count == range.count else {
             throw AccessError.broken(
                 "chunk \(fetch.location.key.chunk) differs in size from its manifest")
         }
         let (wanted, wait) = (self.rest.clamped(to: range), self.loop.now - began)
-        if position >= self.countedEnd { await self.noteRequest(for: wanted, of: block, fetch) }
+        if position >= self.countedEnd { await self.noteRequest(for: wanted, of: slice, fetch) }
         self.ahead.arrived(
             wanted.count, after: wait, at: self.loop.now,
-            maxBlocks: self.usesCache ? Self.maxWindow.cached : Self.maxWindow.streamed)
-        self.held.keep(loads, of: self.blocks, on: self.loop)
-        (self.block, self.part) = (block, (range, fetch))
-        // `available` reads the weak reference. If an eviction freed the block first, the result
+            maxSlices: self.usesCache ? Self.maxWindow.cached : Self.maxWindow.streamed)
+        self.held.keep(loads, of: self.slices, on: self.loop)
+        (self.slice, self.part) = (slice, (range, fetch))
+        // `available` reads the weak reference. If an eviction freed the slice first, the result
         // would be empty although the range hasn't ended.
-        return withExtendedLifetime(block) { self.available }
+        return withExtendedLifetime(slice) { self.available }
     }
 
     /// Like `fill`, but the bytes stay `available` until `body` returns, however low memory is. So
     /// `body` may wait for the cluster, but not for a client.
     package func whileFilled<Value>(_ body: () async throws -> Value) async throws -> Value {
         try await self.fill()
-        // The block keeps the bytes, and its load keeps them charged to the read memory.
-        let kept = (self.block, self.held.load(endingAt: self.part?.range.upperBound))
+        // The slice keeps the bytes, and its load keeps them charged to the read memory.
+        let kept = (self.slice, self.held.load(endingAt: self.part?.range.upperBound))
         defer { withExtendedLifetime(kept) {} }
         return try await body()
     }
 
-    /// Puts the blocks of the rest of the range on the disk tier, instead of returning them.
+    /// Puts the slices of the rest of the range on the disk tier, instead of returning them.
     ///
     /// - Returns: `false` if there is no disk tier, if it fails or is smaller than the range, or if
     ///   the content must not be stored.
     /// - Throws: The errors of `next`.
     @discardableResult
     package func warm() async throws -> Bool {
-        guard self.mayStore, let disk = self.blocks.disk, self.rest.count <= disk.capacityBytes
+        guard self.mayStore, let disk = self.slices.disk, self.rest.count <= disk.capacityBytes
         else { return false }
         guard case .chunks(let source) = self.content else { return true }
-        let (blocks, loop) = (self.blocks, self.loop)
+        let (slices, loop) = (self.slices, self.loop)
         return try await withThrowingTaskGroup(of: Bool.self) { group in
             defer { group.cancelAll() }
             var running = 0
@@ -236,7 +236,7 @@ package final class ObjectReader {
                     let end = self.rest.upperBound
                     self.rest = min(next.range.upperBound, end)..<end
                     running += 1
-                    group.addTask { try await blocks.warm(next, from: source, on: loop) }
+                    group.addTask { try await slices.warm(next, from: source, on: loop) }
                     continue
                 }
                 guard try await group.next() == true else { return false }
@@ -246,13 +246,13 @@ package final class ObjectReader {
         }
     }
 
-    /// Returns the block that contains a byte.
+    /// Returns the slice that contains a byte.
     private func location(
         at position: UInt64, in source: any ChunkSource
-    ) async throws -> BlockCursor.Location {
+    ) async throws -> SliceCursor.Location {
         if let location = self.cursor?.location(at: position) { return location }
         // A run covers half a gigabyte or more, so the pause between runs is negligible.
-        var cursor = BlockCursor(try await source.run(at: position, deadline: self.blocks.deadline))
+        var cursor = SliceCursor(try await source.run(at: position, deadline: self.slices.deadline))
         let location = cursor.location(at: position)
         self.cursor = cursor
         guard let location else {
@@ -263,32 +263,32 @@ package final class ObjectReader {
 
     // MARK: Parts
 
-    private func fetch(_ location: BlockCursor.Location, _ source: any ChunkSource) -> BlockFetch {
-        BlockFetch(
+    private func fetch(_ location: SliceCursor.Location, _ source: any ChunkSource) -> SliceFetch {
+        SliceFetch(
             location: location, source: source, isCaching: self.usesCache && self.mayStore,
-            reader: self.id, blocks: self.blocks, loop: self.loop)
+            reader: self.id, slices: self.slices, loop: self.loop)
     }
 
     /// Returns the next part and its range. A cache hit needs no read memory.
     private func load(
-        _ fetch: BlockFetch, _ loads: inout HeldLoads.Loads
-    ) async throws -> (CachedBlock, Range<UInt64>) {
+        _ fetch: SliceFetch, _ loads: inout HeldLoads.Loads
+    ) async throws -> (CachedSlice, Range<UInt64>) {
         while true {
-            if let block = self.cachedBlock(fetch, &loads) {
+            if let slice = self.cachedSlice(fetch, &loads) {
                 self.prefetch(after: fetch, into: &loads)
-                return (block, fetch.location.range)
+                return (slice, fetch.location.range)
             }
             let load = self.plan(fetch)
             let (range, isJoining) = (fetch.location.bytes(of: load.key.frames), load.hasStarted)
             if !loads.contains(where: { $0.load === load }) {
-                if isJoining { self.blocks.counters.blocksCoalesced.add() }
+                if isJoining { self.slices.counters.slicesCoalesced.add() }
                 // If this load must wait for memory, give up the prefetched ones. Otherwise readers
-                // could fill the budget with later blocks, and each wait for the others to release
+                // could fill the budget with later slices, and each wait for the others to release
                 // some.
                 loads = [(range.upperBound, load)] + (fetch.startNow(load) ? loads : [])
             }
             if load.hasStarted { self.prefetch(after: fetch, into: &loads) }
-            do { return (try await fetch.block(of: load), range) } catch {
+            do { return (try await fetch.slice(of: load), range) } catch {
                 // A shared load fetches with the access of the reader that started it. If ben
                 // started it and his link is revoked, ada must not fail too. The failed load is no
                 // longer shared, so the next round gets a new one.
@@ -299,30 +299,30 @@ package final class ObjectReader {
         }
     }
 
-    /// Also shares the block's load if it still has one, which protects it from eviction for free.
-    private func cachedBlock(_ fetch: BlockFetch, _ loads: inout HeldLoads.Loads) -> CachedBlock? {
-        guard let block = fetch.cachedBlock else { return nil }
-        let load = self.blocks.memory.load(fetch.location.allFrames, of: fetch.location)
+    /// Also shares the slice's load if it still has one, which protects it from eviction for free.
+    private func cachedSlice(_ fetch: SliceFetch, _ loads: inout HeldLoads.Loads) -> CachedSlice? {
+        guard let slice = fetch.cachedSlice else { return nil }
+        let load = self.slices.memory.load(fetch.location.allFrames, of: fetch.location)
         if load.hasStarted { loads.append((fetch.location.range.upperBound, load)) }
-        return block
+        return slice
     }
 
-    /// Returns a load for the first unread bytes in a block.
-    private func plan(_ fetch: BlockFetch) -> BlockLoad {
+    /// Returns a load for the first unread bytes in a slice.
+    private func plan(_ fetch: SliceFetch) -> SliceLoad {
         let (location, hasStalled) = (fetch.location, self.ahead.hasStalled)
         var wanted = self.rest.clamped(to: location.range)
         // Fetch no more than the client is likely to read before it is dropped. The exception is a
-        // whole block that the cache will keep for a stalled client, at no cost in read memory.
+        // whole slice that the cache will keep for a stalled client, at no cost in read memory.
         if !(fetch.isCaching && hasStalled && wanted == location.range) {
             wanted = wanted.prefix(self.ahead.stepBytes)
         }
-        return self.blocks.memory.load(
+        return self.slices.memory.load(
             location.frames(covering: wanted), of: location,
             mayWiden: fetch.isCaching && !hasStalled)
     }
 
-    /// Starts loading the next blocks of the range, as far as the window and the budget allow.
-    private func prefetch(after current: BlockFetch, into loads: inout HeldLoads.Loads) {
+    /// Starts loading the next slices of the range, as far as the window and the budget allow.
+    private func prefetch(after current: SliceFetch, into loads: inout HeldLoads.Loads) {
         var (cursor, end) = (self.cursor, current.location.range.upperBound)
         for _ in 0..<self.ahead.window {
             guard end < self.rest.upperBound, let next = cursor?.location(at: end) else { return }
@@ -330,10 +330,10 @@ package final class ObjectReader {
             let fetch = self.fetch(next, current.source)
             // A chunk in the page cache is best decrypted just before it is sent.
             let isNeedless = loads.contains {
-                $0.load.key.block == next.key
-                    || $0.load.key.block.chunk == next.key.chunk && $0.load.isImmediate
+                $0.load.key.slice == next.key
+                    || $0.load.key.slice.chunk == next.key.chunk && $0.load.isImmediate
             }
-            guard !isNeedless, self.cachedBlock(fetch, &loads) == nil else { continue }
+            guard !isNeedless, self.cachedSlice(fetch, &loads) == nil else { continue }
             let load = self.plan(fetch)
             // Prefetching never waits for memory, because this reader already holds some.
             guard fetch.startNow(load) else { return }
@@ -341,16 +341,16 @@ package final class ObjectReader {
         }
     }
 
-    /// Counts a part as a hit or a miss, and offers its block to the disk tier.
+    /// Counts a part as a hit or a miss, and offers its slice to the disk tier.
     private func noteRequest(
-        for wanted: Range<UInt64>, of block: CachedBlock, _ fetch: BlockFetch
+        for wanted: Range<UInt64>, of slice: CachedSlice, _ fetch: SliceFetch
     ) async {
-        (self.tier, self.countedEnd) = (block.noteRead(), wanted.upperBound)
-        self.blocks.counters.count(wanted.count, from: self.tier)
+        (self.tier, self.countedEnd) = (slice.noteRead(), wanted.upperBound)
+        self.slices.counters.count(wanted.count, from: self.tier)
         let (key, frame) = (fetch.location.key, fetch.location.frames(covering: wanted).lowerBound)
         guard self.mayStore,
-            self.blocks.disk?.noteRequest(for: key, frame: frame, sizeBytes: wanted.count) == true
+            self.slices.disk?.noteRequest(for: key, frame: frame, sizeBytes: wanted.count) == true
         else { return }
-        await self.blocks.admit(block, key, on: self.loop)
+        await self.slices.admit(slice, key, on: self.loop)
     }
 }

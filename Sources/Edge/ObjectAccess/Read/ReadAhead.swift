@@ -8,12 +8,12 @@ import Primitives
 struct ReadAhead {
     /// A client that takes this long per part gains nothing from prefetching.
     static let slowPart = Duration.milliseconds(250)
-    /// A wait this long means that the block should have been prefetched earlier.
+    /// A wait this long means that the slice should have been prefetched earlier.
     private static let starvation = Duration.milliseconds(1)
     /// A wait this long means that the connection is full, so more requests would only risk
     /// timeouts.
     private static let congestion = Duration.seconds(2)
-    private static let initialBlocks = 2
+    private static let initialSlices = 2
     private static let seekStepBytes = 256 << 10
     /// An aligned range up to this size is taken for the last part of a parallel download.
     private static let maxPartBytes = 16 << 20
@@ -21,7 +21,7 @@ struct ReadAhead {
     /// Whether the client was so slow that fetched bytes were dropped.
     private(set) var hasStalled = false
     private var sequentialBytes: Int
-    private var blocks = Self.initialBlocks
+    private var slices = Self.initialSlices
     private var isSlow = false
     private var last: (arrival: Instant, sizeBytes: Int)?
 
@@ -29,18 +29,18 @@ struct ReadAhead {
     /// want what they ask for.
     init(_ range: Range<UInt64>, of sizeBytes: UInt64) {
         let isPart =
-            range.lowerBound.isMultiple(of: UInt64(BlockCache.blockBytes))
+            range.lowerBound.isMultiple(of: UInt64(SliceCache.sliceBytes))
             && range.count <= Self.maxPartBytes
         let isSeek = range.lowerBound > 0 && range.upperBound == sizeBytes && !isPart
-        self.sequentialBytes = isSeek ? 0 : Self.initialBlocks * BlockCache.blockBytes
+        self.sequentialBytes = isSeek ? 0 : Self.initialSlices * SliceCache.sliceBytes
     }
 
     /// How many bytes to fetch at once. The reader rounds that up to a frame.
     var stepBytes: Int { max(self.sequentialBytes, self.hasStalled ? 1 : Self.seekStepBytes) }
 
-    /// The number of blocks that may be prefetched now.
+    /// The number of slices that may be prefetched now.
     var window: Int {
-        self.isSlow ? 0 : min(self.blocks, self.sequentialBytes / BlockCache.blockBytes)
+        self.isSlow ? 0 : min(self.slices, self.sequentialBytes / SliceCache.sliceBytes)
     }
 
     /// Records that the reader needs more bytes, or those of the last part again.
@@ -48,15 +48,15 @@ struct ReadAhead {
         guard let last = self.last else { return }
         self.isSlow = now - last.arrival >= Self.slowPart
         guard self.isSlow else { return self.sequentialBytes += last.sizeBytes }
-        self.blocks = min(self.blocks, Self.initialBlocks)
+        self.slices = min(self.slices, Self.initialSlices)
         if isRepeat { (self.sequentialBytes, self.hasStalled) = (0, true) }
     }
 
-    mutating func arrived(_ sizeBytes: Int, after wait: Duration, at now: Instant, maxBlocks: Int) {
+    mutating func arrived(_ sizeBytes: Int, after wait: Duration, at now: Instant, maxSlices: Int) {
         if wait >= Self.congestion {
-            self.blocks /= 2
+            self.slices /= 2
         } else if self.last != nil, wait >= Self.starvation {
-            self.blocks = min(self.blocks + 1, maxBlocks)
+            self.slices = min(self.slices + 1, maxSlices)
         }
         self.last = (now, sizeBytes)
     }

@@ -1,14 +1,14 @@
 import Telemetry
 
-/// Metrics for reads and the block caches.
+/// Metrics for reads and the slice caches.
 package struct ReadCounters: Sendable {
     /// What readers got from one place.
     struct Served: Sendable {
         let parts: Counter
         let bytes: Counter
 
-        var status: BlockCacheStatus.Tier {
-            BlockCacheStatus.Tier(hits: self.parts.value, hitBytes: self.bytes.value)
+        var status: SliceCacheStatus.Tier {
+            SliceCacheStatus.Tier(hits: self.parts.value, hitBytes: self.bytes.value)
         }
     }
 
@@ -16,8 +16,8 @@ package struct ReadCounters: Sendable {
     let disk: Served
     let source: Served
     package let bytesRead: Counter
-    package let blockMisses: Counter
-    package let blocksCoalesced: Counter
+    package let sliceMisses: Counter
+    package let slicesCoalesced: Counter
     package let partsFetched: Counter
 
     package init(_ registry: MetricsRegistry) {
@@ -25,7 +25,7 @@ package struct ReadCounters: Sendable {
             Served(
                 parts: registry.counter(
                     "holdfast_cache_hits_total", ["tier": tier.rawValue],
-                    help: "Blocks, or parts of one, served from a cache tier."),
+                    help: "Slices, or parts of one, served from a cache tier."),
                 bytes: registry.counter(
                     "holdfast_cache_hit_bytes_total", ["tier": tier.rawValue],
                     help: "Bytes served from a cache tier."))
@@ -35,19 +35,19 @@ package struct ReadCounters: Sendable {
         self.source = Served(
             parts: registry.counter(
                 "holdfast_cache_misses_total",
-                help: "Blocks, or parts of one, served after fetching them."),
+                help: "Slices, or parts of one, served after fetching them."),
             bytes: registry.counter(
                 "holdfast_cache_miss_bytes_total", help: "Bytes served after fetching them."))
         self.bytesRead = registry.counter(
             "holdfast_access_bytes_read_total", help: "Object bytes read.")
-        self.blockMisses = registry.counter(
-            "holdfast_access_block_misses_total", help: "Whole blocks fetched.")
-        self.blocksCoalesced = registry.counter(
+        self.sliceMisses = registry.counter(
+            "holdfast_access_block_misses_total", help: "Whole slices fetched.")
+        self.slicesCoalesced = registry.counter(
             "holdfast_access_blocks_coalesced_total",
-            help: "Block reads that joined a fetch in progress.")
+            help: "Slice reads that joined a fetch in progress.")
         self.partsFetched = registry.counter(
             "holdfast_access_parts_fetched_total",
-            help: "Partial blocks fetched without caching.")
+            help: "Partial slices fetched without caching.")
     }
 
     /// Counts a part that came from a tier, or from its source if `tier` is `nil`.

@@ -36,7 +36,7 @@ package final class SharedTurn: Sendable {
         var demand: (@Sendable (Tenant) -> Void)?
     }
 
-    /// That of the block which the current task fetches.
+    /// That of the slice which the current task fetches.
     @TaskLocal package static var current: SharedTurn?
 
     private let state = Mutex(State())

@@ -12,7 +12,7 @@ import Telemetry
 /// The fast paths for healthy copies. They return `nil` for anything unusual, and never report a
 /// copy: only a hedged read can tell a bad disk from a moved record or from damage in transit.
 extension ChunkReader {
-    /// The choice of stores for all blocks of a chunk. Each request is the credit for one block,
+    /// The choice of stores for all slices of a chunk. Each request is the credit for one slice,
     /// so there is nothing to close when a client stalls or leaves.
     struct ChunkStream: Sendable {
         struct Source: Sendable {
@@ -56,13 +56,13 @@ extension ChunkReader {
         return plain
     }
 
-    /// Reads a whole block of a large chunk, with one call for each record that has a part of it.
+    /// Reads a whole slice of a large chunk, with one call for each record that has a part of it.
     func stream(
         _ wanted: FrameRequest, _ row: ChunkRow?, in slot: Slot, on loop: any EventLoop,
         _ whole: CallProgress
     ) async -> VerifiedFrames? {
-        guard wanted.frames == wanted.blockFrames,
-            wanted.layout.frameCount >= BlockCache.framesPerBlock
+        guard wanted.frames == wanted.sliceFrames,
+            wanted.layout.frameCount >= SliceCache.framesPerSlice
         else { return nil }
         let (sources, scores) = (self.sources(for: wanted, row, in: slot), self.scores.single)
         guard !sources.isEmpty else { return nil }

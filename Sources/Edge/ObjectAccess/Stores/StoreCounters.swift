@@ -29,10 +29,10 @@ package struct StoreCounters: Sendable {
         self.refusedFull = registry.counter(
             "holdfast_access_refused_full_total", help: "Chunks refused for lack of disk space.")
         self.streams = registry.counter(
-            "holdfast_access_streams_total", help: "Copies chosen for reading a chunk's blocks.")
+            "holdfast_access_streams_total", help: "Copies chosen for reading a chunk's slices.")
         self.streamFallbacks = registry.counter(
             "holdfast_access_stream_fallbacks_total",
-            help: "Blocks read again because the chosen copy was slow or failed.")
+            help: "Slices read again because the chosen copy was slow or failed.")
         self.hedgedReads = registry.counter(
             "holdfast_access_hedged_reads_total",
             help: "Hedged reads sent because a store was slow.")

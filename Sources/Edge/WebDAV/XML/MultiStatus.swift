@@ -42,7 +42,7 @@ package struct MultiStatus {
     /// Removes the first item and writes it. Returns `false` if there is none.
     fileprivate mutating func writeNext(to xml: inout XMLWriter) -> Bool {
         guard let write = self.pending.popFirst() else { return false }
-        // A slice keeps its removed elements alive.
+        // An `ArraySlice` keeps its removed elements alive.
         if self.pending.isEmpty { self.pending = [] }
         write(&xml)
         return true

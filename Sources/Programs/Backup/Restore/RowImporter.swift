@@ -202,7 +202,7 @@ extension RestoreRun {
             return row
         }
         let cut = await self.environment.blocking(.compute) {
-            StoredRecord(key.name, frames: chunk.frames, body: chunk.frames.slices(of: chunk.bytes))
+            StoredRecord(key.name, frames: chunk.frames, body: chunk.frames.pieces(of: chunk.bytes))
                 .fragments(code)?.map { (record: $0, digest: FragmentDigest(of: $0)) }
         }
         guard let cut else { throw .cluster(.malformed("the fragments of \(key) don't decode")) }

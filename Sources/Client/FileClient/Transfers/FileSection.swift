@@ -5,7 +5,7 @@ import Primitives
 
 /// A byte range of a file as a replayable request body, with one buffer in memory at a time. It
 /// must be used by a single task.
-final class FileSlice {
+final class FileSection {
     let file: any File
     private let range: Range<UInt64>
     private let environment: any Environment

@@ -2,21 +2,21 @@ import CachePolicy
 import Catalog
 import ChunkProtocol
 
-/// Maps ascending object offsets to blocks.
-struct BlockCursor: Sendable {
-    /// The location of a block. The last block of a chunk may be short.
+/// Maps ascending object offsets to slices.
+struct SliceCursor: Sendable {
+    /// The location of a slice. The last slice of a chunk may be short.
     struct Location: Sendable {
         fileprivate let run: ChunkRun
         /// The index of the chunk within the run.
         fileprivate let index: Int
-        let key: BlockKey
-        /// The block's byte range in the object.
+        let key: SliceKey
+        /// The slice's byte range in the object.
         let range: Range<UInt64>
 
         var chunk: ChunkReference { self.run.chunks[self.index] }
 
         var chunkStart: UInt64 {
-            self.range.lowerBound - UInt64(self.key.block * BlockCache.blockBytes)
+            self.range.lowerBound - UInt64(self.key.slice * SliceCache.sliceBytes)
         }
 
         /// Returns the chunk's frames that cover a range of the object.
@@ -28,7 +28,7 @@ struct BlockCursor: Sendable {
 
         var allFrames: Range<Int> { self.frames(covering: self.range) }
 
-        /// Returns the range of the object that some of the block's frames hold.
+        /// Returns the range of the object that some of the slice's frames hold.
         func bytes(of frames: Range<Int>) -> Range<UInt64> {
             let start = self.chunkStart + UInt64(frames.lowerBound * SealedLayout.frameBytes)
             return (start..<self.range.upperBound).prefix(frames.count * SealedLayout.frameBytes)
@@ -43,7 +43,7 @@ struct BlockCursor: Sendable {
             return request
         }
 
-        /// Returns a request for the frames that cover a range of the block.
+        /// Returns a request for the frames that cover a range of the slice.
         func request(covering wanted: Range<UInt64>) throws -> FrameRequest {
             guard let request = self.request(self.frames(covering: wanted)) else {
                 throw self.invalidSize
@@ -63,7 +63,7 @@ struct BlockCursor: Sendable {
         self.start = run.start
     }
 
-    /// Returns the block at `position`, or `nil` if that is past the run or before the current
+    /// Returns the slice at `position`, or `nil` if that is past the run or before the current
     /// chunk.
     mutating func location(at position: UInt64) -> Location? {
         guard position >= self.start else { return nil }
@@ -71,13 +71,13 @@ struct BlockCursor: Sendable {
             let chunk = self.run.chunks[self.index]
             let end = self.start + UInt64(chunk.plainLength)
             if position < end {
-                let blockBytes = UInt64(BlockCache.blockBytes)
-                let block = (position - self.start) / blockBytes
-                let blockStart = self.start + block * blockBytes
+                let sliceBytes = UInt64(SliceCache.sliceBytes)
+                let slice = (position - self.start) / sliceBytes
+                let sliceStart = self.start + slice * sliceBytes
                 return Location(
                     run: self.run, index: self.index,
-                    key: BlockKey(chunk: chunk.name, block: Int(block)),
-                    range: blockStart..<min(blockStart + blockBytes, end))
+                    key: SliceKey(chunk: chunk.name, slice: Int(slice)),
+                    range: sliceStart..<min(sliceStart + sliceBytes, end))
             }
             self.start = end
             self.index += 1

@@ -3,13 +3,13 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// Frames of one block that readers want. However many share it, it is fetched once and charged
-/// once. Here a *block* is 1 MiB of a chunk, and not a drive's 4 MiB.
+/// Frames of one slice that readers want. However many share it, it is fetched once and charged
+/// once.
 ///
 /// When 100 clients ask for the same file, 100 fetches would waste the stores' time and the node's
 /// read memory. But no single reader can own a shared fetch, since its client may leave first. So
 /// the load owns the fetch, the bytes and their *ticket*, which is their share of the read memory.
-/// Readers keep the load alive. `BlockCache`, in which they find it, and the fetching task refer to
+/// Readers keep the load alive. `SliceCache`, in which they find it, and the fetching task refer to
 /// it only weakly.
 ///
 /// Invariants:
@@ -20,16 +20,16 @@ import Synchronization
 /// - Every waiter gets the outcome, whether it arrives before or after `finish`.
 /// - A load that has failed can't be found again, so later readers make a new attempt.
 ///
-/// For example, ada and ben want block 3 of a chunk while memory is short. They find the same load,
+/// For example, ada and ben want slice 3 of a chunk while memory is short. They find the same load,
 /// and each queues for 1 MiB. Ben is served first, and `start` begins the fetch. Ada's ticket
 /// arrives next, and `start` releases it. Ben disconnects, but ada's reference keeps the fetch
-/// going, and `finish` wakes her. When she moves on to block 4, `deinit` releases the 1 MiB. Had
+/// going, and `finish` wakes her. When she moves on to slice 4, `deinit` releases the 1 MiB. Had
 /// she left too, it would also have cancelled the fetch.
-final class BlockLoad: Sendable {
-    typealias Outcome = Result<CachedBlock, any Error>
+final class SliceLoad: Sendable {
+    typealias Outcome = Result<CachedSlice, any Error>
 
     struct Key: Hashable {
-        let block: BlockKey
+        let slice: SliceKey
         let frames: Range<Int>
     }
 
@@ -49,10 +49,10 @@ final class BlockLoad: Sendable {
     /// The tenants that wait for this load. If the fetch must queue, it does so for each of them
     /// and takes the first turn, so that ada doesn't wait behind ben's backlog.
     let turn = SharedTurn()
-    private let cache: BlockCache
+    private let cache: SliceCache
     private let state = Mutex(State())
 
-    init(_ key: Key, in cache: BlockCache) { (self.key, self.cache) = (key, cache) }
+    init(_ key: Key, in cache: SliceCache) { (self.key, self.cache) = (key, cache) }
 
     deinit {
         self.cache.forget(self.key, ObjectIdentifier(self))
@@ -131,7 +131,7 @@ final class BlockLoad: Sendable {
 /// the reader fetches the bytes again.
 final class HeldLoads: Sendable {
     /// Loads, by the offset in the object at which they end.
-    typealias Loads = [(end: UInt64, load: BlockLoad)]
+    typealias Loads = [(end: UInt64, load: SliceLoad)]
 
     /// How long a client may take for a part while there is plenty of memory.
     private static let maxHold = Duration.seconds(10)
@@ -147,7 +147,7 @@ final class HeldLoads: Sendable {
 
     deinit { self.state.withLock { $0.timer }?.cancel() }
 
-    func load(endingAt end: UInt64?) -> BlockLoad? {
+    func load(endingAt end: UInt64?) -> SliceLoad? {
         self.state.withLock { state in state.loads.first { $0.end == end }?.load }
     }
 
@@ -155,7 +155,7 @@ final class HeldLoads: Sendable {
     func take() -> Loads { self.state.withLock { exchange(&$0.loads, with: []) } }
 
     /// Keeps loads, after the previous ones were taken.
-    func keep(_ loads: Loads, of blocks: BlockReader, on loop: any EventLoop) {
+    func keep(_ loads: Loads, of slices: SliceReader, on loop: any EventLoop) {
         guard !loads.isEmpty else { return }
         let now = loop.now
         let needsTimer = self.state.withLock { state -> Bool in
@@ -169,7 +169,7 @@ final class HeldLoads: Sendable {
             var wait: Duration? = ReadAhead.slowPart
             while let span = wait {
                 do { try await loop.sleep(for: span) } catch { return }
-                wait = self?.expire(at: loop.now, isLowOnMemory: blocks.isLowOnMemory)
+                wait = self?.expire(at: loop.now, isLowOnMemory: slices.isLowOnMemory)
             }
         }
         // The timer may have ended already. Recording it then would keep the next call from

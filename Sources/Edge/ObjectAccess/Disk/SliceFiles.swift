@@ -4,13 +4,13 @@ import Primitives
 
 /// The files of a disk cache. Every method blocks.
 ///
-/// A block is the file `SHARD/CHUNK.BLOCK.SIZE[.LABEL]`, so listing the directories restores the
+/// A slice is the file `SHARD/CHUNK.SLICE.SIZE[.LABEL]`, so listing the directories restores the
 /// index. It contains the format version (1), the number of frames and the size of each (4 bytes
 /// each, little-endian), and the encrypted frames. Nothing is synced and there is no checksum: a
 /// file that is torn, stale or misplaced fails authentication when it is read.
-package struct BlockFiles: Sendable {
+package struct SliceFiles: Sendable {
     private static let formatVersion: UInt8 = 1
-    private static let maxHeaderBytes = 5 + 4 * BlockCache.framesPerBlock
+    private static let maxHeaderBytes = 5 + 4 * SliceCache.framesPerSlice
     /// The free space that the cache leaves to others, unless that exceeds 5 % of the file system.
     private static let reserveBytes: UInt64 = 4 << 30
 
@@ -23,9 +23,9 @@ package struct BlockFiles: Sendable {
         self.root = directory + "/holdfast-blocks"
     }
 
-    // MARK: Blocks
+    // MARK: Slices
 
-    /// Returns the requested frames of a block, or `nil` if its file is missing or damaged.
+    /// Returns the requested frames of a slice, or `nil` if its file is missing or damaged.
     package func read(
         _ request: FrameRequest, from entry: DiskIndex.Entry
     ) throws(FileError) -> VerifiedFrames? {
@@ -41,8 +41,8 @@ package struct BlockFiles: Sendable {
             try header.readVersion(Self.formatVersion)
             lengths = try SealedFrames.readLengths(from: &header)
         } catch { return nil }
-        guard lengths.count == request.blockFrames.count else { return nil }
-        let skipped = request.frames.lowerBound - request.blockFrames.lowerBound
+        guard lengths.count == request.sliceFrames.count else { return nil }
+        let skipped = request.frames.lowerBound - request.sliceFrames.lowerBound
         let wanted = Array(lengths.dropFirst(skipped).prefix(request.frames.count))
         let offset = lengths.prefix(skipped).reduce(header.offset, +)
         let body = try file.read(wanted.reduce(0, +), at: UInt64(offset))
@@ -78,7 +78,7 @@ package struct BlockFiles: Sendable {
         }
     }
 
-    /// Deletes the files of blocks. They needn't exist.
+    /// Deletes the files of slices. They needn't exist.
     func remove(_ entries: [DiskIndex.Entry]) throws(FileError) {
         for entry in entries {
             do throws(FileError) { try self.files.remove(self.path(of: entry)) } catch {
@@ -103,7 +103,7 @@ package struct BlockFiles: Sendable {
         return try self.files.list(self.root).filter { UInt8($0, radix: 16) != nil }
     }
 
-    /// Returns the blocks in a shard, ignoring other files.
+    /// Returns the slices in a shard, ignoring other files.
     func entries(in shard: String) throws(FileError) -> [DiskIndex.Entry] {
         try self.files.list(self.root + "/" + shard).compactMap { name in
             guard let entry = Self.entry(named: name), Self.name(of: entry) == name,
@@ -127,17 +127,17 @@ package struct BlockFiles: Sendable {
 
     private static func name(of entry: DiskIndex.Entry) -> String {
         let label = entry.label.map { "." + String($0, radix: 16) } ?? ""
-        return "\(entry.key.chunk).\(entry.key.block).\(entry.sizeBytes)\(label)"
+        return "\(entry.key.chunk).\(entry.key.slice).\(entry.sizeBytes)\(label)"
     }
 
     package static func entry(named name: String) -> DiskIndex.Entry? {
         let fields = name.splitBytes(separator: ".")
         let chunk = fields.first?.splitBytes(separator: "-").compactMap { UInt64($0, radix: 16) }
-        guard fields.count >= 3, let chunk, chunk.count == 2, let block = UInt8(fields[1]),
+        guard fields.count >= 3, let chunk, chunk.count == 2, let slice = UInt8(fields[1]),
             let size = UInt32(fields[2])
         else { return nil }
         return DiskIndex.Entry(
-            BlockKey(chunk: ChunkName(high: chunk[0], low: chunk[1]), block: Int(block)),
+            SliceKey(chunk: ChunkName(high: chunk[0], low: chunk[1]), slice: Int(slice)),
             sizeBytes: Int(size), label: fields.count > 3 ? UInt64(fields[3], radix: 16) : nil)
     }
 }

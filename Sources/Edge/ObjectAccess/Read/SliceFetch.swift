@@ -2,34 +2,34 @@ import IORuntime
 import Primitives
 import Telemetry
 
-/// One reader's means to fill a `BlockLoad`: its source, and its tenant's turn for memory.
-struct BlockFetch: Sendable {
+/// One reader's means to fill a `SliceLoad`: its source, and its tenant's turn for memory.
+struct SliceFetch: Sendable {
     /// A backstop. The wait for memory and the fetch have their own deadlines.
     private static let maxWait = Duration.seconds(3_600)
 
-    let location: BlockCursor.Location
+    let location: SliceCursor.Location
     let source: any ChunkSource
     let isCaching: Bool
     let reader: UInt64
-    let blocks: BlockReader
+    let slices: SliceReader
     let loop: any EventLoop
 
-    var cachedBlock: CachedBlock? {
-        self.isCaching ? self.blocks.memory.cachedBlock(self.location.key) : nil
+    var cachedSlice: CachedSlice? {
+        self.isCaching ? self.slices.memory.cachedSlice(self.location.key) : nil
     }
 
     /// Makes sure that a load has started, or returns `false` if it would have to wait for memory.
-    func startNow(_ load: BlockLoad) -> Bool {
+    func startNow(_ load: SliceLoad) -> Bool {
         if load.hasStarted { return true }
         let size = self.location.bytes(of: load.key.frames).count
-        guard let ticket = self.blocks.budget.takeNow(size) else { return false }
+        guard let ticket = self.slices.budget.takeNow(size) else { return false }
         self.start(load, ticket)
         return true
     }
 
     /// Waits for a load. If it needs memory, each of its readers queues and the first to be served
     /// starts it, so that nobody waits in another tenant's queue.
-    func block(of load: BlockLoad) async throws -> CachedBlock {
+    func slice(of load: SliceLoad) async throws -> CachedSlice {
         if let outcome = load.outcome { return try outcome.get() }
         let waiter = load.addWaiter()
         load.turn.join(TenantContext.current.tenant)
@@ -37,9 +37,9 @@ struct BlockFetch: Sendable {
         defer { demand?.cancel() }
         if !load.hasStarted {
             demand = self.loop.spawn(for: .current) {
-                let ticket = await self.blocks.budget.take(
+                let ticket = await self.slices.budget.take(
                     self.location.bytes(of: load.key.frames).count, on: self.loop,
-                    by: self.blocks.deadline)
+                    by: self.slices.deadline)
                 if let ticket { return self.start(load, ticket) }
                 if !load.hasStarted { waiter.send(.failure(OverloadError(.readMemory))) }
             }
@@ -50,21 +50,21 @@ struct BlockFetch: Sendable {
     }
 
     /// A fetch that must wait has a task of its own, so the reader that began it may leave.
-    private func start(_ load: BlockLoad, _ ticket: FairBudget.Ticket) {
+    private func start(_ load: SliceLoad, _ ticket: FairBudget.Ticket) {
         let range = self.location.bytes(of: load.key.frames)
         let isKept = self.isCaching && range == self.location.range
         load.start(ticket, by: self.reader) {
-            if isKept, let block = self.cachedBlock {
-                load.finish(.success(block))
+            if isKept, let slice = self.cachedSlice {
+                load.finish(.success(slice))
                 return nil
             }
             guard let request = self.location.request(load.key.frames) else {
                 load.finish(.failure(self.location.invalidSize))
                 return nil
             }
-            if let block = self.blocks.framesNow(request, from: self.source) {
-                if isKept { self.blocks.memory.insert(block, for: self.location.key) }
-                load.finish(.success(block), isImmediate: true)
+            if let slice = self.slices.framesNow(request, from: self.source) {
+                if isKept { self.slices.memory.insert(slice, for: self.location.key) }
+                load.finish(.success(slice), isImmediate: true)
                 return nil
             }
             return self.loop.spawn(for: .current.detached, isShared: true) {
@@ -77,18 +77,18 @@ struct BlockFetch: Sendable {
         }
     }
 
-    private func read(_ request: FrameRequest, isKept: Bool) async -> BlockLoad.Outcome {
+    private func read(_ request: FrameRequest, isKept: Bool) async -> SliceLoad.Outcome {
         var request = request
-        request.needsSealed = isKept && self.blocks.disk != nil
+        request.needsSealed = isKept && self.slices.disk != nil
         do {
-            let (frames, tier) = try await self.blocks.frames(
+            let (frames, tier) = try await self.slices.frames(
                 request, from: self.source, on: self.loop)
             guard isKept else {
-                return .success(CachedBlock(frames.plain, sealed: nil, from: tier))
+                return .success(CachedSlice(frames.plain, sealed: nil, from: tier))
             }
-            let block = self.blocks.makeBlock(frames, from: tier)
-            self.blocks.memory.insert(block, for: self.location.key)
-            return .success(block)
+            let slice = self.slices.makeSlice(frames, from: tier)
+            self.slices.memory.insert(slice, for: self.location.key)
+            return .success(slice)
         } catch { return .failure(error) }
     }
 }

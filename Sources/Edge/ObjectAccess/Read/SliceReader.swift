@@ -5,16 +5,16 @@ import Primitives
 import Synchronization
 import Telemetry
 
-/// A place where a node caches blocks.
+/// A place where a node caches slices.
 package enum CacheTier: String, Sendable { case memory, disk }
 
-/// Gets blocks from the nearest tier that has them: memory, then disk, then their `ChunkSource`.
+/// Gets slices from the nearest tier that has them: memory, then disk, then their `ChunkSource`.
 /// All `ObjectReader`s of a process share one instance. See ops/design/read.md.
-package final class BlockReader: Sendable {
+package final class SliceReader: Sendable {
     /// The labels that were given most recently, by label and by chunk.
     private struct Labels {
-        var chunks = SieveCache<UInt64, ChunkName>(capacityBytes: BlockReader.maxLabels)
-        var labels = SieveCache<ChunkName, UInt64>(capacityBytes: BlockReader.maxLabels)
+        var chunks = SieveCache<UInt64, ChunkName>(capacityBytes: SliceReader.maxLabels)
+        var labels = SieveCache<ChunkName, UInt64>(capacityBytes: SliceReader.maxLabels)
     }
 
     private static let maxLabels = 1 << 15
@@ -27,7 +27,7 @@ package final class BlockReader: Sendable {
     private let lowMemoryBytes: Int
     let environment: any Environment
     let counters: ReadCounters
-    let memory: BlockCache
+    let memory: SliceCache
     let disk: DiskCache?
     private let timeout: Duration
     private let recent = Mutex(Labels())
@@ -44,7 +44,7 @@ package final class BlockReader: Sendable {
         self.budget = FairBudget(.readMemory, capacity: 3 * quarter, reserve: quarter)
         self.lowMemoryBytes = 2 * quarter
         self.loans = FairBudget(capacity: quarter / 2, reserve: quarter / 2)
-        self.memory = BlockCache(capacityBytes: settings.cacheBytes, budget: self.budget)
+        self.memory = SliceCache(capacityBytes: settings.cacheBytes, budget: self.budget)
         self.disk = DiskCache(
             settings.diskCache, environment: environment, registry: registry, logger: logger)
     }
@@ -56,9 +56,9 @@ package final class BlockReader: Sendable {
 
     // MARK: For `ObjectReader`
 
-    func makeBlock(_ frames: VerifiedFrames, from tier: CacheTier?) -> CachedBlock {
+    func makeSlice(_ frames: VerifiedFrames, from tier: CacheTier?) -> CachedSlice {
         let mayReachDisk = self.disk != nil && tier == nil
-        return CachedBlock(frames.plain, sealed: mayReachDisk ? frames.sealed : nil, from: tier)
+        return CachedSlice(frames.plain, sealed: mayReachDisk ? frames.sealed : nil, from: tier)
     }
 
     /// Reads frames from the disk or else from their source, without caching them.
@@ -72,41 +72,41 @@ package final class BlockReader: Sendable {
     }
 
     /// Reads frames if that takes no waiting, unless a disk tier may want their encrypted form.
-    func framesNow(_ request: FrameRequest, from source: any ChunkSource) -> CachedBlock? {
+    func framesNow(_ request: FrameRequest, from source: any ChunkSource) -> CachedSlice? {
         guard self.disk == nil, let plain = source.fetchNow(request) else { return nil }
         self.countFetch(request)
-        return CachedBlock(plain, sealed: nil, from: nil)
+        return CachedSlice(plain, sealed: nil, from: nil)
     }
 
     private func countFetch(_ request: FrameRequest) {
-        let isBlock = request.frames == request.blockFrames
-        (isBlock ? self.counters.blockMisses : self.counters.partsFetched).add()
+        let isSlice = request.frames == request.sliceFrames
+        (isSlice ? self.counters.sliceMisses : self.counters.partsFetched).add()
     }
 
-    /// Queues a block for the disk, and drops its encrypted form from memory.
-    func admit(_ block: CachedBlock, _ key: BlockKey, on loop: any EventLoop) async {
-        guard let sealed = block.sealed, await self.store(sealed, key, on: loop) != nil else {
+    /// Queues a slice for the disk, and drops its encrypted form from memory.
+    func admit(_ slice: CachedSlice, _ key: SliceKey, on loop: any EventLoop) async {
+        guard let sealed = slice.sealed, await self.store(sealed, key, on: loop) != nil else {
             return
         }
-        self.memory.insert(CachedBlock(block.plain, sealed: nil, from: .memory), for: key)
+        self.memory.insert(CachedSlice(slice.plain, sealed: nil, from: .memory), for: key)
     }
 
     private func store(
-        _ sealed: SealedFrames, _ key: BlockKey, on loop: any EventLoop
+        _ sealed: SealedFrames, _ key: SliceKey, on loop: any EventLoop
     ) async -> OneShot<Bool>? {
-        let label = key.block == 0 ? self.recent.withLock { $0.labels.peek(key.chunk) } : nil
+        let label = key.slice == 0 ? self.recent.withLock { $0.labels.peek(key.chunk) } : nil
         return await self.disk?.store(sealed, as: key, label: label, on: loop)
     }
 
-    /// Puts a block on the disk unless it is there and intact, and returns whether that worked.
+    /// Puts a slice on the disk unless it is there and intact, and returns whether that worked.
     func warm(
-        _ location: BlockCursor.Location, from source: any ChunkSource, on loop: any EventLoop
+        _ location: SliceCursor.Location, from source: any ChunkSource, on loop: any EventLoop
     ) async throws -> Bool {
         guard let disk = self.disk, disk.isWritable else { return false }
         guard let ticket = await self.budget.take(location.range.count, on: loop, by: self.deadline)
         else { throw OverloadError(.readMemory) }
         defer { self.budget.release(ticket) }
-        var sealed = self.memory.cachedBlock(location.key)?.sealed
+        var sealed = self.memory.cachedSlice(location.key)?.sealed
         if sealed == nil {
             let request = try location.request(covering: location.range)
             let (frames, tier) = try await self.frames(request, from: source, on: loop)
@@ -121,7 +121,7 @@ package final class BlockReader: Sendable {
 
     // MARK: For leases
 
-    /// Returns verified frames of one block in their encrypted form, to send to a cache node.
+    /// Returns verified frames of one slice in their encrypted form, to send to a cache node.
     ///
     /// - Throws: The error of `source`.
     package func sealedFrames(
@@ -130,19 +130,19 @@ package final class BlockReader: Sendable {
         try await self.frames(request, from: source, on: loop).frames.sealed
     }
 
-    /// Caches a whole block that arrived with a lease. Its first reader counts as a miss.
+    /// Caches a whole slice that arrived with a lease. Its first reader counts as a miss.
     ///
-    /// - Throws: `.unreadable` if the frames are not authentic, or not a whole block.
+    /// - Throws: `.unreadable` if the frames are not authentic, or not a whole slice.
     package func insert(_ sealed: SealedFrames, for request: FrameRequest) throws {
-        guard request.frames == request.blockFrames else {
+        guard request.frames == request.sliceFrames else {
             throw AccessError.unreadable(
-                "frames \(request.frames) of \(request.chunk.name) are not a block")
+                "frames \(request.frames) of \(request.chunk.name) are not a slice")
         }
         self.memory.insert(
-            self.makeBlock(try request.verify(sealed), from: nil), for: request.block)
+            self.makeSlice(try request.verify(sealed), from: nil), for: request.slice)
     }
 
-    /// Lets `cachedChunk(labelled:)` find a chunk. If its first block reaches the disk later, the
+    /// Lets `cachedChunk(labelled:)` find a chunk. If its first slice reaches the disk later, the
     /// label is stored with it and survives a restart.
     package func label(_ label: UInt64, _ chunk: ChunkName) {
         self.recent.withLock { recent in
@@ -154,13 +154,13 @@ package final class BlockReader: Sendable {
         }
     }
 
-    /// Returns the chunk that has a label, if its first block is cached. This is only a hint: the
-    /// block may be evicted or damaged before it is read.
+    /// Returns the chunk that has a label, if its first slice is cached. This is only a hint: the
+    /// slice may be evicted or damaged before it is read.
     package func cachedChunk(labelled label: UInt64) -> ChunkName? {
         guard let chunk = self.recent.withLock({ $0.chunks.value(for: label) }) else {
             return self.disk?.chunk(labelled: label)
         }
-        let key = BlockKey(chunk: chunk, block: 0)
+        let key = SliceKey(chunk: chunk, slice: 0)
         return self.memory.contains(key) || self.disk?.contains(key) == true ? chunk : nil
     }
 
@@ -173,8 +173,8 @@ package final class BlockReader: Sendable {
     package func resizeMemory(to capacityBytes: Int) { self.memory.resize(to: capacityBytes) }
 
     /// What the tiers hold, and what they have served since the process started.
-    package var status: BlockCacheStatus {
-        var status = BlockCacheStatus(
+    package var status: SliceCacheStatus {
+        var status = SliceCacheStatus(
             memory: self.counters.memory.status, disk: self.counters.disk.status,
             misses: self.counters.source.parts.value, missBytes: self.counters.source.bytes.value)
         self.memory.describe(in: &status)
@@ -192,8 +192,8 @@ package final class BlockReader: Sendable {
     }
 }
 
-/// The state of a node's block caches. Hits and misses count parts of at most one block.
-package struct BlockCacheStatus: Equatable, Sendable {
+/// The state of a node's slice caches. Hits and misses count parts of at most one slice.
+package struct SliceCacheStatus: Equatable, Sendable {
     package struct Tier: Equatable, Sendable {
         package var hits: UInt64
         package var hitBytes: UInt64

@@ -4,7 +4,7 @@ import Telemetry
 
 /// Reads without an `ObjectReader`. No budget is charged, so the caller must not keep the bytes
 /// across an `await`.
-extension BlockReader {
+extension SliceReader {
     /// Returns a version's whole content, if it is inline or `hotBytes(of:)` has its run.
     package func hotBytes(of content: ReadableContent) -> [UInt8]? {
         switch content {
@@ -13,17 +13,17 @@ extension BlockReader {
         }
     }
 
-    /// Returns the content of a run that is a single block in memory. Its first read, and its
+    /// Returns the content of a run that is a single slice in memory. Its first read, and its
     /// admission to the disk tier, are left to an `ObjectReader`.
     package func hotBytes(of run: ChunkRun) -> [UInt8]? {
-        guard run.chunks.count == 1, run.chunks[0].plainLength <= BlockCache.blockBytes else {
+        guard run.chunks.count == 1, run.chunks[0].plainLength <= SliceCache.sliceBytes else {
             return nil
         }
-        let key = BlockKey(chunk: run.chunks[0].name, block: 0)
-        guard let block = self.memory.cachedBlock(key), block.isSettled else { return nil }
-        // Otherwise the disk tier would evict the hottest blocks first.
-        _ = self.disk?.noteRequest(for: key, frame: 0, sizeBytes: block.plain.count)
-        return block.plain
+        let key = SliceKey(chunk: run.chunks[0].name, slice: 0)
+        guard let slice = self.memory.cachedSlice(key), slice.isSettled else { return nil }
+        // Otherwise the disk tier would evict the hottest slices first.
+        _ = self.disk?.noteRequest(for: key, frame: 0, sizeBytes: slice.plain.count)
+        return slice.plain
     }
 
     /// Counts the hot bytes of a version that were sent.

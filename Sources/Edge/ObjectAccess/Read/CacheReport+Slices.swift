@@ -2,8 +2,8 @@ import ClusterClient
 
 extension CacheReport {
     /// Reads the current numbers of a process.
-    package init(_ blocks: BlockReader) {
-        let status = blocks.status
+    package init(_ slices: SliceReader) {
+        let status = slices.status
         self.init()
         self.memory = Tier(reads: status.memory.hits, bytes: status.memory.hitBytes)
         self.disk = Tier(reads: status.disk.hits, bytes: status.disk.hitBytes)
