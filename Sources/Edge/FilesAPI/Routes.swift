@@ -168,7 +168,7 @@ extension FilesRoute {
         .init(.delete, "uploads/{}", UploadOperations.cancel),
         .init(
             .put, "uploads/{}/chunks/{}", query: "sha256 offset length complete", readsBody: true,
-            compressed: true, UploadOperations.putChunk),
+            compressed: true, UploadOperations.putPart),
         .init(.post, "uploads/{}/complete", UploadOperations.complete),
         .init(.get, "jobs", for: .allFiles, JobOperations.list),
         .init(.get, "jobs/{}", for: .allFiles, JobOperations.get),

@@ -9,7 +9,7 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Uploads through links: whole files in a form, and for file requests, resumable chunks. No
+/// Uploads through links: whole files in a form, and for file requests, resumable parts. No
 /// response reveals anything about the folder's content.
 extension WebUI {
     /// Bounds the work of one request, like the size of any other batch. Each file is a command.
@@ -66,7 +66,7 @@ extension WebUI {
     private static func nextName(in files: FormFiles) async throws -> String? {
         do {
             while let text = try await files.nextFile() {
-                // An empty file input submits a part with an empty file name.
+                // An empty file input submits a form field with an empty file name.
                 let name = text.splitBytes(separator: "/").last?.splitBytes(separator: "\\").last
                 if let name { return String(name) }
             }
@@ -74,7 +74,7 @@ extension WebUI {
         } catch BodyError.malformed(let reason) { throw Refusal(.invalidRequest, reason) }
     }
 
-    // MARK: Chunks
+    // MARK: Parts
 
     /// Answers `PUT ?upload`, which starts or resumes an upload, and `PUT ?upload=ID&chunk=N`.
     ///
@@ -94,7 +94,7 @@ extension WebUI {
             if request["chunk"] == nil {
                 try await self.openUpload(resumeKey, opened)
             } else {
-                try await self.receiveChunk(resumeKey, opened)
+                try await self.receivePart(resumeKey, opened)
             }
         await Self.send(document, exchange)
     }
@@ -109,7 +109,7 @@ extension WebUI {
             let size = document?["size"]?.integer(as: UInt64.self), size <= FileUploads.maxBytes
         else { throw Refusal(.invalidRequest, "Send the file's name and size as JSON") }
         let path = try Self.path(of: name, opened)
-        var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: FileUploads.chunkBytes(for: size))
+        var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: FileUploads.partBytes(for: size))
         plan.resumeKey = resumeKey
         plan.details.sender = Self.sender(named: document?["sender"]?.text)
         plan.details.modifiedNanoseconds = Self.modificationTime(document?["modified_at"]?.text)
@@ -129,7 +129,7 @@ extension WebUI {
         let missing = (1...plan.chunkCount).filter {
             PartNumber($0).map { !upload.received.contains($0) } ?? false
         }
-        // If an edge failed after the last chunk, sending that again completes the upload.
+        // If an edge failed after the last part, sending that again completes the upload.
         let wanted = missing.isEmpty ? [plan.chunkCount] : missing
         return [
             "id": .text("\(upload.id)"), "chunk_size": .integer(plan.chunkBytes),
@@ -137,7 +137,7 @@ extension WebUI {
         ]
     }
 
-    private func receiveChunk(
+    private func receivePart(
         _ resumeKey: [UInt8], _ opened: ShareLinkVisit
     ) async throws -> JSONValue {
         let (request, exchange) = (opened.request, opened.exchange)
@@ -157,7 +157,7 @@ extension WebUI {
             throw Refusal(.invalidRequest, "The upload has no chunk of this number and size")
         }
         let body = ExchangeBody(exchange, limitBytes: size)
-        let stored: FileUploads.StoredChunk?
+        let stored: FileUploads.ReceivedPart?
         do {
             stored = try await uploads.store(
                 number, of: upload, name, body, declared: DeclaredBody(), by: opened.subject,

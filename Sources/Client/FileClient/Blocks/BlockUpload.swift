@@ -5,7 +5,7 @@ import HTTPTransport
 import IORuntime
 import Primitives
 
-/// Uploads a file to a drive in chunks, in parallel and across edges, and sends only what the
+/// Uploads a file to a drive in parts, in parallel and across edges, and sends only what the
 /// drive lacks.
 ///
 /// The cluster identifies an unfinished upload by its content hash, so a later run resumes it
@@ -13,7 +13,7 @@ import Primitives
 struct BlockUpload: Sendable {
     /// The API's limit on the number of hashes in `blocks`.
     private static let maxAnnouncedBlocks = 1 << 16
-    /// Patches and ranges are built in memory. Only files above 300 GiB have larger chunks.
+    /// Patches and ranges are built in memory. Only files above 300 GiB have larger parts.
     private static let maxBufferedBytes = 32 << 20
     /// A busy edge may be unable to append a longer range.
     private static let maxRangeBytes = 512 << 10
@@ -32,10 +32,10 @@ struct BlockUpload: Sendable {
     /// An upload as the files API describes it.
     private struct Opened: Sendable {
         let id: String
-        let chunks: PartPlan
-        /// The zero-based indices of the chunks that the cluster lacks, in ascending order.
+        let parts: PartPlan
+        /// The zero-based indices of the parts that the cluster lacks, in ascending order.
         let missing: [Int]
-        /// The stored file, if no chunk was needed.
+        /// The stored file, if no part was needed.
         let file: FileDocument?
     }
 
@@ -48,7 +48,7 @@ struct BlockUpload: Sendable {
         // If the drive has the content, opening the upload stores the file.
         try await self.gate?.check()
         let upload = try await self.open(request)
-        let missingBytes = upload.missing.reduce(0) { $0 + upload.chunks.range($1).count }
+        let missingBytes = upload.missing.reduce(0) { $0 + upload.parts.range($1).count }
         self.tally.finished(keptBytes: self.hashes.sizeBytes - UInt64(missingBytes))
         do throws(FileClientError) {
             let file = try await self.complete(upload)
@@ -77,7 +77,7 @@ struct BlockUpload: Sendable {
                 request.blocks = Base64.encode(self.hashes.blocks.flatMap { $0 })
             }
         } else {
-            // With a base the default is best, because a chunk is kept only as a whole.
+            // With a base the default is best, because a part is kept only as a whole.
             let blocks = self.client.blocksPerRequest(of: count)
             if count <= blocks * Int(PartPlan.maxParts) {
                 request.chunkSize = UInt64(blocks) * BlockHashes.blockBytes
@@ -91,31 +91,31 @@ struct BlockUpload: Sendable {
     }
 
     private static func opened(_ document: UploadProgressDocument, sizeBytes: UInt64) -> Opened? {
-        let chunkBytes = document.upload.chunkSize
-        guard (1...UInt64(Int64.max)).contains(chunkBytes),
-            chunkBytes.isMultiple(of: BlockHashes.blockBytes)
+        let partBytes = document.upload.chunkSize
+        guard (1...UInt64(Int64.max)).contains(partBytes),
+            partBytes.isMultiple(of: BlockHashes.blockBytes)
         else { return nil }
-        let chunks = PartPlan(sizeBytes: sizeBytes, partBytes: chunkBytes)
+        let parts = PartPlan(sizeBytes: sizeBytes, partBytes: partBytes)
         var missing: [Int] = []
         for pair in document.missing {
-            // An empty file has one chunk.
+            // An empty file has one part.
             guard pair.count == 2, let first = pair.first, let last = pair.last,
-                first > (missing.last ?? -1) + 1, first <= last, last <= max(1, chunks.partCount)
+                first > (missing.last ?? -1) + 1, first <= last, last <= max(1, parts.partCount)
             else { return nil }
             missing += first - 1..<last
         }
-        return Opened(id: document.upload.id, chunks: chunks, missing: missing, file: document.file)
+        return Opened(id: document.upload.id, parts: parts, missing: missing, file: document.file)
     }
 
-    /// Sends the missing chunks, and returns the file.
+    /// Sends the missing parts, and returns the file.
     private func complete(_ upload: Opened) async throws(FileClientError) -> FileDocument {
         if let file = upload.file { return file }
         let copies = try await self.copies(for: upload)
         let files = try await self.client.withPermits(
             upload.missing, ofBytes: self.hashes.sizeBytes
         ) {
-            (chunk) async throws(FileClientError) in
-            try await self.send(chunk, of: upload, copies)
+            (part) async throws(FileClientError) in
+            try await self.send(part, of: upload, copies)
         }
         for case let file? in files { return file }
         try await self.gate?.check()
@@ -124,10 +124,10 @@ struct BlockUpload: Sendable {
         return try response.decode()
     }
 
-    /// Returns the parts of the missing chunks that the base has.
+    /// Returns the ranges of the missing parts that the base has.
     private func copies(for upload: Opened) async throws(FileClientError) -> CopyList {
-        guard let base, upload.chunks.partBytes <= Self.maxBufferedBytes else { return CopyList() }
-        let blocks = upload.missing.flatMap { BlockHashes.blocks(in: upload.chunks.range($0)) }
+        guard let base, upload.parts.partBytes <= Self.maxBufferedBytes else { return CopyList() }
+        let blocks = upload.missing.flatMap { BlockHashes.blocks(in: upload.parts.range($0)) }
         do throws(FileClientError) {
             let search = DeltaSearch(
                 local: self.file, localHashes: self.hashes, remote: base,
@@ -148,25 +148,25 @@ struct BlockUpload: Sendable {
             _ = try await self.client.objects.drives.send(
                 .delete, ["uploads", upload.id], about: self.subject)
         } catch {
-            // The cluster deletes uploads that receive no chunk for a week.
+            // The cluster deletes uploads that receive no part for a week.
         }
     }
 
-    // MARK: - Chunks
+    // MARK: - Parts
 
-    /// Sends a chunk, as a patch if the base has some of it. Returns the file if it is complete.
+    /// Sends a part, as a patch if the base has some of it. Returns the file if it is complete.
     private func send(
-        _ chunk: Int, of upload: Opened, _ copies: CopyList
+        _ part: Int, of upload: Opened, _ copies: CopyList
     ) async throws(FileClientError) -> FileDocument? {
-        let range = upload.chunks.range(chunk)
+        let range = upload.parts.range(part)
         let expected = BlockHashes(
             sizeBytes: UInt64(range.count),
             blocks: Array(self.hashes.blocks[BlockHashes.blocks(in: range)]))
         var request = EdgeRequest(
-            .put, filesAPI: ["uploads", upload.id, "chunks", "\(chunk + 1)"], subject: self.subject)
+            .put, filesAPI: ["uploads", upload.id, "chunks", "\(part + 1)"], subject: self.subject)
         request.compressesBody = true
         request.isDivisible = range.count <= Self.maxBufferedBytes
-        // The edge can verify a single block. The hash of a longer chunk isn't known, so its
+        // The edge can verify a single block. The hash of a longer part isn't known, so its
         // blocks are verified as they are read.
         var check = ContentCheck.none
         if expected.blocks.count == 1 {
@@ -182,7 +182,7 @@ struct BlockUpload: Sendable {
             } catch .refused(let refusal, _)
                 where ["base-gone", "wrong-digest"].contains(refusal.code)
             {
-                // The chunk itself needs no base, and shows whether the file has changed.
+                // The part itself needs no base, and shows whether the file has changed.
             }
         }
         let section = FileSection(
@@ -207,17 +207,17 @@ struct BlockUpload: Sendable {
         }
     }
 
-    /// Sends a chunk from memory, in as few ranges as the connection allows: as patches if there
+    /// Sends a part from memory, in as few ranges as the connection allows: as patches if there
     /// are `copies`.
     private func send(
-        _ request: EdgeRequest, inRanges chunk: Range<UInt64>, _ copies: CopyList?,
+        _ request: EdgeRequest, inRanges part: Range<UInt64>, _ copies: CopyList?,
         _ check: ContentCheck
     ) async throws(FileClientError) -> FileDocument? {
         let bytes = try await self.client.environment.onDisk { () throws(FileError) -> [UInt8]? in
-            let bytes = try self.file.read(chunk.count, at: chunk.lowerBound)
+            let bytes = try self.file.read(part.count, at: part.lowerBound)
             return check.updated(with: bytes).mismatch == nil ? bytes : nil
         }
-        guard let bytes, bytes.count == chunk.count else {
+        guard let bytes, bytes.count == part.count else {
             throw .changedWhileSent(path: self.subject)
         }
         var (range, movedBytes) = (bytes.indices, UInt64(0))
@@ -226,7 +226,7 @@ struct BlockUpload: Sendable {
             var (request, body) = (request, Array(bytes[range]))
             request.query += [("offset", "\(range.lowerBound)"), ("length", "\(range.count)")]
             if let copies {
-                let start = chunk.lowerBound + UInt64(range.lowerBound)
+                let start = part.lowerBound + UInt64(range.lowerBound)
                 body = Patch(building: body, at: start, from: copies).encoded
                 request.headers = [("content-type", Patch.mediaType)]
             }
@@ -268,7 +268,7 @@ struct BlockUpload: Sendable {
 }
 
 extension FileClientError {
-    /// Whether the error makes the uploaded chunks useless to a later run.
+    /// Whether the error makes the uploaded parts useless to a later run.
     fileprivate var endsUpload: Bool {
         if case .refused(let refusal, _) = self {
             return ["changed", "content-mismatch", "upload-completed"].contains(refusal.code)

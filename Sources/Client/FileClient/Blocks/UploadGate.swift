@@ -12,7 +12,7 @@ package final class UploadGate: Sendable {
     /// What is at a file's path.
     package enum Presence: Sendable {
         case present
-        /// The file has left its folder, so its chunks are of no use.
+        /// The file has left its folder, so its parts are of no use.
         case gone
         /// Its folder has moved, and the upload may be resumed from the new path.
         case elsewhere
@@ -23,7 +23,7 @@ package final class UploadGate: Sendable {
         self.find = find
     }
 
-    /// Whether the cluster should delete the chunks if the upload fails or is canceled.
+    /// Whether the cluster should delete the parts if the upload fails or is canceled.
     package var isAbandoned: Bool {
         get { self.state.withLock { $0.isAbandoned } }
         set { self.state.withLock { $0.isAbandoned = newValue } }

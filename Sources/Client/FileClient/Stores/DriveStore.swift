@@ -61,7 +61,7 @@ struct DriveStore: RemoteStore {
         // The headers don't say when the file was stored.
         metadata.stamp = object.stamp
         metadata.file = object.file
-        // A file that was uploaded in chunks has no overall SHA-256, but has a content hash.
+        // A file that was uploaded in parts has no overall SHA-256, but has a content hash.
         // That is also the hash that a damaged file doesn't have.
         metadata.isDamaged = object.file?.isDamaged == true
         if metadata.check.isNone || metadata.isDamaged { metadata.check = object.check ?? .none }

@@ -7,7 +7,7 @@ import Telemetry
 
 /// Reads a stored file to compute its fingerprint, in turns that any edge can continue.
 ///
-/// No edge sees all chunks of an upload in order, so only a second read gives its SHA-256. If
+/// No edge sees all parts of an upload in order, so only a second read gives its SHA-256. If
 /// release 0.2.0 may have stored the file, the same read checks the hashes that it has. See
 /// ops/design/fingerprints.md.
 package struct FileHashing: Sendable {

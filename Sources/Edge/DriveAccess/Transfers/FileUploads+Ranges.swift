@@ -4,22 +4,22 @@ import ObjectAccess
 import Primitives
 
 extension FileUploads {
-    /// Stores a range of a chunk, if it begins where the stored bytes end.
+    /// Stores a range of a part, if it begins where the stored bytes end.
     ///
-    /// Ranges are appended to the chunk's part. The last one rewrites it, so that it is hashed and
-    /// laid out like a chunk that arrived at once.
+    /// Ranges are appended to the part. The last one rewrites it, so that it is hashed and
+    /// laid out like a part that arrived at once.
     ///
-    /// - Parameter sha256: The expected hash of the whole chunk.
-    /// - Returns: The number of the chunk's bytes that are stored, and the file if it is complete.
+    /// - Parameter sha256: The expected hash of the whole part.
+    /// - Returns: The number of the part's bytes that are stored, and the file if it is complete.
     package func append(
-        _ range: Range<UInt64>, to chunk: PartNumber, of upload: FileUpload, _ name: UploadName,
+        _ range: Range<UInt64>, to number: PartNumber, of upload: FileUpload, _ name: UploadName,
         _ source: any BodySource, sha256: [UInt8]?, by subject: Subject, on loop: any EventLoop,
         deadline: Instant
     ) async throws -> (offset: UInt64, file: LocatedItem?) {
-        let (objects, size) = (self.drives.objects, upload.plan.size(of: chunk) ?? 0)
-        let query = ManifestPartsQuery(name.id.manifest, in: name.bucket, from: chunk, limit: 1)
+        let (objects, size) = (self.drives.objects, upload.plan.size(of: number) ?? 0)
+        let query = ManifestPartsQuery(name.id.manifest, in: name.bucket, from: number, limit: 1)
         let part = try await self.drives.query(query, deadline: deadline)
-            .first { $0.number == chunk }
+            .first { $0.number == number }
         let offset = upload.isComplete ? size : part?.size ?? 0
         guard offset == range.lowerBound else {
             // An unread body would cost the connection, and maybe the response.
@@ -35,14 +35,15 @@ extension FileUploads {
         if range.upperBound == size {
             declared.sha256 = sha256
             let stored = try await self.store(
-                chunk, of: upload, name, source, declared: declared, by: subject, on: loop,
+                number, of: upload, name, source, declared: declared, by: subject, on: loop,
                 deadline: deadline)
             return (size, stored?.file)
         }
         self.requirePermission(for: name, of: subject)
         declared.sizeBytes = UInt64(range.count)
         _ = try await objects.putPart(
-            chunk, of: name.id, of: OpenFileUpload.key, in: name.bucket, source, declared: declared,
+            number, of: name.id, of: OpenFileUpload.key, in: name.bucket, source,
+            declared: declared,
             offset: range.lowerBound, on: loop, deadline: deadline)
         return (range.upperBound, nil)
     }

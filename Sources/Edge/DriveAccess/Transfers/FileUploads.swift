@@ -4,24 +4,24 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Resumable uploads, whose chunks may arrive at any edge, in any order, over several days.
+/// Resumable uploads, whose parts may arrive at any edge, in any order, over several days.
 ///
 /// Methods throw a `DriveRefusal` if the drive rejects the operation, and an `AccessError` if the
 /// cluster fails it.
 package struct FileUploads: Sendable {
-    /// The maximum size of a file, and of a chunk.
+    /// The maximum size of a file, and of a part.
     package static let maxBytes: UInt64 = 40 << 40
-    /// The smallest chunk size. Smaller files are sent sooner than their chunks are found.
-    package static let minChunkBytes: UInt64 = 256 << 10
+    /// The smallest part size. Smaller files are sent sooner than their parts are found.
+    package static let minPartBytes: UInt64 = 256 << 10
 
     let drives: DriveAccess
-    /// Whether the last chunk to arrive completes its upload.
-    package var completesWithLastChunk = true
+    /// Whether the last part to arrive completes its upload.
+    package var completesWithLastPart = true
 
     package init(_ drives: DriveAccess) { self.drives = drives }
 
-    /// Returns the smallest chunk size with which a file fits into one upload.
-    package static func chunkBytes(for sizeBytes: UInt64) -> UInt64 {
+    /// Returns the smallest part size with which a file fits into one upload.
+    package static func partBytes(for sizeBytes: UInt64) -> UInt64 {
         // Divide before adding, since the client-supplied size could overflow.
         let longest = CatalogLimits.blockBytes * UInt64(CatalogLimits.partsPerUpload)
         let (whole, rest) = sizeBytes.quotientAndRemainder(dividingBy: longest)
@@ -81,42 +81,43 @@ package struct FileUploads: Sendable {
         } catch AccessError.noSuchBucket { throw DriveRefusal.noSuchDrive }
     }
 
-    /// A chunk that is stored, and the file if that is now complete.
-    package typealias StoredChunk = (etag: ObjectETag, sizeBytes: UInt64, file: LocatedItem?)
+    /// A part that is stored, and the file if that is now complete.
+    package typealias ReceivedPart = (etag: ObjectETag, sizeBytes: UInt64, file: LocatedItem?)
 
-    /// Stores a chunk. The last missing chunk completes the upload.
+    /// Stores a part. The last missing part completes the upload.
     ///
     /// - Parameter upload: What `upload(_:label:of:deadline:)` just returned for this subject.
-    /// - Returns: `nil` if the upload was already completed with different content for this chunk.
-    /// - Throws: `AccessError.preconditionFailed` if uneven chunks exceed the file's size.
+    /// - Returns: `nil` if the upload was already completed with different content for this part.
+    /// - Throws: `AccessError.preconditionFailed` if uneven parts exceed the file's size.
     package func store(
-        _ chunk: PartNumber, of upload: FileUpload, _ name: UploadName, _ source: any BodySource,
+        _ number: PartNumber, of upload: FileUpload, _ name: UploadName, _ source: any BodySource,
         declared: DeclaredBody, by subject: Subject, on loop: any EventLoop, deadline: Instant
-    ) async throws -> StoredChunk? {
+    ) async throws -> ReceivedPart? {
         let sender = LiveSubject(subject, self.drives)
-        guard let sizes = upload.plan.sizes(of: chunk),
+        guard let sizes = upload.plan.sizes(of: number),
             declared.sizeBytes.map(sizes.contains) ?? true
         else { throw AccessError.bodyIncomplete }
         let size = sizes.upperBound
         guard upload.finished == nil else {
             let sha256 = try await Self.sha256(of: source, maxBytes: size)
-            return try await self.repeated(chunk, sha256, upload, name, by: subject, loop, deadline)
+            return try await self.repeated(
+                number, sha256, upload, name, by: subject, loop, deadline)
         }
         self.requirePermission(for: name, of: subject)
         var declared = declared
-        declared.sizeBytes = upload.plan.size(of: chunk) ?? declared.sizeBytes
+        declared.sizeBytes = upload.plan.size(of: number) ?? declared.sizeBytes
         // A client that resumes compares it with its file.
         declared.wantsSHA256 = true
-        let start = UInt64(chunk.rawValue - 1) * upload.plan.chunkBytes
-        // Where an uneven chunk starts is known only once all before it have arrived.
+        let start = UInt64(number.rawValue - 1) * upload.plan.chunkBytes
+        // Where an uneven part starts is known only once all before it have arrived.
         let isAligned =
-            upload.plan.isUneven && chunk != .min
+            upload.plan.isUneven && number != .min
             ? nil : start.isMultiple(of: CatalogLimits.blockBytes)
         let stored: StoredPart
         var received: [UInt8]?
         do {
             stored = try await self.drives.objects.putPart(
-                chunk, of: name.id, of: OpenFileUpload.key, in: name.bucket, source,
+                number, of: name.id, of: OpenFileUpload.key, in: name.bucket, source,
                 declared: declared, freeBytes: size, isAligned: isAligned,
                 on: loop, deadline: deadline
             ) { received = $0 }
@@ -129,9 +130,9 @@ package struct FileUploads: Sendable {
                 if let received { received } else {
                     try await Self.sha256(of: source, maxBytes: size)
                 }
-            return try await self.repeated(chunk, sha256, now, name, by: subject, loop, deadline)
+            return try await self.repeated(number, sha256, now, name, by: subject, loop, deadline)
         }
-        guard self.completesWithLastChunk else { return (stored.etag, stored.sizeBytes, nil) }
+        guard self.completesWithLastPart else { return (stored.etag, stored.sizeBytes, nil) }
         let deadline = max(deadline, self.drives.stepDeadline)
         let now = try await self.drives.query(FileUploadQuery(name), deadline: deadline)
         guard now.isComplete else { return (stored.etag, stored.sizeBytes, nil) }
@@ -149,18 +150,18 @@ package struct FileUploads: Sendable {
         }
     }
 
-    /// Handles a chunk that is retried after the upload was completed. Returns `nil` if its content
+    /// Handles a part that is retried after the upload was completed. Returns `nil` if its content
     /// differs.
     private func repeated(
-        _ chunk: PartNumber, _ sha256: [UInt8], _ upload: FileUpload, _ name: UploadName,
+        _ number: PartNumber, _ sha256: [UInt8], _ upload: FileUpload, _ name: UploadName,
         by subject: Subject, _ loop: any EventLoop, _ deadline: Instant
-    ) async throws -> StoredChunk? {
+    ) async throws -> ReceivedPart? {
         // Receiving the body took its own time.
         let deadline = max(deadline, self.drives.objects.callDeadline)
         // The part rows last as long as the file version that they became.
-        let query = ManifestPartsQuery(upload.id.manifest, in: name.bucket, from: chunk, limit: 1)
+        let query = ManifestPartsQuery(upload.id.manifest, in: name.bucket, from: number, limit: 1)
         guard let part = try await self.drives.query(query, deadline: deadline).first,
-            part.number == chunk, part.sha256 == sha256
+            part.number == number, part.sha256 == sha256
         else { return nil }
         let file = try await self.complete(upload, name, by: subject, on: loop, deadline: deadline)
         return (part.etag, part.size, file)
@@ -181,14 +182,14 @@ package struct FileUploads: Sendable {
         return digest.finish()
     }
 
-    /// The number of attempts to complete an upload while its chunks are being replaced.
+    /// The number of attempts to complete an upload while its parts are being replaced.
     private static let maxCompletions = 8
 
-    /// Turns an upload whose chunks have all arrived into a file. It is idempotent.
+    /// Turns an upload whose parts have all arrived into a file. It is idempotent.
     ///
     /// - Parameter path: A new destination, or `nil` for the original one.
-    /// - Throws: `DriveRefusal.changed` if chunks are missing, or the file to be replaced has
-    ///   changed; `DriveRefusal.contentMismatch` if the chunks don't have the declared hash.
+    /// - Throws: `DriveRefusal.changed` if parts are missing, or the file to be replaced has
+    ///   changed; `DriveRefusal.contentMismatch` if the parts don't have the declared hash.
     package func complete(
         _ upload: FileUpload, _ name: UploadName, to path: ItemPath? = nil, by subject: Subject,
         on loop: any EventLoop, deadline: Instant
@@ -208,7 +209,7 @@ package struct FileUploads: Sendable {
                     self.drives.objects.bodies.discard(upload.plan.sizeBytes, sentTo: drive)
                 }
                 guard error as? DriveRefusal == .changed else { throw error }
-                // If no chunk was replaced, then the target file has changed.
+                // If no part was replaced, then the target file has changed.
                 let revision = try await self.parts(of: name, deadline: deadline)?.revision
                 guard revision != complete.revision else { throw error }
             }
@@ -216,7 +217,7 @@ package struct FileUploads: Sendable {
         throw AccessError.unavailable("chunks of the upload keep being replaced")
     }
 
-    /// Cancels an upload and deletes its chunks.
+    /// Cancels an upload and deletes its parts.
     ///
     /// - Throws: `DriveRefusal.noSuchUpload` if it doesn't exist or is complete.
     package func cancel(_ name: UploadName, by subject: Subject, deadline: Instant) async throws {
@@ -329,7 +330,7 @@ package struct FileUploads: Sendable {
 
     // MARK: Combining parts
 
-    /// Returns the SHA-256 of each stored chunk by number, or `nil` if the upload is no longer
+    /// Returns the SHA-256 of each stored part by number, or `nil` if the upload is no longer
     /// open.
     package func hashes(of name: UploadName, deadline: Instant) async throws -> [Int: [UInt8]]? {
         try await self.parts(of: name, deadline: deadline).map {
@@ -337,8 +338,8 @@ package struct FileUploads: Sendable {
         }
     }
 
-    /// Returns the SHA-256s of the chunks that a file was uploaded in. A file sent in one request
-    /// is one chunk.
+    /// Returns the SHA-256s of the parts that a file was uploaded in. A file sent in one request
+    /// is one part.
     package func hashes(
         of file: StoredFile, in drive: BucketName, deadline: Instant
     ) async throws -> Set<[UInt8]> {
@@ -377,7 +378,7 @@ package struct FileUploads: Sendable {
             by: subject)
         complete.blocks = hashes.spanning
         if upload.plan.details.hashState == .sound { complete.sha256 = hashes.sha256 }
-        // A small file is indexed only if it has this hash, so naming chunks always records it.
+        // A small file is indexed only if it has this hash, so naming parts always records it.
         complete.chunkListHash = try await parts.chunkListHash(
             unless: upload.plan.namesChunks ? nil : hashes.content, self.drives)
         if !parts.kept.isEmpty, upload.baseItem == upload.item,
@@ -396,7 +397,7 @@ extension FileUpload.Plan {
     /// - Parameters:
     ///   - label: The name by which the client's later requests refer to the upload.
     ///   - sizeBytes: The size that the client has announced, or 0. It isn't enforced.
-    ///   - chunkBytes: The smallest chunk that the API expects. It isn't enforced.
+    ///   - chunkBytes: The smallest part that the API expects. It isn't enforced.
     package init(label: String, sizeBytes: UInt64 = 0, chunkBytes: UInt64 = 1) {
         self.init(
             sizeBytes: min(sizeBytes, CatalogLimits.objectBytes), chunkBytes: chunkBytes,

@@ -105,9 +105,9 @@ package struct Fingerprints: Sendable {
             ?? FingerprintMatches()
     }
 
-    // MARK: The chunks of an unfinished upload
+    // MARK: The parts of an unfinished upload
 
-    /// Stores the hashes by which the client has named the chunks.
+    /// Stores the hashes by which the client has named the parts.
     package func recordChunkIDs(
         _ hashes: [[UInt8]]?, of upload: FileUpload, _ name: UploadName
     ) async throws {
@@ -118,7 +118,7 @@ package struct Fingerprints: Sendable {
         }
     }
 
-    /// Returns the announced hashes of an upload's chunks by their numbers from 1, as far as they
+    /// Returns the announced hashes of an upload's parts by their numbers from 1, as far as they
     /// were recorded.
     package func chunkIDs(
         of upload: FileUpload, _ name: UploadName, deadline: Instant

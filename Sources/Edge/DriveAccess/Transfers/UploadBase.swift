@@ -12,7 +12,7 @@ package struct UploadBase {
     /// Whether the hashes of all its parts may stand in for them.
     let hasTrustedHashes: Bool
 
-    /// Opens the upload's base. For an upload that names its chunks, that defaults to the version
+    /// Opens the upload's base. For an upload that names its parts, that defaults to the version
     /// that it replaces.
     ///
     /// Returns `nil` if there is none, it is deleted, damaged or quarantined, or the subject may
@@ -44,7 +44,7 @@ package struct UploadBase {
     }
 
     /// Counts the base's bytes whose chunks the new file has too. What was kept earlier doesn't
-    /// tell, because a client may replace a kept chunk, or keep one block many times.
+    /// tell, because a client may replace a kept part, or keep one block many times.
     func bytesShared(with file: FileBlocks) async throws -> CompleteFileUpload.SharedBytes {
         var names: Set<ChunkName> = []
         var count: UInt64 = 0

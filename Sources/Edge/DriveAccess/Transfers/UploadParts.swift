@@ -75,7 +75,7 @@ package struct UploadParts {
         let hashes: [[UInt8]] = self.kept.compactMap(\.sha256)
         let hash = SHA256.hash(hashes.flatMap { $0 })
         guard hashes.count == self.kept.count, hash != known,
-            try self.table().sizeBytes >= FileUploads.minChunkBytes,
+            try self.table().sizeBytes >= FileUploads.minPartBytes,
             try await drives.objects.metadata.hasReached(
                 .secondRelease, deadline: drives.objects.callDeadline)
         else { return nil }

@@ -10,15 +10,15 @@ import ObjectAccess
 import Primitives
 import Signing
 
-/// Resumable uploads, whose chunks a client may send to any edge, in parallel and in any order.
+/// Resumable uploads, whose parts a client may send to any edge, in parallel and in any order.
 enum UploadOperations {
     /// Enough for `FileBlocks.maxBlocks` hashes in Base64, and the other members.
     static let maxBodyBytes = 3 << 20
-    /// The shortest range of a chunk except its last, and the largest chunk that may have ranges.
+    /// The shortest range of a part except its last, and the largest part that may have ranges.
     private static let rangeBytes = 16 << 10...32 << 20
-    /// The memory for one chunk of a response, with its URL and its JSON.
-    private static let listedChunkBytes = 2 << 10
-    private static let maxUnreservedChunks = 16
+    /// The memory for one part of a response, with its URL and its JSON.
+    private static let listedPartBytes = 2 << 10
+    private static let maxUnreservedParts = 16
     private static let urlsPerStep = 256
 
     // MARK: Starting
@@ -32,16 +32,16 @@ enum UploadOperations {
         let (uploads, loop) = (request.uploads, request.exchange.loop)
         let (upload, file) = try await request.perform(as: .editor, on: target) {
             try await uploads.open(
-                wanted.plan, chunkHashes: wanted.chunkHashes, blockHashes: wanted.blockHashes,
+                wanted.plan, partHashes: wanted.partHashes, blockHashes: wanted.blockHashes,
                 to: target.path, in: target.drive, by: subject,
                 createsParents: wanted.createsParents, base: wanted.base, on: loop)
         }
         let name = UploadName(bucket: target.drive, id: upload.id)
-        try await request.fingerprints.recordChunkIDs(wanted.chunkHashes, of: upload, name)
+        try await request.fingerprints.recordChunkIDs(wanted.partHashes, of: upload, name)
         var progress = self.progress(of: upload, name, file: file)
         if wanted.includesURLs {
-            progress.chunks = try await self.chunkList(
-                of: upload, name, hashes: wanted.chunkHashes, request)
+            progress.chunks = try await self.partList(
+                of: upload, name, hashes: wanted.partHashes, request)
         }
         await request.respond(.created, progress)
     }
@@ -148,14 +148,14 @@ enum UploadOperations {
         return uploads
     }
 
-    /// Responds with the file that an upload will store, and its chunks. If the upload has just
+    /// Responds with the file that an upload will store, and its parts. If the upload has just
     /// been completed, responds with the file.
     static func respond(
         with found: LocatedUpload, in drive: BucketName, _ request: FilesRequest
     ) async throws {
         let (upload, name) = (found.upload, UploadName(bucket: drive, id: found.upload.id))
         let planned =
-            upload.plan.isOpenEnded ? nil : try await self.reserveChunkList(of: upload, request)
+            upload.plan.isOpenEnded ? nil : try await self.reservePartList(of: upload, request)
         let ids = try await request.fingerprints.chunkIDs(
             of: upload, name, deadline: request.deadline)
         guard let parts = try await request.uploads.parts(of: name, deadline: request.deadline)
@@ -168,7 +168,7 @@ enum UploadOperations {
                 with: FileReference(drive, ItemPath(from: item)), request)
         }
         let stored = Dictionary(uniqueKeysWithValues: parts.kept.map { ($0.number, $0) })
-        let chunks = (planned ?? parts.kept.map(\.number)).map { number -> JSONValue in
+        let described = (planned ?? parts.kept.map(\.number)).map { number -> JSONValue in
             let index = Int(number.rawValue) - 1
             let id: String? = (stored[number]?.sha256 ?? ids[index + 1]).map { Hex.encode($0) }
             let status: JSONValue = stored[number] != nil ? "uploaded" : "not-uploaded"
@@ -183,11 +183,11 @@ enum UploadOperations {
         if let text = upload.plan.details.compression { document.add(.compression, .text(text)) }
         document.add(.uploadID, .text(self.id(name)))
         document.add(.chunkSize, self.chunkSize(of: upload))
-        document.add(.chunks, .array(chunks))
+        document.add(.chunks, .array(described))
         await request.respond(.ok, document)
     }
 
-    /// Returns the size of all chunks but the last, or null if they are uneven.
+    /// Returns the size of all parts but the last, or null if they are uneven.
     static func chunkSize(of upload: FileUpload) -> JSONValue {
         upload.plan.isUneven || upload.plan.isOpenEnded ? .null : upload.plan.chunkBytes.json
     }
@@ -196,12 +196,12 @@ enum UploadOperations {
         let name = try self.name(request)
         let upload = try await self.upload(name, request)
         var progress = self.progress(of: upload, name, file: nil)
-        // The URLs accept only the announced chunks, like those that the upload began with.
+        // The URLs accept only the announced parts, like those that the upload began with.
         let ids = try await request.fingerprints.chunkIDs(
             of: upload, name, deadline: request.deadline)
         let hashes =
             ids.count == upload.plan.chunkCount ? ids.keys.sorted().compactMap { ids[$0] } : nil
-        progress.chunks = try await self.chunkList(of: upload, name, hashes: hashes, request)
+        progress.chunks = try await self.partList(of: upload, name, hashes: hashes, request)
         await request.respond(.ok, progress)
     }
 
@@ -211,7 +211,7 @@ enum UploadOperations {
         await request.respond(.noContent)
     }
 
-    static func putChunk(_ request: FilesRequest) async throws {
+    static func putPart(_ request: FilesRequest) async throws {
         let (name, subject) = (try self.name(request), try request.subject)
         guard let number = Int(request.captures[1]).flatMap({ PartNumber($0) }) else {
             throw Refusal.invalid("chunk", "The chunk number must be from 1 to 10,000")
@@ -220,7 +220,7 @@ enum UploadOperations {
         guard let sizes = upload.plan.sizes(of: number) else {
             throw Refusal.invalid("chunk", "The upload has no chunk \(number)")
         }
-        let range = try self.range(ofChunk: Int(sizes.upperBound), of: upload, request)
+        let range = try self.range(ofPart: Int(sizes.upperBound), of: upload, request)
         let size = UInt64(range.count)
         let isPatch = request.exchange.head.headers.text("content-type") == Patch.mediaType
         let declared = try self.declaredBody(isPatch: isPatch, request)
@@ -240,7 +240,7 @@ enum UploadOperations {
         guard size < sizes.upperBound else {
             return try await self.store(body, declared, as: number, of: upload, name, request)
         }
-        let (offset, file) = try await self.chunkStore(request).append(
+        let (offset, file) = try await self.partStore(request).append(
             range, to: number, of: upload, name, body, sha256: declared.sha256, by: subject,
             on: request.exchange.loop, deadline: request.deadline)
         let response = StoredChunkDocument(
@@ -249,16 +249,16 @@ enum UploadOperations {
         await request.respond(.ok, response)
     }
 
-    private static func chunkStore(_ request: FilesRequest) throws -> FileUploads {
+    private static func partStore(_ request: FilesRequest) throws -> FileUploads {
         var uploads = request.uploads
-        uploads.completesWithLastChunk = try request.choice("complete") ?? true
+        uploads.completesWithLastPart = try request.choice("complete") ?? true
         return uploads
     }
 
-    /// Returns what a request says about the chunk that it sends.
+    /// Returns what a request says about the part that it sends.
     private static func declaredBody(isPatch: Bool, _ request: FilesRequest) throws -> DeclaredBody
     {
-        // The headers of a patch describe the patch, not the chunk.
+        // The headers of a patch describe the patch, not the part.
         var declared = isPatch ? DeclaredBody() : try PutOptions(request.exchange.head).declared
         if let hash = request.parameter("sha256") {
             guard let bytes = Hex.decode(hash), bytes.count == 32 else {
@@ -270,14 +270,14 @@ enum UploadOperations {
         return declared
     }
 
-    /// Stores a whole chunk.
+    /// Stores a whole part.
     private static func store(
         _ body: any BodySource, _ declared: DeclaredBody, as number: PartNumber,
         of upload: FileUpload, _ name: UploadName, _ request: FilesRequest
     ) async throws {
-        let stored: FileUploads.StoredChunk?
+        let stored: FileUploads.ReceivedPart?
         do {
-            stored = try await self.chunkStore(request).store(
+            stored = try await self.partStore(request).store(
                 number, of: upload, name, body, declared: declared, by: request.subject,
                 on: request.exchange.loop, deadline: request.deadline)
         } catch AccessError.preconditionFailed where upload.plan.isUneven {
@@ -298,8 +298,8 @@ enum UploadOperations {
         await request.respond(.ok, response) { $0.add(etag: stored.etag) }
     }
 
-    /// Returns the range of a chunk that a request sends.
-    private static func range(ofChunk size: Int, of upload: FileUpload, _ request: FilesRequest)
+    /// Returns the range of a part that a request sends.
+    private static func range(ofPart size: Int, of upload: FileUpload, _ request: FilesRequest)
         throws -> Range<UInt64>
     {
         let isDivisible =
@@ -326,7 +326,7 @@ enum UploadOperations {
         return base.reader
     }
 
-    /// Completes an upload whose chunks have all arrived. This is needed only if its folder was
+    /// Completes an upload whose parts have all arrived. This is needed only if its folder was
     /// deleted, or the file that it replaces has changed.
     static func complete(_ request: FilesRequest, _ body: Requests.UploadCompletion) async throws {
         let (name, subject) = (try self.name(request), try request.subject)
@@ -384,7 +384,7 @@ enum UploadOperations {
             modifiedAt: plan.details.modifiedNanoseconds.map { ISOTime.text(nanoseconds: $0) })
     }
 
-    /// Describes an upload with the ranges of its missing chunks.
+    /// Describes an upload with the ranges of its missing parts.
     private static func progress(
         of upload: FileUpload, _ name: UploadName, file: LocatedItem?
     ) -> UploadProgressDocument {
@@ -402,35 +402,35 @@ enum UploadOperations {
             file: file.map { .make($0, in: name.bucket) })
     }
 
-    /// Lists an upload's chunks, with a signed URL for each missing one and the hash of each stored
+    /// Lists an upload's parts, with a signed URL for each missing one and the hash of each stored
     /// one.
-    private static func chunkList(
+    private static func partList(
         of upload: FileUpload, _ name: UploadName, hashes: [[UInt8]]?, _ request: FilesRequest
     ) async throws -> [UploadProgressDocument.Chunk] {
         var stored: [Int: [UInt8]] = [:]
         if upload.received.count > 0 {
             stored = try await request.uploads.hashes(of: name, deadline: request.deadline) ?? [:]
         }
-        return try await self.chunks(of: upload, name, hashes: hashes, request).map { chunk in
+        return try await self.plannedParts(of: upload, name, hashes: hashes, request).map { part in
             UploadProgressDocument.Chunk(
-                number: chunk.number, size: chunk.size,
-                status: chunk.url == nil ? "uploaded" : "not-uploaded", url: chunk.url,
-                sha256: stored[chunk.number].map { Hex.encode($0) })
+                number: part.number, size: part.size,
+                status: part.url == nil ? "uploaded" : "not-uploaded", url: part.url,
+                sha256: stored[part.number].map { Hex.encode($0) })
         }
     }
 
-    struct Chunk {
+    struct PlannedPart {
         let number: Int
         /// The size in bytes, or `nil` if the plan is uneven.
         let size: UInt64?
-        /// The signed URL, or `nil` if the chunk is stored.
+        /// The signed URL, or `nil` if the part is stored.
         let url: String?
     }
 
-    static func chunks(
+    static func plannedParts(
         of upload: FileUpload, _ name: UploadName, hashes: [[UInt8]]?, _ request: FilesRequest
-    ) async throws -> [Chunk] {
-        let numbers = try await self.reserveChunkList(of: upload, request)
+    ) async throws -> [PlannedPart] {
+        let numbers = try await self.reservePartList(of: upload, request)
         let missing = numbers.filter { upload.finished == nil && !upload.received.contains($0) }
         let options = self.urlOptions(request)
         var urls: [PartNumber: String] = [:]
@@ -445,25 +445,25 @@ enum UploadOperations {
             }
         }
         return numbers.map {
-            Chunk(number: Int($0.rawValue), size: upload.plan.size(of: $0), url: urls[$0])
+            PlannedPart(number: Int($0.rawValue), size: upload.plan.size(of: $0), url: urls[$0])
         }
     }
 
-    /// Reserves the memory for a response that lists an upload's chunks, and returns their numbers.
-    private static func reserveChunkList(
+    /// Reserves the memory for a response that lists an upload's parts, and returns their numbers.
+    private static func reservePartList(
         of upload: FileUpload, _ request: FilesRequest
     ) async throws -> [PartNumber] {
         let numbers = (1...upload.plan.chunkCount).compactMap { PartNumber($0) }
         // A request of a few bytes can ask for 10,000 URLs.
-        if numbers.count > Self.maxUnreservedChunks {
+        if numbers.count > Self.maxUnreservedParts {
             request.exchange.memory.release(.response)
             try await request.exchange.memory.reserve(
-                numbers.count * Self.listedChunkBytes, for: .response, by: request.deadline)
+                numbers.count * Self.listedPartBytes, for: .response, by: request.deadline)
         }
         return numbers
     }
 
-    /// The lifetime of a chunk's URL, which equals an upload's idle timeout.
+    /// The lifetime of a part's URL, which equals an upload's idle timeout.
     private static let urlSeconds: Int64 = 7 * 86_400
 
     static func urlOptions(_ request: FilesRequest) -> DriveURLs.Options {

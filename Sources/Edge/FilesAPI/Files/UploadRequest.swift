@@ -13,7 +13,7 @@ struct UploadRequest {
     let target: FileReference
     var plan: FileUpload.Plan
     let base: FileUpload.Base?
-    let chunkHashes: [[UInt8]]?
+    let partHashes: [[UInt8]]?
     let blockHashes: [[UInt8]]?
     let restoreGeneration: String?
     let createsParents: Bool
@@ -22,16 +22,16 @@ struct UploadRequest {
     /// - Throws: 400 if a member is invalid.
     init(_ body: Requests.NewUpload, _ request: FilesRequest) throws {
         self.target = try FileReference(target: body, orID: body.fileID, field: "file_id")
-        self.chunkHashes = try Self.chunkHashes(in: body)
-        var plan = try Self.plan(body, chunkCount: self.chunkHashes?.count)
+        self.partHashes = try Self.partHashes(in: body)
+        var plan = try Self.plan(body, chunkCount: self.partHashes?.count)
         plan.precondition = try Self.precondition(body, request)
         self.blockHashes = try Self.blockHashes(in: body, sizeBytes: plan.sizeBytes)
         plan.details.contentHash =
             try Self.contentHash(in: body)
             ?? self.blockHashes.map { SHA256.hash($0.flatMap { $0 }) }
         plan.resumeKey =
-            plan.details.contentHash ?? self.chunkHashes.map { SHA256.hash($0.flatMap { $0 }) }
-        plan.namesChunks = self.chunkHashes != nil
+            plan.details.contentHash ?? self.partHashes.map { SHA256.hash($0.flatMap { $0 }) }
+        plan.namesChunks = self.partHashes != nil
         self.plan = plan
         self.base = try Self.base(in: body, drive: self.target.drive)
         self.restoreGeneration = body.restoreGeneration
@@ -39,7 +39,7 @@ struct UploadRequest {
         self.includesURLs = body.signedURLs ?? true
     }
 
-    private static func chunkHashes(in body: Requests.NewUpload) throws -> [[UInt8]]? {
+    private static func partHashes(in body: Requests.NewUpload) throws -> [[UInt8]]? {
         try body.chunks?.map { value in
             guard let hash = Hex.decode(value), hash.count == 32 else {
                 throw Refusal.invalid(
@@ -52,12 +52,12 @@ struct UploadRequest {
     private static func plan(_ body: Requests.NewUpload, chunkCount: Int?) throws -> FileUpload.Plan
     {
         let size = try UploadOperations.size(body.size, field: "size")
-        let chunkBytes = body.chunkSize ?? FileUploads.chunkBytes(for: size)
-        guard (FileUploads.minChunkBytes...FileUploads.maxBytes).contains(chunkBytes) else {
+        let chunkBytes = body.chunkSize ?? FileUploads.partBytes(for: size)
+        guard (FileUploads.minPartBytes...FileUploads.maxBytes).contains(chunkBytes) else {
             throw Refusal.invalid(
                 "chunk_size", "chunk_size must be from 256 KiB to \(FileUploads.maxBytes) bytes")
         }
-        // Verifying a content hash means reading every block that spans chunks.
+        // Verifying a content hash means reading every block that spans parts.
         let hasContentHash = body.contentHash != nil || body.blocks != nil
         guard
             !hasContentHash || chunkBytes.isMultiple(of: CatalogLimits.blockBytes)

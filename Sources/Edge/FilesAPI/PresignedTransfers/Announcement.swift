@@ -5,41 +5,41 @@ import DriveAccess
 import Gateway
 import Primitives
 
-/// How the body of `POST /files/presigned-url` divides a file into chunks.
+/// How the body of `POST /files/presigned-url` divides a file into parts.
 ///
 /// | the request has | the upload has |
 /// |---|---|
-/// | no chunks | one chunk, or several of the server's size above `maxSingleBytes` |
-/// | chunks of one size, and a smaller last one | those |
-/// | chunks of other sizes, or without sizes | as many, each with the size that it arrives with |
+/// | no parts | one part, or several of the server's size above `maxSingleBytes` |
+/// | parts of one size, and a smaller last one | those |
+/// | parts of other sizes, or without sizes | as many, each with the size that it arrives with |
 struct Announcement {
     /// The largest file that gets a single URL, which is also the limit of a PUT to Amazon S3.
     private static let maxSingleBytes: UInt64 = 5 << 30
-    /// The smallest chunk of a larger file. It keeps the list of URLs short.
+    /// The smallest part of a larger file. It keeps the list of URLs short.
     private static let minSplitBytes: UInt64 = 64 << 20
 
     var plan: FileUpload.Plan
-    /// The SHA-256 of each chunk, if the client has named them.
+    /// The SHA-256 of each part, if the client has named them.
     let hashes: [[UInt8]]?
 
-    /// - Throws: 400 if the chunks can't make up a file of the given size.
+    /// - Throws: 400 if the parts can't make up a file of the given size.
     init(_ body: Requests.ChunkedUpload) throws {
         let size = try UploadOperations.size(body.size, field: "size")
         // Cutting an empty file yields an empty list, which otherwise stands for no list.
         guard let chunks = body.chunks, !chunks.isEmpty || size == 0 else {
-            let split = max(Self.minSplitBytes, FileUploads.chunkBytes(for: size))
+            let split = max(Self.minSplitBytes, FileUploads.partBytes(for: size))
             self.plan = .init(
                 sizeBytes: size, chunkBytes: size > Self.maxSingleBytes ? split : max(size, 1))
             self.hashes = nil
             return
         }
-        let hashes = try chunks.map { try Self.hash(ofChunk: $0.id) }
+        let hashes = try chunks.map { try Self.hash(ofPart: $0.id) }
         self.hashes = hashes
         self.plan = try Self.plan(for: chunks.map(\.size), totalBytes: size)
         self.plan.namesChunks = true
         let list = hashes.isEmpty ? SHA256.hash([UInt8]()) : hashes.flatMap { $0 }
         self.plan.resumeKey = SHA256.hash(list)
-        // If the chunks are blocks, this is the hash by which the drive finds content that it has.
+        // If the parts are blocks, this is the hash by which the drive finds content that it has.
         if self.plan.chunkBytes == CatalogLimits.blockBytes, !self.plan.isUneven {
             self.plan.details.contentHash = self.plan.resumeKey
         }
@@ -70,8 +70,8 @@ struct Announcement {
         return plan
     }
 
-    /// Parses a chunk's `id`.
-    static func hash(ofChunk id: String) throws -> [UInt8] {
+    /// Parses a part's `id`.
+    static func hash(ofPart id: String) throws -> [UInt8] {
         guard let hash = Hex.decode(id), hash.count == 32 else {
             throw Refusal.invalid("chunks", "Each chunk needs its SHA-256 in hexadecimal as id")
         }

@@ -20,9 +20,9 @@ enum PresignedOperations {
 
     static let maxBodyBytes = 2 << 20
 
-    /// Starts or resumes an upload, and responds with the URLs of its missing chunks.
+    /// Starts or resumes an upload, and responds with the URLs of its missing parts.
     ///
-    /// - Parameter hashes: The SHA-256 of each chunk, if the client has named them.
+    /// - Parameter hashes: The SHA-256 of each part, if the client has named them.
     private static func open(
         _ plan: FileUpload.Plan, named path: String, hashes: [[UInt8]]?, _ request: FilesRequest
     ) async throws {
@@ -30,20 +30,21 @@ enum PresignedOperations {
         var plan = plan
         plan.precondition = try await request.precondition(checkedAt: target)
         let upload = try await request.uploads.open(
-            plan, chunkHashes: hashes, to: target.path, in: target.drive, by: request.subject,
+            plan, partHashes: hashes, to: target.path, in: target.drive, by: request.subject,
             createsParents: true, on: request.exchange.loop
         ).upload
         let name = UploadName(bucket: target.drive, id: upload.id)
         try await request.fingerprints.recordChunkIDs(hashes, of: upload, name)
-        var (chunks, isStored) = ([UploadOperations.Chunk](), upload.finished != nil)
-        // A client that has cut an empty file into no chunks will send none.
+        var (parts, isStored) = ([UploadOperations.PlannedPart](), upload.finished != nil)
+        // A client that has cut an empty file into no parts will send none.
         if hashes?.isEmpty == true, upload.finished == nil {
             _ = try await request.uploads.store(
                 .min, of: upload, name, BytesSource([]), declared: DeclaredBody(),
                 by: request.subject, on: request.exchange.loop, deadline: request.deadline)
             isStored = true
         } else {
-            chunks = try await UploadOperations.chunks(of: upload, name, hashes: hashes, request)
+            parts = try await UploadOperations.plannedParts(
+                of: upload, name, hashes: hashes, request)
         }
         let item = upload.finished?.item ?? upload.item
         var members: [JSONValue.Member] = [
@@ -51,14 +52,14 @@ enum PresignedOperations {
             .init("upload_id", .text(UploadOperations.id(name))),
             .init("status", isStored ? "uploaded" : "uploading"),
             .init("chunk_size", UploadOperations.chunkSize(of: upload)),
-            .init("upload_urls", chunks.map(\.url).json),
+            .init("upload_urls", parts.map(\.url).json),
         ]
-        if chunks.count == 1 { members.append(.init("url", chunks[0].url.json)) }
+        if parts.count == 1 { members.append(.init("url", parts[0].url.json)) }
         if let hashes {
-            let described = zip(chunks, hashes).map { chunk, hash -> JSONValue in
+            let described = zip(parts, hashes).map { part, hash -> JSONValue in
                 [
-                    "index": .integer(chunk.number - 1), "id": .text(Hex.encode(hash)),
-                    "status": chunk.url == nil ? "uploaded" : "not-uploaded", "url": chunk.url.json,
+                    "index": .integer(part.number - 1), "id": .text(Hex.encode(hash)),
+                    "status": part.url == nil ? "uploaded" : "not-uploaded", "url": part.url.json,
                 ]
             }
             members.append(.init("chunks", .array(described)))
@@ -71,7 +72,7 @@ enum PresignedOperations {
     {
         let metadata = body.metadata
         let size = try UploadOperations.size(metadata.size, field: "metadata.size")
-        var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: FileUploads.chunkBytes(for: size))
+        var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: FileUploads.partBytes(for: size))
         plan.attributes.contentType = try RequestValue.mediaType(metadata.type, "type")
         plan.details.fingerprint = try await request.declaredFingerprint(metadata.fingerprint)
         plan.details.compression = try await request.declaredCompression(metadata.compression)
@@ -79,7 +80,7 @@ enum PresignedOperations {
     }
 
     /// `POST /files/presigned-url {name, size, mimeType, id, chunks: [{id, size}]}`, where each ID
-    /// is a SHA-256. Repeating a call with chunks returns the same unfinished upload.
+    /// is a SHA-256. Repeating a call with parts returns the same unfinished upload.
     static func announce(_ request: FilesRequest, _ body: Requests.ChunkedUpload) async throws {
         let announcement = try Announcement(body)
         var plan = announcement.plan
@@ -98,8 +99,8 @@ enum PresignedOperations {
         try await self.open(plan, named: body.name, hashes: announcement.hashes, request)
     }
 
-    /// `PATCH /files/{id}/chunks {chunks: [{id, status}]}` verifies that the chunks which are
-    /// reported as uploaded are stored. Programs call it after each chunk, so it lists none.
+    /// `PATCH /files/{id}/chunks {chunks: [{id, status}]}` verifies that the parts which are
+    /// reported as uploaded are stored. Programs call it after each part, so it lists none.
     static func checkChunks(_ request: FilesRequest, _ body: Requests.ChunkReport) async throws {
         let file = try request.file
         let reported = try self.uploadedHashes(in: body)
@@ -130,7 +131,7 @@ enum PresignedOperations {
                 + Hex.encode(first), field: "chunks")
     }
 
-    /// Returns the hashes of a file's chunks, or `nil` if its fingerprint made them unnecessary.
+    /// Returns the hashes of a file's parts, or `nil` if its fingerprint made them unnecessary.
     private static func storedHashes(
         of file: FileReference, _ request: FilesRequest
     ) async throws -> Set<[UInt8]>? {
@@ -148,7 +149,7 @@ enum PresignedOperations {
         }
         var hashes = try await request.uploads.hashes(
             of: stored, in: file.drive, deadline: request.deadline)
-        // Content that the drive already had may have arrived in other chunks than its blocks.
+        // Content that the drive already had may have arrived in other parts than its blocks.
         // An uploader gets this confirmation also while the file waits for its virus scan.
         if let object = found.object?.ignoringVerdict {
             let reader = try await request.drives.objects.read(
@@ -160,17 +161,17 @@ enum PresignedOperations {
 
     private static let chunkStatuses = ["not-uploaded", "uploading", "uploaded"]
 
-    /// Returns the IDs of the chunks with the status `uploaded`, which are SHA-256s.
+    /// Returns the IDs of the parts with the status `uploaded`, which are SHA-256s.
     private static func uploadedHashes(in body: Requests.ChunkReport) throws -> [[UInt8]] {
         guard !body.chunks.isEmpty else { throw Refusal.invalid("chunks", "chunks is empty") }
-        return try body.chunks.compactMap { chunk -> [UInt8]? in
-            let hash = try Announcement.hash(ofChunk: chunk.id)
-            guard self.chunkStatuses.contains(chunk.status) else {
+        return try body.chunks.compactMap { part -> [UInt8]? in
+            let hash = try Announcement.hash(ofPart: part.id)
+            guard self.chunkStatuses.contains(part.status) else {
                 throw Refusal.invalid(
                     "chunks",
                     "Each chunk needs a status: \(self.chunkStatuses.joined(separator: ", "))")
             }
-            return chunk.status == "uploaded" ? hash : nil
+            return part.status == "uploaded" ? hash : nil
         }
     }
 

@@ -83,13 +83,13 @@ struct PieceUpload {
         }
         let contentHash = JSONValue.Member(
             "content_hash", .text(Hex.encode(self.alphabet.contentHash(of: self.claim))))
-        let chunkHashes = JSONValue.Member("chunks", .array(self.chunks.map(hex)))
+        let partHashes = JSONValue.Member("chunks", .array(self.chunks.map(hex)))
         var members: [JSONValue.Member]
         switch self.announcement {
         case .size: members = []
         case .contentHash: members = [contentHash]
-        case .chunks: members = [chunkHashes]
-        case .chunksAndContentHash: members = [chunkHashes, contentHash]
+        case .chunks: members = [partHashes]
+        case .chunksAndContentHash: members = [partHashes, contentHash]
         case .fingerprint: members = [.init("fingerprint", hex(self.claim))]
         case .blocks:
             let hashes = Base64.encode(self.blocks.flatMap(self.alphabet.sha256))

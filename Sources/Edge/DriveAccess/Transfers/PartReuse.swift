@@ -4,14 +4,14 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Gives an upload the missing chunks that the drive already has, at any position: in the upload's
-/// base, or among the `AnnouncedChunks`. Stored chunks get another reference, so no data is read,
+/// Gives an upload the missing parts that the drive already has, at any position: in the upload's
+/// base, or among the `AnnouncedChunks`. Their chunks get another reference, so no data is read,
 /// written or taken away.
 ///
 /// Declared hashes are compared only with hashes that an edge computed from those very bytes, and
 /// `KeepParts` checks that the subject may read the source.
-struct ChunkReuse {
-    /// The maximum number of commands for announced chunks, each of which takes them from one file.
+struct PartReuse {
+    /// The maximum number of commands for announced parts, each of which takes them from one file.
     /// Announcing the upload again continues with the others.
     private static let maxSources = 256
 
@@ -19,13 +19,13 @@ struct ChunkReuse {
     private let name: UploadName
     private let subject: Subject
     private let drives: DriveAccess
-    /// The numbers of the chunks that have yet to be found, by their announced hash.
+    /// The numbers of the parts that have yet to be found, by their announced hash.
     private var wanted: [[UInt8]: [PartNumber]] = [:]
-    /// The parts of the next command, and the number of their stored chunks.
+    /// The parts of the next command, and the number of their chunks.
     private var batch: [PutPart] = []
     private var batchChunkCount = 0
 
-    /// A version or upload that has chunks, and the version of the drive's key for them.
+    /// A version or upload that has parts, and the version of the drive's key for them.
     private typealias Source = (base: FileUpload.Base, sealedFor: VersionID)
 
     init(for upload: FileUpload, _ name: UploadName, by subject: Subject, _ drives: DriveAccess) {
@@ -37,21 +37,21 @@ struct ChunkReuse {
 
     private var deadline: Instant { self.drives.objects.callDeadline }
 
-    /// Returns the upload with the chunks that were found.
+    /// Returns the upload with the parts that were found.
     ///
     /// - Throws: `AccessError` if the cluster fails.
     mutating func run(
-        chunkHashes: [[UInt8]]?, blockHashes: [[UInt8]]?, on loop: any EventLoop
+        partHashes: [[UInt8]]?, blockHashes: [[UInt8]]?, on loop: any EventLoop
     ) async throws -> FileUpload {
-        guard !self.upload.isComplete, chunkHashes != nil || blockHashes != nil else {
+        guard !self.upload.isComplete, partHashes != nil || blockHashes != nil else {
             return self.upload
         }
-        for (index, hash) in (chunkHashes ?? []).enumerated() {
+        for (index, hash) in (partHashes ?? []).enumerated() {
             guard let number = PartNumber(index + 1), !self.upload.received.contains(number)
             else { continue }
             self.wanted[hash, default: []].append(number)
         }
-        if self.upload.plan.sizeBytes >= FileUploads.minChunkBytes,
+        if self.upload.plan.sizeBytes >= FileUploads.minPartBytes,
             let base = try await UploadBase(
                 of: self.upload, self.name, for: self.subject, self.drives, on: loop)
         {
@@ -59,17 +59,17 @@ struct ChunkReuse {
             try await self.keepParts(of: base, source)
             // Every API records blocks, so these are found however the base was uploaded.
             let areBlocks = self.upload.plan.chunkBytes == CatalogLimits.blockBytes
-            if let hashes = blockHashes ?? (areBlocks ? chunkHashes : nil) {
+            if let hashes = blockHashes ?? (areBlocks ? partHashes : nil) {
                 try await self.keepBlocks(hashes, of: FileBlocks(base.reader), source)
             }
         }
-        if self.drives.newHashState == .sound { try await self.keepAnnouncedChunks() }
+        if self.drives.newHashState == .sound { try await self.keepAnnouncedParts() }
         return self.upload
     }
 
     // MARK: Parts
 
-    /// Stores each missing chunk that is a part of the base.
+    /// Stores each missing part that the base has too.
     private mutating func keepParts(of base: UploadBase, _ source: Source) async throws {
         var next: PartNumber? = .min
         var moved: [[UInt8]: ManifestPart] = [:]
@@ -77,7 +77,7 @@ struct ChunkReuse {
             let page = try await self.parts(of: base.reader.head.manifest, from: first)
             next = page.next?.next
             for part in page where base.hasTrustedHashes || !part.mayHaveUnboundHash {
-                // Of equal chunks, only the one at the same position has a digest that holds here.
+                // Of equal parts, only the one at the same position has a digest that holds here.
                 try await self.keep(part, from: source) { $0 == part.number }
                 guard let hash = part.sha256, self.wanted[hash] != nil else { continue }
                 if moved[hash] == nil { moved[hash] = part }
@@ -89,8 +89,8 @@ struct ChunkReuse {
         try await self.flush(from: source)
     }
 
-    /// Stores each missing chunk that an earlier upload has announced and delivered.
-    private mutating func keepAnnouncedChunks() async throws {
+    /// Stores each missing part that an earlier upload has announced and delivered.
+    private mutating func keepAnnouncedParts() async throws {
         let missing = self.wanted.filter { !$0.value.allSatisfy(self.upload.received.contains) }
         var rest = ArraySlice(missing.sorted { $0.value[0] < $1.value[0] }.map(\.key))
         var sourcesLeft = Self.maxSources
@@ -138,7 +138,7 @@ struct ChunkReuse {
         return try await self.drives.query(query, deadline: self.deadline)
     }
 
-    /// Returns a part's stored chunks as another file may reference them.
+    /// Returns a part's chunks as another file may reference them.
     private func chunks(of part: ManifestPart) async throws -> [ChunkReference] {
         var chunks = ManifestRow.part(part).chunks
         // A part that arrived slowly was committed in several short rows.
@@ -156,7 +156,7 @@ struct ChunkReuse {
 
     // MARK: Blocks
 
-    /// Stores each missing chunk that consists of blocks of a file.
+    /// Stores each missing part that consists of blocks of a file.
     private mutating func keepBlocks(
         _ hashes: [[UInt8]], of file: FileBlocks, _ source: Source
     ) async throws {
@@ -169,10 +169,10 @@ struct ChunkReuse {
         try await file.forEachRecorded { block in
             if wanted.contains(block.digest.sha256) { known[block.digest.sha256] = block }
         }
-        let blocksPerChunk = Int(plan.chunkBytes / CatalogLimits.blockBytes)
-        for first in stride(from: 0, to: hashes.count, by: blocksPerChunk) {
-            let blocks = hashes[first...].prefix(blocksPerChunk).compactMap { known[$0] }
-            guard let number = PartNumber(first / blocksPerChunk + 1), !blocks.isEmpty
+        let blocksPerPart = Int(plan.chunkBytes / CatalogLimits.blockBytes)
+        for first in stride(from: 0, to: hashes.count, by: blocksPerPart) {
+            let blocks = hashes[first...].prefix(blocksPerPart).compactMap { known[$0] }
+            guard let number = PartNumber(first / blocksPerPart + 1), !blocks.isEmpty
             else { continue }
             // No MD5 was recorded. A part's ETag only has to follow from its content.
             let etag = ObjectETag(digest: MD5.hash(blocks.flatMap(\.digest.sha256)))

@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 /// Uploads that declare their chunks' hashes send only what the drive lacks.
-@Suite struct ChunkReuseTests {
+@Suite struct PartReuseTests {
     enum API: CaseIterable, Sendable { case uploads, presigned }
 
     /// An announced upload to ben's drive.
