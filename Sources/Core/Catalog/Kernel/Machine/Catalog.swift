@@ -4,8 +4,8 @@
 // every replica writes through `Catalog.apply`. `CatalogView` answers queries. Start with `Command`
 // and `Query`, whose implementations are listed in `CommandTable` and `QueryTable`, then follow
 // `PutObject` through `OpenEntry`. `Tables` defines the key space and `CatalogLimits` the
-// bounds. `Machine/` holds this core, and every other folder one domain's commands, queries and
-// rows.
+// bounds. `Kernel/` holds this core. Above it are the areas `System/`, `Store/`, `Accounts/`,
+// `Drives/` and `Derived/`, with a folder for each domain, and `Registry/`, which knows them all.
 
 import OrderedStorage
 import Primitives
