@@ -16,54 +16,38 @@ struct CatalogAreaTests {
     /// The arrows that still point up: a file, and types that it names. This list may only shrink.
     /// Instead of adding to it, move the type down or the code that needs it up.
     private static let exceptions = """
-        AdoptSlots: BackupHold HolderRule IndexBuild SlotRange
+        AdoptSlots: BackupHold HolderRule IndexBuild
         BatchQuery: SearchQuery
         Catalog: RowSchema
         CatalogCommand: CommandAudit
-        CatalogView+Slots: Restore SlotRange Vacancy
+        CatalogView+Slots: Restore
         CatalogView: AccessKey ChunkKey ChunkRow Coverage DriveView GroupTable IndexBuild Manifest
-        CatalogView: NodeRecord SearchCache SearchQuery SlotRange ThumbnailRow URLKey UsersView
-        ClearImport: SlotRange
+        CatalogView: NodeRecord SearchCache SearchQuery ThumbnailRow URLKey UsersView
         Command: CommandTable VerifiedCredential
         CommandProposer: CommandTable
         CommandResult: CommandTable ReserveQuota
-        DropRows: SlotRange
-        ImportRows: ChunkRow SlotRange
-        KeyFormat: ChunkQueue EmailAddress UploadID UserNotification
+        ImportRows: ChunkRow
+        KeyFormat: ChunkQueue EmailAddress UserNotification
         OpenEntry: AuditQueue AuthorizeDeletions BackupHold Chunks CopyObject DriveTree FenceWriter
         OpenEntry: GlobalIndex ItemCommand Manifests Notifications Objects Quotas RepairLedger
         OpenEntry: RowSchema Secrets SystemRows URLRevocations Uploads
         Query: QueryTable
-        ReleaseSlots: SlotRange
-        RetainSlots: SlotRange
-        RowEntry: DriveItem SlotRange
         Rows: AccessKey BucketSettings CrossOriginRule ObjectAttributes ObjectChecksum
         Rows: URLRevocationState Versioning
-        SlotCopy: SlotRange
-        SlotImport: SlotRange
-        SlotMove: SlotRange
-        SlotRows: SlotRange
-        SlotSection: RowSchema SlotRange
-        SlotTally: SlotRange
-        Slots: IndexBuild SlotRange
-        Table: GlobalEntry RepairCount SlotRange StoredSecret
+        SlotSection: RowSchema
+        Slots: IndexBuild
+        Table: GlobalEntry RepairCount StoredSecret
         Tables: ACMEState BackupHold BackupStatus Coverage Enrollment GroupTable IndexBuild
         Tables: IndexNotice IndexRow MasterKeys NodeRecord RepairLedger Restore StoredSecret URLKey
         Tables: VersionTable
-        AdmitNode: TokenHash
         Bootstrap: AccessKey MasterKeys URLKey
         ChangeConfig: AccountPolicy SecretOutcome VerifiedCredential
         ClusterConfig: AccountPolicy
         ClusterTables: MasterKeys
         ConfigSection+ACME: EmailAddress
         ConfigSection+Webhooks: EventTarget
-        EnrollNode: TokenHash
-        Enrollment: TokenHash
         SetACMEState: SecretOutcome
-        AccessRequest: DriveRole Membership
-        BucketAllowance: DriveRole
-        BucketDenial: DriveRole
-        BucketPermissions: DriveRole
+        AccessRequest: Membership
         CatalogView+Secrets: RowSchema
         CatalogView+Uploads: ClaimKind FileUpload
         ChangeObject: AuditEntry
@@ -81,32 +65,17 @@ struct CatalogAreaTests {
         OpenUpload: ItemQuota
         PutPart: AnnouncedChunks FileUpload ItemQuota
         Quotas: ScopedCommand
-        S3Action: DriveRole
         TransferBucket: VerifiedCredential
         Upload: ItemQuota
-        ConfigSection+SignOn: DriveRole Membership
         CreateTeam: DriveTree
         CreateUser: DriveTree
-        CreateUserSession: AccessScope RequestOrigin
-        DeriveUserSession: AccessScope RequestOrigin
-        Invitation: DriveItem RequestOrigin
-        LinkIdentity: RequestOrigin
-        LinkedIdentity: Membership
-        QueuedMail: DriveItem UserNotification
-        RemoveUser: ClaimBasis DriveItem ShareNotice
-        ReviewIdentity: AuditAction AuditEntry DriveItem QueuedAudit RequestOrigin UserNotification
-        SetMembership: DriveRole Membership
+        QueuedMail: UserNotification
+        RemoveUser: ClaimBasis ShareNotice
+        ReviewIdentity: AuditAction AuditEntry QueuedAudit UserNotification
         Tables+Users: DriveJob Favorites Inbox MountTable Share UserNotification
-        Team: DriveRole
-        User: Membership
-        UserSession: AccessScope
-        AwaitedPackagesQuery: DecoderPackage
         Drive: DerivedKind DerivedState
-        DriveWork: DecoderPackage
         FileCensus: ItemType
-        ReportWork: DecoderPackage
         Tables+Drives: DerivedKind DerivedRow ThumbnailRow
-        WaitingTasks: DecoderPackage
         WorkKind: Coverage Derivation StoreDerived StoreThumbnail
         """
 

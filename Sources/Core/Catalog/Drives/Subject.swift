@@ -33,34 +33,6 @@ import Wire
     }
 }
 
-/// A user's role in a team. It applies to the drives that the team owns. Items shared with the team
-/// are equally accessible to all members.
-@Wire public struct Membership: WireMessage, Equatable {
-    @Label("_") public let role: DriveRole
-    @Label("in") public let team: UserName
-}
-
-/// An upper bound on the permissions of a session or link, regardless of its user's.
-@Wire public struct AccessScope: WireMessage, Equatable {
-    /// The strongest role allowed.
-    @Label("_") public let role: DriveRole
-    /// The subtree that may be accessed, or `nil` for all drives.
-    @Label("on") public private(set) var item: DriveItem?
-}
-
-/// The origin of a request, for the audit log.
-@Wire public struct RequestOrigin: WireMessage, Equatable {
-    /// The client's network address.
-    @Limit(CatalogLimits.addressBytes) public let address: String
-    /// The label of the session or link.
-    @Limit(CatalogLimits.userLabelBytes) public let label: String
-
-    static let maxDeviceBytes = 80
-
-    /// The label, shortened for lists and notifications.
-    var device: String { self.label.prefix(bytes: Self.maxDeviceBytes) }
-}
-
 /// A subject, or a user name, which stands for that user without teams or scope.
 public protocol SubjectConvertible {
     var subject: Subject { get }

@@ -2,12 +2,6 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// The cluster-wide ID of an item.
-@Wire public struct DriveItem: WireMessage, Hashable {
-    @Label("_") public let number: ItemNumber
-    @Label("in") public let drive: BucketName
-}
-
 /// A message to a recipient's group that an item was shared or unshared.
 ///
 /// The drive's group is the authority on grants. It keeps each notice until the recipient's group
