@@ -159,12 +159,18 @@ let package = Package(
                 "Signing", "Telemetry", "Wire",
             ], path: "Sources/Cluster/ClusterClient"),
         .target(
+            name: "Integrations",
+            dependencies: [
+                "ACME", "Catalog", "ClusterClient", "Cryptography", "Formats", "HTTPSyntax",
+                "HTTPTransport", "Health", "IORuntime", "Mail", "MetaNode", "OpenID",
+                "OrderedStorage", "PeerTransport", "Primitives", "Telemetry", "Wire",
+            ], path: "Sources/Cluster/Integrations"),
+        .target(
             name: "MetaNode",
             dependencies: [
-                "ACME", "CachePolicy", "Catalog", "ChunkProtocol", "ClusterClient", "Consensus",
-                "Cryptography", "Formats", "HTTPSyntax", "HTTPTransport", "Health", "IORuntime",
-                "Mail", "OpenID", "OrderedStorage", "PeerTransport", "Placement", "Primitives",
-                "Signing", "Telemetry", "Wire",
+                "CachePolicy", "Catalog", "ChunkProtocol", "ClusterClient", "Consensus",
+                "Cryptography", "Health", "IORuntime", "OrderedStorage", "PeerTransport",
+                "Placement", "Primitives", "Signing", "Telemetry", "Wire",
             ], path: "Sources/Cluster/MetaNode"),
         .target(
             name: "StoreNode",
@@ -296,8 +302,9 @@ let package = Package(
                 "ACME", "Backup", "CacheNode", "CachePolicy", "Catalog", "ChunkProtocol",
                 "ChunkStore", "ClusterClient", "Consensus", "Cryptography", "DriveAccess",
                 "EdgeNode", "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "Health",
-                "IORuntime", "Mail", "MetaNode", "ObjectAccess", "OrderedStorage", "PeerTransport",
-                "Placement", "Primitives", "Settings", "Signing", "StoreNode", "Telemetry", "Wire",
+                "IORuntime", "Integrations", "Mail", "MetaNode", "ObjectAccess", "OrderedStorage",
+                "PeerTransport", "Placement", "Primitives", "Settings", "Signing", "StoreNode",
+                "Telemetry", "Wire",
             ], path: "Sources/Programs/Node"),
         .target(
             name: "Settings",
@@ -404,9 +411,9 @@ let package = Package(
             name: "SimulatedAPI",
             dependencies: [
                 "APITesting", "Catalog", "ClusterClient", "Cryptography", "DriveAccess", "EdgeNode",
-                "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "IORuntime", "Mail",
-                "MetaNode", "Node", "ObjectAccess", "Primitives", "Signing", "SimulatedRuntime",
-                "Simulation", "Telemetry", "TestSupport", "Wire",
+                "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "IORuntime", "Integrations",
+                "Mail", "MetaNode", "Node", "ObjectAccess", "Primitives", "Signing",
+                "SimulatedRuntime", "Simulation", "Telemetry", "TestSupport", "Wire",
             ], path: "Tests/Support/SimulatedAPI"),
         .target(
             name: "Exploration",
@@ -543,9 +550,10 @@ let package = Package(
             dependencies: [
                 "Catalog", "CatalogSupport", "ChunkProtocol", "ClusterClient", "Consensus",
                 "Cryptography", "DriveAccess", "Formats", "HTTPSyntax", "HTTPTransport", "Health",
-                "IORuntime", "Mail", "MetaNode", "Node", "ObjectAccess", "OrderedStorage",
-                "PeerTransport", "Placement", "Primitives", "Signing", "SimulatedAPI",
-                "SimulatedRuntime", "Simulation", "Telemetry", "TestSupport", "Wire",
+                "IORuntime", "Integrations", "Mail", "MetaNode", "Node", "ObjectAccess",
+                "OrderedStorage", "PeerTransport", "Placement", "Primitives", "Signing",
+                "SimulatedAPI", "SimulatedRuntime", "Simulation", "Telemetry", "TestSupport",
+                "Wire",
             ], path: "Tests/Cluster/MetaNodeTests"),
         .testTarget(
             name: "CacheNodeTests",

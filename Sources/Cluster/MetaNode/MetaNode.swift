@@ -6,6 +6,7 @@
 // transfers states, Duties/ has the leaders' background tasks (`LeaderDuty`), System/ plans voters
 // and layouts, Health/ watches disks, clocks, links and divergence, Secrets/ and Users/ handle
 // master keys and sign-ins, Sync/ notes what sync clients have seen, and Relay/ connects editors.
+// Whatever calls servers outside the cluster is in Integrations, which is a `MetaPlugin`.
 
 import Catalog
 import ClusterClient
@@ -77,14 +78,13 @@ package actor MetaNode {
     var isStopped: Bool { self.phase == .stopped }
 
     package nonisolated var node: NodeID { self.settings.node }
-    nonisolated var environment: any Environment { self.services.environment }
+    package nonisolated var environment: any Environment { self.services.environment }
     nonisolated var stores: any StoreFactory { self.services.stores }
     nonisolated var peers: any Peers { self.services.peers }
-    nonisolated var secrets: MetaSecrets { self.services.secrets }
-    package nonisolated var config: MetaConfig { self.services.config }
-    nonisolated var cluster: ClusterClient { self.services.cluster }
+    package nonisolated var secrets: MetaSecrets { self.services.secrets }
+    package nonisolated var cluster: ClusterClient { self.services.cluster }
     package nonisolated var clock: ClockView { self.cluster.clock }
-    nonisolated var logger: Logger { self.services.logger }
+    package nonisolated var logger: Logger { self.services.logger }
 
     nonisolated func groupTable() -> GroupTable? { self.services.groupTable() }
 
@@ -143,12 +143,13 @@ package actor MetaNode {
     ///
     /// - Parameters:
     ///   - cluster: The client for calls to other groups.
+    ///   - plugin: Adds the duties and calls that use servers outside the cluster.
     ///   - groupTable: Returns the latest known group table, if any.
     /// - Throws: `MetaError.damaged` if a replica cannot recover, or `.store` after an I/O error.
     package static func open(
         _ settings: MetaSettings, in environment: any Environment, loop: any EventLoop,
         stores: any StoreFactory, peers: any Peers, secrets: MetaSecrets,
-        end: @escaping FatalExit, cluster: ClusterClient, config: MetaConfig = MetaConfig(),
+        end: @escaping FatalExit, cluster: ClusterClient, plugin: any MetaPlugin,
         groupTable: @escaping @Sendable () -> GroupTable? = { nil },
         registry: MetricsRegistry, logger: Logger
     ) async throws(MetaError) -> MetaNode {
@@ -162,7 +163,7 @@ package actor MetaNode {
         let services = MetaServices(
             environment: environment, loop: loop, stores: stores, peers: peers, secrets: secrets,
             end: end, cluster: cluster, groupTable: groupTable, logger: logger,
-            queries: QueryLanes(searchIndexBytes: settings.searchIndexBytes), config: config,
+            queries: QueryLanes(searchIndexBytes: settings.searchIndexBytes), plugin: plugin,
             setAside: setAside, relay: RelayCalls(registry))
         let node = MetaNode(opened, settings, services, registry)
         opened.reportDamage(to: node.counters, logger)

@@ -19,7 +19,7 @@ struct MetaServices: Sendable {
     let groupTable: @Sendable () -> GroupTable?
     let logger: Logger
     let queries: QueryLanes
-    let config: MetaConfig
+    let plugin: any MetaPlugin
     let setAside: SetAsideReplicas
     let relay: RelayCalls
 }

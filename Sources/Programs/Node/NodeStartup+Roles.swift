@@ -6,6 +6,7 @@ import EdgeNode
 import Gateway
 import HTTPTransport
 import IORuntime
+import Integrations
 import MetaNode
 import ObjectAccess
 import PeerTransport
@@ -47,14 +48,14 @@ extension NodeStartup {
         settings.placement = self.options.placement
         settings.disk = self.options.disk
         settings.searchIndexBytes = self.options.searchIndexBytes
-        let config = MetaConfig(
+        let integrations = Integrations(
             publicURL: self.options.edge.publicURL?.description, network: self.security.outbound,
             mail: self.mail, isPaused: self.isPausedFork)
         do throws(MetaError) {
             return try await MetaNode.open(
                 settings, in: self.environment, loop: self.loop, stores: self.stores,
                 peers: peers, secrets: MetaSecrets(keys), end: self.end,
-                cluster: cluster, config: config, groupTable: { cluster.groupTable },
+                cluster: cluster, plugin: integrations, groupTable: { cluster.groupTable },
                 registry: self.registry, logger: self.logger.component("meta"))
         } catch {
             switch error {

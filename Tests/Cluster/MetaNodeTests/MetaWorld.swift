@@ -3,6 +3,7 @@ import ClusterClient
 import Consensus
 import Cryptography
 import IORuntime
+import Integrations
 import MetaNode
 import OrderedStorage
 import PeerTransport
@@ -146,7 +147,7 @@ final class MetaWorld: Sendable {
             settings, in: environment, loop: loop, stores: SimulatedStoreFactory(machine),
             peers: connections, secrets: MetaSecrets(MasterKeyRing(self.masterKey)),
             end: { await environment.terminate(status: $0, reason: $1) },
-            cluster: client,
+            cluster: client, plugin: Integrations(),
             groupTable: { [followsTable] in followsTable ? client.groupTable : nil },
             registry: MetricsRegistry(),
             logger: Logger(

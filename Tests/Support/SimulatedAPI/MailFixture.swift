@@ -5,6 +5,7 @@ import EdgeNode
 import Formats
 import Gateway
 import IORuntime
+import Integrations
 import Mail
 import MetaNode
 import Node
@@ -78,7 +79,7 @@ package struct MailFixture: Sendable {
         let meta = try #require(try testbed.node(index).meta)
         let result = await testbed.cluster.run(on: testbed[index]) {
             let deadline = testbed[index].environment.now + .seconds(10)
-            return try? await meta.config.unlock(.mail, on: meta, deadline: deadline)
+            return try? await Integrations().unlock(.mail, on: meta, deadline: deadline)
         }
         return try #require(result ?? nil).secret?.secret
     }

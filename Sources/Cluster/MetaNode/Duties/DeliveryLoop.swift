@@ -5,15 +5,13 @@ import Synchronization
 import Telemetry
 
 /// Messages that wait in a group's rows until its leader has delivered them.
-protocol DeliveryQueue: Sendable {
+package protocol DeliveryQueue: Sendable {
     associatedtype ID: Hashable & Sendable
     /// What one task delivers: a message, or several that must stay in order.
     associatedtype Item: Sendable
 
     static var name: String { get }
     static var policy: DeliveryPolicy { get }
-
-    init(_ lead: LeaderContext)
 
     /// Reads the next items that are due, including those that are running or await a retry.
     ///
@@ -36,40 +34,58 @@ protocol DeliveryQueue: Sendable {
 }
 
 extension DeliveryQueue {
-    func end() {}
+    package func end() {}
 }
 
 /// The `DeliveryPermits` of each of a queue's targets, and the pauses after failures.
-struct DeliveryPolicy {
+package struct DeliveryPolicy: Sendable {
     let capacity: Int
     let reserve: Int
     let maxPerHolder: Int
-    let retryPauses: ClosedRange<Duration>
+    package let retryPauses: ClosedRange<Duration>
     /// Whether to begin at a random item, so that one that is always due can't starve the others.
-    var rotates = false
+    let rotates: Bool
     /// Whether time alone can make an item due. If not, an empty queue is read again only after the
     /// group has applied another entry.
-    var dependsOnTime = false
+    let dependsOnTime: Bool
+
+    package init(
+        capacity: Int, reserve: Int, maxPerHolder: Int, retryPauses: ClosedRange<Duration>,
+        rotates: Bool = false, dependsOnTime: Bool = false
+    ) {
+        self.capacity = capacity
+        self.reserve = reserve
+        self.maxPerHolder = maxPerHolder
+        self.retryPauses = retryPauses
+        self.rotates = rotates
+        self.dependsOnTime = dependsOnTime
+    }
 }
 
-struct DeliveryPage<Item: Sendable>: Sendable {
-    var items: [Item] = []
+package struct DeliveryPage<Item: Sendable>: Sendable {
+    package var items: [Item]
     /// Whether the queue may have other pages.
-    var hasMore = false
+    package var hasMore: Bool
     /// The shortest pause before the next page is read.
-    var pause: Duration = .milliseconds(100)
+    package var pause: Duration
+
+    package init(items: [Item] = [], hasMore: Bool = false, pause: Duration = .milliseconds(100)) {
+        self.items = items
+        self.hasMore = hasMore
+        self.pause = pause
+    }
 }
 
 /// Why a message wasn't delivered.
-enum DeliveryError: Error, CustomStringConvertible {
+package enum DeliveryError: Error, CustomStringConvertible {
     /// The target refused this message, and may accept others.
     case rejected(String)
     /// The target is unreachable, overloaded or misconfigured, so other messages would fail too.
     case targetFailed(String)
 
-    var isRejection: Bool { if case .rejected = self { true } else { false } }
+    package var isRejection: Bool { if case .rejected = self { true } else { false } }
 
-    var description: String {
+    package var description: String {
         switch self {
         case .rejected(let reason), .targetFailed(let reason): reason
         }
@@ -99,9 +115,9 @@ struct DeliveryLoop<Queue: DeliveryQueue>: LeaderDuty {
     /// The applied index at which the whole queue was found empty.
     private var emptyAt: LogIndex?
 
-    init(_ lead: LeaderContext) {
+    init(_ queue: Queue, _ lead: LeaderContext) {
         self.lead = lead
-        self.queue = Queue(lead)
+        self.queue = queue
     }
 
     func defaultPause() -> Duration { .milliseconds(500) }

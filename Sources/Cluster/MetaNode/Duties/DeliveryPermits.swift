@@ -72,11 +72,11 @@ package final class DeliveryPermits<ID: Hashable & Sendable, Holder: Hashable & 
 }
 
 /// When to repeat a failed delivery. The pause doubles with each failure.
-struct DeliveryRetry {
-    let time: Instant
+package struct DeliveryRetry: Sendable {
+    package let time: Instant
     private let pause: Duration
 
-    init(after last: DeliveryRetry?, pauses: ClosedRange<Duration>, at now: Instant) {
+    package init(after last: DeliveryRetry?, pauses: ClosedRange<Duration>, at now: Instant) {
         self.pause = last.map { min($0.pause * 2, pauses.upperBound) } ?? pauses.lowerBound
         self.time = now + self.pause
     }

@@ -14,9 +14,9 @@ package final class DutyReports: Sendable {
     /// The groups that this node is recounting, or resting from, whatever the term.
     let recounting = Mutex<Set<GroupID>>([])
     package let repair: RepairGauges
-    let webhooks: (delivered: Counter, failed: Counter)
-    let events: (delivered: Counter, failed: Counter, discarded: Counter)
-    let eventBacklogs = Mutex<[GroupID: NodeReport.Outbox]>([:])
+    package let webhooks: (delivered: Counter, failed: Counter)
+    package let events: (delivered: Counter, failed: Counter, discarded: Counter)
+    package let eventBacklogs = Mutex<[GroupID: NodeReport.Outbox]>([:])
     private let deletionBacklog: Gauge
     private let deletionBacklogs = Mutex<[GroupID: UInt64]>([:])
     private let pendingWork: Gauge
@@ -24,14 +24,14 @@ package final class DutyReports: Sendable {
     private let pendingScans: Gauge
     private let work = Mutex<[GroupID: [(kind: WorkKind, backlog: WorkBacklog)]]>([:])
     private let repairs = Mutex<[GroupID: RepairProgress]>([:])
-    let mailSent: Counter
-    let mailFailures: Counter
+    package let mailSent: Counter
+    package let mailFailures: Counter
     private let outboxes = Mutex<[GroupID: NodeReport.Outbox]>([:])
     let sizes = Mutex<[GroupID: GroupSize]>([:])
     package let splitProblem = Mutex<String?>(nil)
     /// The duties' part of the node's report on long operations.
     package let activity = Mutex(NodeActivity())
-    let signOnProblems = Mutex<[GroupID: String]>([:])
+    package let signOnProblems = Mutex<[GroupID: String]>([:])
 
     init(_ registry: MetricsRegistry) {
         self.sweep = SweepCounters(registry)
@@ -128,7 +128,7 @@ package final class DutyReports: Sendable {
     func outbox(of group: GroupID) -> NodeReport.Outbox? { self.outboxes.withLock { $0[group] } }
 
     /// Pass `nil` when the leadership ends.
-    func noteOutbox(_ outbox: NodeReport.Outbox?, of group: GroupID) {
+    package func noteOutbox(_ outbox: NodeReport.Outbox?, of group: GroupID) {
         self.outboxes.withLock { $0[group] = outbox }
     }
 

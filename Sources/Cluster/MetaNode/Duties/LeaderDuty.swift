@@ -14,11 +14,9 @@ import Wire
 /// A duty keeps no state that the next leader needs. A deposed leader continues until it learns of
 /// its successor, so two nodes may briefly run the same duty. That is safe, because every proposal
 /// is validated again when it is applied.
-protocol LeaderDuty: Sendable {
+package protocol LeaderDuty: Sendable {
     /// The duty's name in log lines.
     static var name: String { get }
-
-    init(_ lead: LeaderContext)
 
     /// Returns the normal pause between steps.
     mutating func defaultPause() -> Duration
@@ -35,49 +33,28 @@ protocol LeaderDuty: Sendable {
 }
 
 extension LeaderDuty {
-    func end() async {}
+    package func end() async {}
 
     /// Runs the duty until the leadership ends or the node stops.
-    fileprivate static func perform(_ lead: LeaderContext) async {
-        var duty = Self(lead)
+    fileprivate mutating func perform(_ lead: LeaderContext) async {
         var pause: Duration?
-        while await lead.isLeading(after: pause ?? duty.defaultPause()) {
-            do throws(StoreError) { pause = try await duty.step() } catch {
+        while await lead.isLeading(after: pause ?? self.defaultPause()) {
+            do throws(StoreError) { pause = try await self.step() } catch {
                 lead.logger.warning(
                     "background task cannot read the group's state",
                     ["duty": Self.name, "group": "\(lead.group)", "reason": "\(error)"])
                 pause = nil
             }
         }
-        await duty.end()
+        await self.end()
     }
 }
 
 /// A duty's view of its node, bound to the leadership of one group in one term.
-struct LeaderContext: Sendable {
-    let group: GroupID
+package struct LeaderContext: Sendable {
+    package let group: GroupID
     let term: Term
-    let meta: MetaNode
-
-    /// The duties of a data group's leader. Add a new one here.
-    private static let duties: [any LeaderDuty.Type] = [
-        IdentityReview.self, DeliveryLoop<AuditDelivery>.self,
-        Sweeper.self, Placer.self, ReferenceRecount.self, RowExpiry.self,
-        DriveRulesSync.self, UsageSampling.self,
-        JobRecovery.self, SlotMover.self, BucketAccounting.self,
-        DeletionBacklog.self, WorkDispatch.self, HoldingsScan.self,
-        DeliveryLoop<ShareDelivery>.self, DeliveryLoop<NotificationDelivery>.self,
-        DeliveryLoop<WebhookDispatch>.self, DeliveryLoop<MailDelivery>.self,
-        DeliveryLoop<EventDelivery>.self, HealthMail.self, GroupSizing.self,
-        EventQuota.self, ClaimReview.self, PackageProbe.self,
-        IndexBuilder.self, DeliveryLoop<IndexDelivery>.self,
-    ]
-
-    /// The duties that the world outside the cluster would notice.
-    private static let outboundDuties: [any LeaderDuty.Type] = [
-        DeliveryLoop<WebhookDispatch>.self, DeliveryLoop<MailDelivery>.self,
-        DeliveryLoop<EventDelivery>.self, HealthMail.self, CertificateOrders.self,
-    ]
+    package let meta: MetaNode
 
     init(_ meta: MetaNode, _ group: GroupID, _ term: Term) {
         self.meta = meta
@@ -85,25 +62,62 @@ struct LeaderContext: Sendable {
         self.term = term
     }
 
+    /// Starts the duties of the group's leader. Add a new one here, or to the `MetaPlugin` if it
+    /// calls servers outside the cluster.
     func startDuties() {
-        // Group 0 has no expiring rows, but must log its clock too.
-        let duties: [any LeaderDuty.Type] =
-            self.group == .system
-            ? [RowExpiry.self, CertificateOrders.self, GroupGrowth.self, BackupWatch.self]
-            : Self.duties
-        let paused = self.config.isPaused ? Self.outboundDuties : []
-        for duty in duties where !paused.contains(where: { $0 == duty }) {
-            self.meta.loop.spawn { await duty.perform(self) }
+        if self.group == .system {
+            // Group 0 has no expiring rows, but must log its clock too.
+            self.start(RowExpiry(self))
+            self.start(GroupGrowth(self))
+            self.start(BackupWatch(self))
+        } else {
+            self.startDelivering(AuditDelivery(self))
+            self.start(Sweeper(self))
+            self.start(Placer(self))
+            self.start(ReferenceRecount(self))
+            self.start(RowExpiry(self))
+            self.start(DriveRulesSync(self))
+            self.start(UsageSampling(self))
+            self.start(JobRecovery(self))
+            self.start(SlotMover(self))
+            self.start(BucketAccounting(self))
+            self.start(DeletionBacklog(self))
+            self.start(WorkDispatch(self))
+            self.start(HoldingsScan(self))
+            self.startDelivering(ShareDelivery(self))
+            self.startDelivering(NotificationDelivery(self))
+            self.start(GroupSizing(self))
+            self.start(EventQuota(self))
+            self.start(ClaimReview(self))
+            self.start(PackageProbe(self))
+            self.start(IndexBuilder(self))
+            self.startDelivering(IndexDelivery(self))
+        }
+        self.meta.services.plugin.startDuties(self)
+    }
+
+    /// Creates a duty in a task of its own, so that it doesn't delay the turn, and runs it there.
+    package func start<Duty: LeaderDuty>(_ make: @autoclosure @escaping @Sendable () -> Duty) {
+        self.spawn {
+            var duty = make()
+            await duty.perform(self)
         }
     }
 
-    var environment: any Environment { self.meta.environment }
+    /// Starts the duty that delivers a queue's messages.
+    package func startDelivering<Queue: DeliveryQueue>(
+        _ make: @autoclosure @escaping @Sendable () -> Queue
+    ) {
+        self.start(DeliveryLoop(make(), self))
+    }
+
+    package var environment: any Environment { self.meta.environment }
     var settings: MetaSettings { self.meta.settings }
-    var reports: DutyReports { self.meta.dutyReports }
+    package var reports: DutyReports { self.meta.dutyReports }
     var activity: PeerActivity { self.meta.activity }
-    var logger: Logger { self.meta.logger }
+    package var logger: Logger { self.meta.logger }
     /// The client for calls to other groups.
-    var cluster: ClusterClient { self.meta.cluster }
+    package var cluster: ClusterClient { self.meta.cluster }
 
     /// The edges that aren't known to be down.
     var liveEdges: [NodeID] {
@@ -111,11 +125,13 @@ struct LeaderContext: Sendable {
             .filter { self.cluster.isLive($0) }
     }
 
-    var now: Instant { self.environment.now }
+    package var now: Instant { self.environment.now }
     /// Cluster time, or `nil` while the clock offset is unknown.
-    var time: Timestamp? { self.meta.clock.verdict.boundedTime }
+    package var time: Timestamp? { self.meta.clock.verdict.boundedTime }
     /// The clocks by which to judge ages, or `nil` while they are unknown.
-    var reading: ClockReading? { get async { await self.meta.clockReading(of: self.group) } }
+    package var reading: ClockReading? {
+        get async { await self.meta.clockReading(of: self.group) }
+    }
     /// The latest known layout, if any.
     var layout: Layout? { self.cluster.layout }
     /// The group's state, or `nil` if the replica was removed.
@@ -132,12 +148,7 @@ struct LeaderContext: Sendable {
 
     // MARK: Calling out
 
-    var config: MetaConfig { self.meta.config }
-    var masterKeys: MasterKeyRing { self.meta.secrets.masterKeys }
-
-    func unlock(_ section: ConfigSection, deadline: Instant) async throws -> UnlockedConfig {
-        try await self.config.unlock(section, on: self.meta, deadline: deadline)
-    }
+    package var masterKeys: MasterKeyRing { self.meta.secrets.masterKeys }
 
     func spawn(_ work: @escaping @Sendable () async -> Void) { self.meta.loop.spawn(work) }
 
@@ -145,10 +156,10 @@ struct LeaderContext: Sendable {
 
     var leadsInAnyTerm: Bool { get async { await self.meta.leads(self.group) } }
 
-    var isLeading: Bool { get async { await self.meta.leads(self.group, in: self.term) } }
+    package var isLeading: Bool { get async { await self.meta.leads(self.group, in: self.term) } }
 
     /// Sleeps, then returns whether the node still leads the group in this term.
-    func isLeading(after pause: Duration) async -> Bool {
+    package func isLeading(after pause: Duration) async -> Bool {
         do { try await self.meta.loop.sleep(for: pause) } catch { return false }
         return await self.isLeading
     }
@@ -156,7 +167,7 @@ struct LeaderContext: Sendable {
     // MARK: Reading and proposing
 
     /// Reads a snapshot of the group's state. Returns `nil` if the replica was removed.
-    func read<Value: Sendable>(
+    package func read<Value: Sendable>(
         _ body: @escaping @Sendable (CatalogView) throws(StoreError) -> Value
     ) async throws(StoreError) -> Value? {
         guard let state = self.state else { return nil }
@@ -176,7 +187,8 @@ struct LeaderContext: Sendable {
     /// refused, or their outcome is unknown.
     ///
     /// - Parameter isUrgent: Whether clients wait for the commands, which are then never postponed.
-    func propose(_ commands: [AnyCommand], isUrgent: Bool = false) async -> [CommandResult]? {
+    package func propose(_ commands: [AnyCommand], isUrgent: Bool = false) async -> [CommandResult]?
+    {
         if !isUrgent, await self.meta.mustPostponeOwnCommands(in: self.group) { return nil }
         let request = ProposeRequest(
             group: self.group, commands: commands.map { CatalogCommand(operation: $0).encoded })
@@ -187,7 +199,7 @@ struct LeaderContext: Sendable {
     }
 
     /// Proposes an urgent command, and returns its outcome. Throws if it has none that is known.
-    func submit<C: Command>(_ command: C) async throws -> C.Outcome {
+    package func submit<C: Command>(_ command: C) async throws -> C.Outcome {
         guard let result = await self.propose([AnyCommand(command)], isUrgent: true)?.first
         else { throw ClusterError.unavailable("the command's outcome is unknown") }
         return try result.outcome(of: C.self)

@@ -6,12 +6,12 @@ import Primitives
 import Wire
 
 /// Why this node can't serve a call. The caller tries another, and an edge finally reports 503.
-struct CallFailure: Error {
+package struct CallFailure: Error {
     let reply: PeerReply
 
-    init(_ reply: PeerReply) { self.reply = reply }
+    package init(_ reply: PeerReply) { self.reply = reply }
 
-    init(_ message: String, code: UInt16 = MetaCallRefusal.state) {
+    package init(_ message: String, code: UInt16 = MetaCallRefusal.state) {
         self.reply = .refused(code: code, message: message)
     }
 
@@ -32,7 +32,7 @@ struct CallFailure: Error {
 extension PeerRequest {
     /// Decodes a `LeaderCall`, and responds with what `answer` returns or the `GroupRefusal` that
     /// it throws. `answer` works for the call's tenant.
-    func serve<Call: LeaderCall>(
+    package func serve<Call: LeaderCall>(
         _ answer: (Call) async throws -> Call.Answer
     ) async throws -> PeerReply {
         let response: Call.Response

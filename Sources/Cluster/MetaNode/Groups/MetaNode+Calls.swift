@@ -57,12 +57,10 @@ extension MetaNode {
                 return try await request.serve {
                     try await self.secrets.signIns.answer($0, on: self)
                 }
-            case MetaCallKind.signOn:
-                return try await request.serve { await self.secrets.signOns.answer($0, on: self) }
             case MetaCallKind.userCommand:
                 return try await request.serve(UserCommandCalls(self).answer)
-            case MetaCallKind.configSecrets, MetaCallKind.testConfig:
-                return try await self.config.answer(request, from: caller, on: self)
+            case MetaCallKind.signOn, MetaCallKind.testConfig, MetaCallKind.acmeCertificate:
+                return try await self.services.plugin.answer(request, from: caller, on: self)
             case MetaCallKind.syncNotes:
                 return try await request.serve { try await SyncNoteCalls.answer($0, on: self) }
             case MetaCallKind.relay:
@@ -210,14 +208,14 @@ extension MetaNode {
     // MARK: Queries
 
     /// Queries the local replica. Returns `nil` if it cannot answer or finds nothing.
-    nonisolated func query<Q: Query>(
+    package nonisolated func query<Q: Query>(
         _ query: Q, of group: GroupID, _ freshness: Freshness
     ) async -> Q.Answer? {
         do { return try await self.read(query, of: group, freshness) } catch { return nil }
     }
 
     /// Queries the local replica, and returns `nil` if it finds nothing. Throws as `query` does.
-    nonisolated func read<Q: Query>(
+    package nonisolated func read<Q: Query>(
         _ query: Q, of group: GroupID, _ freshness: Freshness = .linearizable
     ) async throws -> Q.Answer? {
         let request = QueryRequest(group: group, freshness: freshness, query: AnyQuery(query))

@@ -9,7 +9,6 @@ import Synchronization
 /// secret and uses it for a single purpose.
 package final class MetaSecrets: Sendable {
     let signIns = SignInCalls()
-    let signOns = SignOnCalls()
     /// The associated data of wrapped secrets. **Never change these strings**, or stored secrets
     /// can no longer be unwrapped.
     package enum Context {
@@ -96,7 +95,7 @@ package final class MetaSecrets: Sendable {
         return factor.recoveryCodes.contains(hash) ? .recoveryCode(hash) : nil
     }
 
-    func key(of bucket: Bucket) throws(UnwrapError) -> [UInt8] {
+    package func key(of bucket: Bucket) throws(UnwrapError) -> [UInt8] {
         try self.masterKeys.unwrap(bucket.wrappedKey, context: Context.bucket(bucket.name))
     }
 
@@ -114,7 +113,7 @@ package final class MetaSecrets: Sendable {
     }
 
     /// Generates and wraps a credential. `wrapping` is as for `generateBucketKey`.
-    func generate(
+    package func generate(
         _ credential: NewCredential, under wrapping: MasterKeyID?, randomness: (Int) -> [UInt8]
     ) throws(UnwrapError) -> GeneratedCredential {
         let (secret, revealed, context): ([UInt8], [UInt8], String)

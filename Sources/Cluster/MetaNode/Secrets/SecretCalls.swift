@@ -24,8 +24,10 @@ struct SecretCalls: Sendable {
         case MetaCallKind.generateCredential:
             return try await request.serve(self.generateCredential)
         case MetaCallKind.signURL: return try await request.serve(self.signURL)
-        case MetaCallKind.acmeCertificate:
-            return try await ReplicatedACMEStore(self.meta).answer(request, from: caller)
+        case MetaCallKind.configSecrets:
+            return try await request.serve { (call: ConfigSecretsRequest) in
+                try await self.meta.read(ConfigQuery(), of: call.group) ?? ClusterConfig()
+            }
         case MetaCallKind.heldMasterKeys:
             let held = HeldMasterKeys(ids: self.secrets.masterKeys.ids)
             return .response(PeerResponse(head: held.encoded))

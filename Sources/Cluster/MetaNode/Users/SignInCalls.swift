@@ -43,7 +43,7 @@ final class SignInCalls: Sendable {
         let factor: TwoFactor?
         do {
             if let account, !account.isDisabled,
-                try await !meta.secrets.signOns.allowsPassword(of: account, on: meta)
+                try await !PasswordRule.allowsPassword(of: account, on: meta)
             {
                 forgive()
                 return .passwordsOff

@@ -6,10 +6,10 @@ import Primitives
 import Wire
 
 /// Verifies a user's token, and proposes the user's command if it is allowed.
-struct UserCommandCalls: Sendable {
+package struct UserCommandCalls: Sendable {
     private let meta: MetaNode
 
-    init(_ meta: MetaNode) { self.meta = meta }
+    package init(_ meta: MetaNode) { self.meta = meta }
 
     /// The timeout for looking up a session in another group.
     private static let proofTimeout: Duration = .seconds(5)
@@ -28,7 +28,7 @@ struct UserCommandCalls: Sendable {
         }
         if let name = (command.operation.command as? any PasswordCommand)?.name,
             let user = try await self.meta.read(UserQuery(name), of: request.group),
-            try await !self.meta.secrets.signOns.allowsPassword(of: user, on: self.meta)
+            try await !PasswordRule.allowsPassword(of: user, on: self.meta)
         {
             return .forbidden
         }
@@ -42,7 +42,7 @@ struct UserCommandCalls: Sendable {
     }
 
     /// Verifies a token. Returns `nil` if it is invalid, or its session is restricted.
-    func proof(by text: String) async throws(ClusterError) -> VerifiedCredential? {
+    package func proof(by text: String) async throws(ClusterError) -> VerifiedCredential? {
         guard let secret = BearerToken(text) else { return nil }
         let token = TokenHash(of: text)
         let environment = self.meta.environment

@@ -3,6 +3,7 @@ import Catalog
 import ClusterClient
 import Cryptography
 import IORuntime
+import MetaNode
 import PeerTransport
 import Primitives
 import Wire

@@ -3,6 +3,7 @@ import Cryptography
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
+import MetaNode
 import Primitives
 import Telemetry
 

@@ -3,6 +3,7 @@ import ClusterClient
 import Cryptography
 import Health
 import Mail
+import MetaNode
 import Primitives
 
 /// Writes a message from the cluster's current state, and checks that it may still be sent.

@@ -4,6 +4,7 @@ import Formats
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
+import MetaNode
 import Primitives
 
 /// One run of a section's Test button, on any meta node.
@@ -24,6 +25,7 @@ struct ConfigTest: Sendable {
     ]
 
     let meta: MetaNode
+    let integrations: Integrations
     let settings: UnlockedConfig
     /// See `ConfigSection.testInput`. It may be empty.
     let input: String

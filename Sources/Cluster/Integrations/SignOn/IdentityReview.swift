@@ -1,6 +1,7 @@
 import Catalog
 import ClusterClient
 import IORuntime
+import MetaNode
 import OrderedStorage
 import Primitives
 import Synchronization
@@ -11,6 +12,7 @@ import Telemetry
 struct IdentityReview: LeaderDuty {
     static let name = "identity review"
     private let lead: LeaderContext
+    private let integrations: Integrations
     /// The user after whom the next step continues, or `nil` to start over.
     private var last: UserName?
     /// Whether the latest pass has found a user to review, or `nil` before the first.
@@ -27,7 +29,10 @@ struct IdentityReview: LeaderDuty {
     private static let timeout: Duration = .seconds(20)
     private static let usersPerEntry = 16
 
-    init(_ lead: LeaderContext) { self.lead = lead }
+    init(_ lead: LeaderContext, _ integrations: Integrations) {
+        self.lead = lead
+        self.integrations = integrations
+    }
 
     mutating func defaultPause() -> Duration { Self.pause }
 
@@ -70,7 +75,9 @@ struct IdentityReview: LeaderDuty {
     private mutating func review(_ users: [User], by clock: GroupClock) async throws {
         let (meta, deadline) = (self.lead.meta, self.lead.now + Self.timeout)
         let provider: IdentityProvider
-        do { provider = try await IdentityProvider(on: meta, deadline: deadline) } catch {
+        do {
+            provider = try await IdentityProvider(self.integrations, on: meta, deadline: deadline)
+        } catch {
             // Nobody can sign in, so this is an outage. A maximum age of 0 withdraws no warning.
             self.probed = nil
             await self.change(users, maxAge: .zero, isUp: false, by: clock)

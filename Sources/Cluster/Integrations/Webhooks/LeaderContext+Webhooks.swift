@@ -1,6 +1,7 @@
 import Catalog
 import ClusterClient
 import HTTPSyntax
+import MetaNode
 
 /// The URLs of the group's webhooks. These methods throw if the node can't read the drive's key.
 extension LeaderContext {

@@ -1,6 +1,7 @@
 import Catalog
 import ClusterClient
 import IORuntime
+import MetaNode
 import OpenID
 import Primitives
 import Telemetry

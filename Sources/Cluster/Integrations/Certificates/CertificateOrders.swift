@@ -2,6 +2,7 @@ import ACME
 import Catalog
 import ClusterClient
 import IORuntime
+import MetaNode
 import Primitives
 import Telemetry
 
@@ -10,10 +11,12 @@ struct CertificateOrders: LeaderDuty {
     static let name = "certificate orders"
 
     private let meta: MetaNode
+    private let integrations: Integrations
     private var renewal: ACMERenewal
 
-    init(_ lead: LeaderContext) {
+    init(_ lead: LeaderContext, _ integrations: Integrations) {
         self.meta = lead.meta
+        self.integrations = integrations
         self.renewal = ACMERenewal(in: lead.environment, logger: lead.logger)
     }
 
@@ -25,7 +28,7 @@ struct CertificateOrders: LeaderDuty {
             await self.meta.query(ConfigQuery(), of: group, .local)?[.acme].row.revision != 0
         else { return nil }
         do {
-            let settings = try await self.meta.config.unlock(
+            let settings = try await self.integrations.unlock(
                 .acme, on: self.meta, deadline: self.meta.environment.now + ACMERenewal.period)
             guard settings.values.row.revision != 0 else { return nil }
             try await self.renewal.step(

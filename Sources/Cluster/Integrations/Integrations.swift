@@ -1,9 +1,18 @@
+// Integrations is the part of the meta role that calls servers outside the cluster. It runs on meta
+// nodes because only they can decrypt the secrets for those servers, and because a group's leader
+// sends the messages that wait in its rows. Node plugs it into MetaNode as a `MetaPlugin`.
+//
+// Start with `Integrations.startDuties` and `Integrations.answer`. Mail/ sends the outbox, SignOn/
+// talks to the identity provider, Webhooks/ delivers webhooks and bucket events, Certificates/
+// orders the HTTPS certificate, and Config/ has the test of each configuration section.
+
 import Catalog
 import ClusterClient
 import Cryptography
 import HTTPTransport
 import IORuntime
 import Mail
+import MetaNode
 import PeerTransport
 import Primitives
 import Synchronization
@@ -17,16 +26,17 @@ package struct UnlockedConfig: Sendable {
     let outbound: OutboundClient
 }
 
-/// Gives a meta node's duties and calls the cluster's configuration, and runs its tests.
-package final class MetaConfig: Sendable {
+/// A meta node's duties and calls that use servers outside the cluster, and what they share.
+package final class Integrations: MetaPlugin {
     private static let maxRunningTests = 4
 
     /// This node's `--public-url`, without a trailing slash. Links in mail and redirects use only
     /// this, because whoever sends a request chooses its `Host`.
     let publicURL: String?
     let mail: (any MailTransport)?
-    /// Whether the duties that call other servers stay off, as in a copy of the cluster.
-    let isPaused: Bool
+    let signOns = SignOnCalls()
+    /// Whether the duties that others would notice stay off, as in a copy of the cluster.
+    private let isPaused: Bool
     private let network: OutboundNetwork
     private let runningTests = Atomic(0)
 
@@ -60,15 +70,34 @@ package final class MetaConfig: Sendable {
         )
     }
 
-    func answer(_ request: PeerRequest, from caller: Caller, on meta: MetaNode) async throws
+    package func startDuties(_ lead: LeaderContext) {
+        if lead.group != .system { lead.start(IdentityReview(lead, self)) }
+        guard !self.isPaused else { return }
+        if lead.group == .system {
+            lead.start(CertificateOrders(lead, self))
+        } else {
+            lead.startDelivering(WebhookDispatch(lead, self))
+            lead.startDelivering(MailDelivery(lead, self))
+            lead.startDelivering(EventDelivery(lead, self))
+            lead.start(HealthMail(lead))
+        }
+    }
+
+    package func answer(_ request: PeerRequest, from caller: Caller, on meta: MetaNode) async throws
         -> PeerReply
     {
-        guard request.kind == MetaCallKind.testConfig else {
-            return try await request.serve { (call: ConfigSecretsRequest) in
-                try await meta.read(ConfigQuery(), of: call.group) ?? ClusterConfig()
-            }
+        switch request.kind {
+        case MetaCallKind.signOn:
+            return try await request.serve { await self.signOns.answer($0, self, on: meta) }
+        case MetaCallKind.testConfig:
+            return try await request.serve { try await self.test($0, from: caller, on: meta) }
+        case MetaCallKind.acmeCertificate:
+            return try await ReplicatedACMEStore(meta).answer(request, from: caller)
+        default:
+            throw CallFailure(
+                "a meta node does not support call \(request.kind)",
+                code: MetaCallRefusal.unknownKind)
         }
-        return try await request.serve { try await self.test($0, from: caller, on: meta) }
     }
 
     private func test(
@@ -92,7 +121,8 @@ package final class MetaConfig: Sendable {
         }
         do {
             let test = ConfigTest(
-                meta: meta, settings: try await self.unlock(section, on: meta, deadline: deadline),
+                meta: meta, integrations: self,
+                settings: try await self.unlock(section, on: meta, deadline: deadline),
                 input: request.input, user: user, deadline: deadline)
             return .findings(Array(try await function(test).prefix(ConfigTestAnswer.maxFindings)))
         } catch { return .findings([.problem("\(error)")]) }

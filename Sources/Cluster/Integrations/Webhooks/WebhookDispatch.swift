@@ -4,6 +4,7 @@ import Cryptography
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
+import MetaNode
 import OrderedStorage
 import Primitives
 import Telemetry
@@ -23,9 +24,13 @@ struct WebhookDispatch: DeliveryQueue {
     typealias Item = (id: WebhookID, creator: UserName)
 
     private let lead: LeaderContext
+    private let integrations: Integrations
     private var last: Item?
 
-    init(_ lead: LeaderContext) { self.lead = lead }
+    init(_ lead: LeaderContext, _ integrations: Integrations) {
+        self.lead = lead
+        self.integrations = integrations
+    }
 
     mutating func nextPage(errors: [WebhookID: DeliveryError]) async throws(StoreError)
         -> DeliveryPage<Item>
@@ -57,7 +62,8 @@ struct WebhookDispatch: DeliveryQueue {
     /// Makes at most one attempt, and returns whether more may be due.
     private func advance(_ id: WebhookID, of creator: UserName) async throws -> Bool {
         let deadline = self.lead.now + Self.lookupTimeout
-        let settings = try await self.lead.unlock(.webhooks, deadline: deadline)
+        let settings = try await self.integrations.unlock(
+            .webhooks, on: self.lead.meta, deadline: deadline)
         let user = try await self.lead.cluster.query(UserQuery(creator), deadline: deadline).found
         let advance = AdvanceWebhook(
             id, for: Subject(creator, teams: user?.teams ?? []),

@@ -2,6 +2,7 @@ import Catalog
 import Cryptography
 import Health
 import IORuntime
+import MetaNode
 import OrderedStorage
 import Primitives
 import Synchronization
@@ -71,10 +72,14 @@ struct EventDelivery: DeliveryQueue {
     }
 
     private let lead: LeaderContext
+    private let integrations: Integrations
     private let cursors = Cursors()
     private var pass = Pass()
 
-    init(_ lead: LeaderContext) { self.lead = lead }
+    init(_ lead: LeaderContext, _ integrations: Integrations) {
+        self.lead = lead
+        self.integrations = integrations
+    }
 
     func end() { self.lead.reports.eventBacklogs.withLock { $0[self.lead.group] = nil } }
 
@@ -119,7 +124,7 @@ struct EventDelivery: DeliveryQueue {
     private func takeTurn(_ queue: EventQueue) async throws {
         let lead = self.lead
         let end = lead.now + Self.turn
-        let config = try await lead.unlock(.bucketEvents, deadline: end)
+        let config = try await self.integrations.unlock(.bucketEvents, on: lead.meta, deadline: end)
         let target = try WebhookReceiver.targets(in: config).first { $0.name == queue.id.target }
         guard let receiver = target?.receiver else {
             // The target may be back by the next batch, which therefore needs a new turn.

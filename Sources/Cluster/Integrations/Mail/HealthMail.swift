@@ -1,6 +1,7 @@
 import Catalog
 import ClusterClient
 import Health
+import MetaNode
 import OrderedStorage
 import Primitives
 

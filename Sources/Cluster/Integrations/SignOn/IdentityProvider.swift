@@ -5,6 +5,7 @@ import Formats
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
+import MetaNode
 import OpenID
 import Primitives
 import Synchronization
@@ -70,21 +71,25 @@ struct IdentityProvider: Sendable {
     private static let maxResponseBytes = 256 << 10
 
     let meta: MetaNode
+    private let integrations: Integrations
     let settings: SignOnSettings
     let deadline: Instant
     private let config: UnlockedConfig
 
-    init(_ config: UnlockedConfig, on meta: MetaNode, deadline: Instant) throws {
+    init(
+        _ config: UnlockedConfig, _ integrations: Integrations, on meta: MetaNode, deadline: Instant
+    ) throws {
         guard let settings = SignOnSettings(config.values) else { throw SignOnError.notConfigured }
         self.meta = meta
+        self.integrations = integrations
         self.settings = settings
         self.deadline = deadline
         self.config = config
     }
 
-    init(on meta: MetaNode, deadline: Instant) async throws {
-        let config = try await meta.config.unlock(.signOn, on: meta, deadline: deadline)
-        try self.init(config, on: meta, deadline: deadline)
+    init(_ integrations: Integrations, on meta: MetaNode, deadline: Instant) async throws {
+        let config = try await integrations.unlock(.signOn, on: meta, deadline: deadline)
+        try self.init(config, integrations, on: meta, deadline: deadline)
     }
 
     var trustsMaxAge: Bool { self.settings.values.flag("trust_max_age") }
@@ -102,7 +107,7 @@ struct IdentityProvider: Sendable {
 
     func discover(maxAge: Duration = Self.cacheLifetime) async throws -> Discovery {
         let (now, revision) = (self.meta.environment.now, self.settings.values.row.revision)
-        if let last = self.meta.secrets.signOns.discovery.withLock({ $0 }),
+        if let last = self.integrations.signOns.discovery.withLock({ $0 }),
             last.revision == revision, now - last.time < maxAge
         {
             if case .success(let discovery) = last.result { return discovery }
@@ -117,7 +122,7 @@ struct IdentityProvider: Sendable {
             let keys = JSONWebKey.keys(in: try await self.get(metadata.keysURL, "jwks_uri"))
             result = keys.isEmpty ? .failure(OpenIDError.noKeys) : .success((metadata, keys))
         } catch { result = .failure(error) }
-        self.meta.secrets.signOns.discovery.withLock {
+        self.integrations.signOns.discovery.withLock {
             $0 = (revision, self.meta.environment.now, result)
         }
         return try result.get()
@@ -185,13 +190,13 @@ struct IdentityProvider: Sendable {
     func probe() async throws -> Bool {
         _ = try await self.discover(maxAge: .zero)
         let random = Hex.encode(self.meta.environment.randomBytes(32))
-        let origin = self.meta.config.publicURL ?? "https://localhost"
+        let origin = self.integrations.publicURL ?? "https://localhost"
         do {
             _ = try await self.redeem(
                 random, verifier: random, redirectURI: origin + "/v1/sso/callback")
         } catch SignOnError.wrongCode {
             return true
-        } catch SignOnError.unauthorizedClient where self.meta.config.publicURL == nil {
+        } catch SignOnError.unauthorizedClient where self.integrations.publicURL == nil {
             return false
         }
         throw SignOnError.badStatus(endpoint: "token_endpoint", 200)
@@ -224,11 +229,12 @@ struct IdentityProvider: Sendable {
 
     /// The section's Test button.
     static func test(_ test: ConfigTest) async throws -> [ConfigFinding] {
-        let provider = try Self(test.settings, on: test.meta, deadline: test.deadline)
+        let provider = try Self(
+            test.settings, test.integrations, on: test.meta, deadline: test.deadline)
         guard try await provider.probe() else {
             return [.problem("To test the client's secret, start the meta nodes with --public-url")]
         }
-        let origin = test.meta.config.publicURL ?? "https://HOST"
+        let origin = test.integrations.publicURL ?? "https://HOST"
         var findings: [ConfigFinding] = [
             .ok("The provider has a signing key, and doesn't object to the client ID and secret"),
             .ok("It must allow the redirect URI \(origin)/v1/sso/callback"),

@@ -5,6 +5,7 @@ import Formats
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
+import MetaNode
 import Primitives
 
 /// Checks what an order needs, with no request that counts against the CA's limits.

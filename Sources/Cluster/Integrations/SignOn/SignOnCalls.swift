@@ -4,6 +4,7 @@ import Cryptography
 import Formats
 import HTTPTransport
 import IORuntime
+import MetaNode
 import OpenID
 import Primitives
 import Synchronization
@@ -13,7 +14,6 @@ import Wire
 final class SignOnCalls: Sendable {
     /// The `max_age` before a sensitive action. Some providers take 0 for "no limit".
     private static let freshSeconds: Int64 = 60
-    private static let configTimeout: Duration = .milliseconds(300)
     /// How long a wrong code keeps its share of the budget. Otherwise a stranger could flood the
     /// provider in the cluster's name, until it blocks all sign-ins.
     private static let wrongCodePause: Duration = .seconds(2)
@@ -22,25 +22,9 @@ final class SignOnCalls: Sendable {
     /// Anybody can make a node call the provider, which may hang.
     private let budget = FairBudget(capacity: 16, reserve: 8, maxWaiting: 64)
 
-    /// Returns whether a user may set or use a password. While the configuration's group is down,
-    /// this node's replica of it counts, so that a sign-in still depends only on the user's group.
-    ///
-    /// - Throws: `CallFailure` if that group is down and belongs to another set.
-    func allowsPassword(of user: User, on meta: MetaNode) async throws -> Bool {
-        guard !user.mayUsePassword(whenAllowed: false) else { return true }
-        let config: ClusterConfig? = await TenantContext.system.run {
-            guard let group = meta.cluster.group(owning: AccountPolicy.slot) else { return nil }
-            let local = await meta.query(ConfigQuery(), of: group, .local)
-            let timeout = local == nil ? meta.cluster.settings.attemptTimeout : Self.configTimeout
-            do { return try await meta.cluster.config(deadline: meta.loop.now + timeout) } catch {
-                return local
-            }
-        }
-        guard let config else { throw CallFailure("cannot read whether passwords are allowed") }
-        return user.mayUsePassword(whenAllowed: config.allowsPasswords)
-    }
-
-    func answer(_ request: SignOnRequest, on meta: MetaNode) async -> SignOnAnswer {
+    func answer(_ request: SignOnRequest, _ integrations: Integrations, on meta: MetaNode) async
+        -> SignOnAnswer
+    {
         let deadline = meta.environment.now + SignOnRequest.timeout
         do {
             let turn = deadline - SignOnRequest.timeout / 2
@@ -48,7 +32,7 @@ final class SignOnCalls: Sendable {
                 throw SignOnError.busy
             }
             defer { self.budget.release(ticket) }
-            let provider = try await IdentityProvider(on: meta, deadline: deadline)
+            let provider = try await IdentityProvider(integrations, on: meta, deadline: deadline)
             switch request {
             case .begin(let flow): return try await Self.begin(flow, provider)
             case .finish(let flow, let code, let address, let lifetimeSeconds):

@@ -4,6 +4,7 @@ import Cryptography
 import Health
 import IORuntime
 import Mail
+import MetaNode
 import OrderedStorage
 import Primitives
 import Synchronization
@@ -17,6 +18,7 @@ struct MailDelivery: DeliveryQueue {
         capacity: 4, reserve: 0, maxPerHolder: 1, retryPauses: .seconds(5) ... .seconds(300),
         dependsOnTime: true)
     private let lead: LeaderContext
+    private let integrations: Integrations
     private let drops = Drops()
     /// How long notifications wait to be read, and when that setting was read.
     private var delay: (span: Duration, read: Instant)?
@@ -27,7 +29,10 @@ struct MailDelivery: DeliveryQueue {
     private static let settingsLifetime: Duration = .seconds(5)
     private static let removalsPerEntry = 100
 
-    init(_ lead: LeaderContext) { self.lead = lead }
+    init(_ lead: LeaderContext, _ integrations: Integrations) {
+        self.lead = lead
+        self.integrations = integrations
+    }
 
     func end() { self.lead.reports.noteOutbox(nil, of: self.lead.group) }
 
@@ -146,7 +151,9 @@ struct MailDelivery: DeliveryQueue {
         // The mail may have expired, or its slot may have moved, since the outbox was read.
         let isQueued = try await lead.read { (view) throws(StoreError) in try view.isQueued(first) }
         guard isQueued == true,
-            let relay = MailRelay(try await lead.unlock(.mail, deadline: deadline), lead.config),
+            let relay = MailRelay(
+                try await self.integrations.unlock(.mail, on: lead.meta, deadline: deadline),
+                self.integrations),
             let recipient = first.recipient.mailbox
         else { return false }
         let composer = MailComposer(lead: lead, user: user, relay: relay, deadline: deadline)

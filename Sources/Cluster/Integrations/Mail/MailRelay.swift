@@ -3,6 +3,7 @@ import ClusterClient
 import HTTPTransport
 import IORuntime
 import Mail
+import MetaNode
 import Primitives
 import Telemetry
 
@@ -15,20 +16,20 @@ struct MailRelay: Sendable {
 
     private let settings: UnlockedConfig
     private let sender: Mailbox
-    private let config: MetaConfig
+    private let integrations: Integrations
 
     /// Returns `nil` if mail is off.
-    init?(_ settings: UnlockedConfig, _ config: MetaConfig) {
+    init?(_ settings: UnlockedConfig, _ integrations: Integrations) {
         guard !settings.values["host"].isEmpty, let sender = Mailbox(settings.values["from"]) else {
             return nil
         }
-        (self.settings, self.sender, self.config) = (settings, sender, config)
+        (self.settings, self.sender, self.integrations) = (settings, sender, integrations)
     }
 
     /// What the links in a message begin with.
     var site: String {
         get throws {
-            if let url = self.config.publicURL { return url }
+            if let url = self.integrations.publicURL { return url }
             throw Problem(
                 description: "Links in email need the address of Holdfast. Start the meta nodes "
                     + "with --public-url")
@@ -42,7 +43,7 @@ struct MailRelay: Sendable {
         _ body: MailMessage.Body, to recipient: Mailbox, replyTo: Mailbox? = nil, id: [UInt8],
         date: Timestamp, deadline: Instant
     ) async throws {
-        guard let transport = self.config.mail else { throw MailError.libraryMissing }
+        guard let transport = self.integrations.mail else { throw MailError.libraryMissing }
         let (values, outbound) = (self.settings.values, self.settings.outbound)
         let message = MailMessage(
             id: id, date: date, from: self.sender, senderName: values["from_name"], to: recipient,
@@ -66,7 +67,7 @@ struct MailRelay: Sendable {
 
     /// The section's Test button.
     static func test(_ test: ConfigTest) async throws -> [ConfigFinding] {
-        guard let relay = MailRelay(test.settings, test.meta.config) else {
+        guard let relay = MailRelay(test.settings, test.integrations) else {
             return [.problem("Email is off. Set the SMTP server and the sender's address")]
         }
         guard let recipient = Mailbox(test.input.isEmpty ? test.user?.email ?? "" : test.input)
