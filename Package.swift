@@ -546,14 +546,20 @@ let package = Package(
                 "Signing", "SimulatedRuntime", "Telemetry", "TestSupport", "Wire",
             ], path: "Tests/Cluster/ClusterClientTests"),
         .testTarget(
+            name: "IntegrationsTests",
+            dependencies: [
+                "Catalog", "ClusterClient", "Cryptography", "DriveAccess", "Formats", "HTTPSyntax",
+                "HTTPTransport", "Health", "IORuntime", "Mail", "MetaNode", "Node", "ObjectAccess",
+                "Primitives", "Signing", "SimulatedAPI", "SimulatedRuntime", "Simulation",
+                "Telemetry", "TestSupport", "Wire",
+            ], path: "Tests/Cluster/IntegrationsTests"),
+        .testTarget(
             name: "MetaNodeTests",
             dependencies: [
                 "Catalog", "CatalogSupport", "ChunkProtocol", "ClusterClient", "Consensus",
-                "Cryptography", "DriveAccess", "Formats", "HTTPSyntax", "HTTPTransport", "Health",
-                "IORuntime", "Integrations", "Mail", "MetaNode", "Node", "ObjectAccess",
-                "OrderedStorage", "PeerTransport", "Placement", "Primitives", "Signing",
-                "SimulatedAPI", "SimulatedRuntime", "Simulation", "Telemetry", "TestSupport",
-                "Wire",
+                "Cryptography", "Health", "IORuntime", "Integrations", "MetaNode", "OrderedStorage",
+                "PeerTransport", "Placement", "Primitives", "SimulatedRuntime", "Telemetry",
+                "TestSupport", "Wire",
             ], path: "Tests/Cluster/MetaNodeTests"),
         .testTarget(
             name: "CacheNodeTests",

@@ -23,8 +23,8 @@ STAGES = {
 }
 # Killed simulated nodes leak their memory, so the suites of these targets are divided among processes.
 LARGE_TARGETS = {
-    "ACMETests", "BackupTests", "DriveAccessTests", "FilesAPITests", "GatewayTests", "MetaNodeTests",
-    "SimulationTests", "SyncAgentTests", "WebUITests",
+    "ACMETests", "BackupTests", "DriveAccessTests", "FilesAPITests", "GatewayTests", "IntegrationsTests",
+    "MetaNodeTests", "SimulationTests", "SyncAgentTests", "WebUITests",
 }
 # The short tier skips the tests that leak most. So its suites share a process, up to this many tests, which
 # saves most of a second for each. In later tiers, each suite has its own.
