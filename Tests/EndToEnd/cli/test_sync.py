@@ -350,7 +350,7 @@ def test_a_limit_slows_an_upload_whose_progress_a_terminal_shows(laptop):
         assert select.select([terminal], [], [], 20)[0], output
         output += os.read(terminal, 4096)
     assert time.monotonic() - start > 1.5
-    assert re.search(rb"syncing: 1 change left, [\d.]+ .?B of 2.0 MB.*\r\x1b\[Kuploaded video\r\n", output), output
+    assert re.search(rb"syncing: 1 change left, [\d.]+ .?B of 2.1 MB.*\r\x1b\[Kuploaded video\r\n", output), output
 
 
 @pytest.mark.long
