@@ -188,7 +188,8 @@ VIEWS = table((search, sort, thumbnails, viewer, selection, menu, keyboard, ente
     "activity":         (YES, BY_TIME, NO_FILES, NO_FILES, No("It is a log"), No("It is a log"), YES, HERE),
 })
 # These are reports, or list no files or links. `test_two_of_everything_are_shown` opens them.
-OTHER_VIEWS = ["notifications", "users", "teams", "settings", "cluster", "setup", "buckets", "storage", "usage", "account"]
+OTHER_VIEWS = ["notifications", "users", "teams", "settings", "cluster", "setup", "quarantine",
+               "buckets", "storage", "usage", "account"]
 
 
 def test_the_table_has_every_view():
