@@ -31,7 +31,7 @@ import Telemetry
 /// - A chunk that fails these tests is replaced by one with a new name and the same content.
 ///
 /// For example, ada's upload stores chunk A on the stores 1, 2 and 3 under layout 7. The operator
-/// drains store 3, which makes layout 8, and the group hears of it before this edge does. So it
+/// drains store 3, which makes layout 8, and the group learns it before this edge does. So it
 /// refuses the command. `agreeOnLayout` fetches layout 8, and `misplaced` now finds A. `storeAgain`
 /// reads A and writes it as B to the stores 1, 2 and 4. The second command names B and succeeds. A
 /// is an orphan, and ada notices only a delay.

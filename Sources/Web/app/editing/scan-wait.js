@@ -1,6 +1,6 @@
 // With virus scanning, a save may be unreadable until it is scanned. That usually takes a second, and is no failure.
 
-/** A file that awaits its scan is read this often, and this many times before the user hears of it. */
+/** A file that awaits its scan is read this often, and this many times before the user is notified. */
 const [retryMilliseconds, maxQuietRetries] = [1_000, 10];
 const slowRetryMilliseconds = 15_000;
 

@@ -22,7 +22,7 @@ struct DriveScans {
     func admit(_ file: StoredFile, to item: ItemNumber) throws(StoreError) {
         // Known bug: ops/reference/known-bugs.md#text-typed-by-visitors
         // A visitor's upload is marked even while the drive has no policy. The policy may be on its
-        // way, and the content would then count as a user's own for ever. `checksHashes` shows that
+        // way, and the content would then count as a user's own forever. `checksHashes` shows that
         // all replicas know the row.
         let isByVisitor = self.tree.subject?.link != nil
         guard self.policy != nil || (isByVisitor && self.tree.drive.derived.coverage.checksHashes)
