@@ -1,7 +1,7 @@
 // Converts HDR and wide-gamut pixels to sRGB. libvips knows only ICC profiles, which videos and
 // most HDR photos lack.
 #pragma once
-#include "Process.h"
+#include "Records.h"
 
 /// The code points of ITU-T H.273 that need converting. All others are shown as sRGB.
 enum { primaries_bt2020 = 9, primaries_p3 = 12, transfer_pq = 16, transfer_hlg = 18 };

@@ -1,6 +1,6 @@
 // Reads a photo's metadata, also where no library is installed that can open the file.
 #pragma once
-#include "Process.h"
+#include "Records.h"
 #include <stdio.h>
 
 /// The line that says that a file contains a position.

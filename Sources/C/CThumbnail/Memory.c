@@ -1,6 +1,6 @@
 #define _GNU_SOURCE
 #include "Memory.h"
-#include "Process.h"
+#include "Records.h"
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>

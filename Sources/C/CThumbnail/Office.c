@@ -3,8 +3,9 @@
 // folder however the child ends.
 #define _GNU_SOURCE
 #include "Grid.h"
+#include "Jobs.h"
 #include "Memory.h"
-#include "Process.h"
+#include "Records.h"
 #include "Sandbox.h"
 #include "Scratch.h"
 #include <dlfcn.h>

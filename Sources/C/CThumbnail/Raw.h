@@ -1,6 +1,6 @@
 // Extracts the preview from a camera's raw file, with LibRaw.
 #pragma once
-#include "Process.h"
+#include "Records.h"
 #include <stdio.h>
 
 struct preview {

@@ -1,6 +1,7 @@
 // Extracts the text of PDFs and of zipped office files, for search. See ops/design/search.md.
 #define _GNU_SOURCE
-#include "Process.h"
+#include "Jobs.h"
+#include "Records.h"
 #include "Sandbox.h"
 #include <ctype.h>
 #include <dlfcn.h>

@@ -1,8 +1,9 @@
 #define _GNU_SOURCE
 #include "Exif.h"
 #include "Heif.h"
-#include "Process.h"
+#include "Jobs.h"
 #include "Raw.h"
+#include "Records.h"
 #include "Sandbox.h"
 #include "Tiff.h"
 #include "Video.h"

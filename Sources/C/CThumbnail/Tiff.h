@@ -1,6 +1,6 @@
 // Finds the pages of a TIFF file. libvips would count its thumbnails and masks too.
 #pragma once
-#include "Process.h"
+#include "Records.h"
 
 bool is_tiff(struct bytes file);
 

@@ -1,4 +1,4 @@
-// What all jobs of the child process share. `CThumbnail.h` describes their input and output.
+// How all jobs of the child process read and write. `CThumbnail.h` describes the records.
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -20,10 +20,3 @@ bool write_record(struct bytes record);
 
 /// Writes the record `!word`, which must be the first. Returns `DONE`, or `FAILED` if it can't.
 enum status refuse(const char *word);
-
-/// The jobs. Each enters its own sandbox.
-enum status create_thumbnails(const char *format, int64_t size);
-enum status render_page(int64_t number);
-enum status convert_office(int64_t component);
-enum status extract_pdf_text(void);
-enum status extract_zip_text(void);
