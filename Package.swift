@@ -408,12 +408,19 @@ let package = Package(
             name: "CatalogSupport", dependencies: ["Catalog", "OrderedStorage", "Primitives"],
             path: "Tests/Support/CatalogSupport"),
         .target(
+            name: "ChunkSupport",
+            dependencies: [
+                "ChunkProtocol", "ChunkStore", "Health", "IORuntime", "Primitives",
+                "SimulatedRuntime", "Telemetry",
+            ], path: "Tests/Support/ChunkSupport"),
+        .target(
             name: "SimulatedAPI",
             dependencies: [
-                "APITesting", "Catalog", "ClusterClient", "Cryptography", "DriveAccess", "EdgeNode",
-                "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "IORuntime", "Integrations",
-                "Mail", "MetaNode", "Node", "ObjectAccess", "Primitives", "Signing",
-                "SimulatedRuntime", "Simulation", "Telemetry", "TestSupport", "Wire",
+                "APIDocuments", "APITesting", "Catalog", "ClusterClient", "Cryptography",
+                "DriveAccess", "EdgeNode", "FileClient", "Formats", "Gateway", "HTTPSyntax",
+                "HTTPTransport", "IORuntime", "Integrations", "Mail", "MetaNode", "Node",
+                "ObjectAccess", "Primitives", "Signing", "SimulatedRuntime", "Simulation",
+                "Telemetry", "TestSupport", "Wire",
             ], path: "Tests/Support/SimulatedAPI"),
         .target(
             name: "Exploration",
@@ -510,8 +517,9 @@ let package = Package(
             ], path: "Tests/Runtime/HTTPTransportTests"),
         .testTarget(
             name: "IORuntimeTests",
-            dependencies: ["CLinux", "IORuntime", "Primitives", "TestSupport"],
-            path: "Tests/Runtime/IORuntimeTests"),
+            dependencies: [
+                "CLinux", "IORuntime", "Primitives", "SimulatedRuntime", "TestSupport",
+            ], path: "Tests/Runtime/IORuntimeTests"),
         .testTarget(
             name: "PeerTransportTests",
             dependencies: [
@@ -534,8 +542,8 @@ let package = Package(
         .testTarget(
             name: "ChunkStoreTests",
             dependencies: [
-                "Catalog", "ChunkProtocol", "ChunkStore", "Health", "IORuntime", "OrderedStorage",
-                "PeerTransport", "Placement", "Primitives", "RocksStore", "SimulatedRuntime",
+                "ChunkProtocol", "ChunkStore", "ChunkSupport", "Health", "IORuntime",
+                "OrderedStorage", "PeerTransport", "Primitives", "RocksStore", "SimulatedRuntime",
                 "StoreNode", "Telemetry", "TestSupport", "Wire",
             ], path: "Tests/Cluster/ChunkStoreTests"),
         .testTarget(
@@ -557,24 +565,32 @@ let package = Package(
             name: "MetaNodeTests",
             dependencies: [
                 "Catalog", "CatalogSupport", "ChunkProtocol", "ClusterClient", "Consensus",
-                "Cryptography", "Health", "IORuntime", "Integrations", "MetaNode", "OrderedStorage",
-                "PeerTransport", "Placement", "Primitives", "SimulatedRuntime", "Telemetry",
+                "Cryptography", "Formats", "Health", "IORuntime", "Integrations", "MetaNode",
+                "Node", "ObjectAccess", "OrderedStorage", "PeerTransport", "Placement",
+                "Primitives", "SimulatedAPI", "SimulatedRuntime", "Simulation", "Telemetry",
                 "TestSupport", "Wire",
             ], path: "Tests/Cluster/MetaNodeTests"),
+        .testTarget(
+            name: "StoreNodeTests",
+            dependencies: [
+                "Catalog", "ChunkProtocol", "ChunkStore", "ChunkSupport", "PeerTransport",
+                "Placement", "Primitives", "SimulatedRuntime", "StoreNode", "Wire",
+            ], path: "Tests/Cluster/StoreNodeTests"),
         .testTarget(
             name: "CacheNodeTests",
             dependencies: [
                 "CacheNode", "Catalog", "ClusterClient", "Cryptography", "EdgeNode", "Formats",
                 "Gateway", "HTTPSyntax", "HTTPTransport", "IORuntime", "Node", "ObjectAccess",
                 "Primitives", "Signing", "SimulatedAPI", "SimulatedRuntime", "Simulation",
-                "Telemetry", "TestSupport", "Wire",
+                "TestSupport", "Wire",
             ], path: "Tests/Edge/CacheNodeTests"),
         .testTarget(
             name: "DriveAccessTests",
             dependencies: [
-                "Catalog", "ClusterClient", "DriveAccess", "Formats", "HTTPSyntax", "Health",
-                "IORuntime", "MetaNode", "Node", "ObjectAccess", "OrderedStorage", "Primitives",
-                "SimulatedAPI", "SimulatedRuntime", "Simulation", "Telemetry", "TestSupport",
+                "Catalog", "ClusterClient", "Cryptography", "DriveAccess", "Formats", "HTTPSyntax",
+                "Health", "IORuntime", "MetaNode", "Node", "ObjectAccess", "OrderedStorage",
+                "Primitives", "SimulatedAPI", "SimulatedRuntime", "Simulation", "Telemetry",
+                "TestSupport",
             ], path: "Tests/Edge/DriveAccessTests"),
         .testTarget(
             name: "EdgeNodeTests",
@@ -587,21 +603,19 @@ let package = Package(
         .testTarget(
             name: "FilesAPITests",
             dependencies: [
-                "APIDocuments", "APISchema", "Catalog", "ClusterClient", "Compression",
-                "Cryptography", "Delta", "DriveAccess", "EdgeNode", "FileClient", "FilesAPI",
-                "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "Health", "IORuntime", "Mail",
-                "MetaNode", "Node", "ObjectAccess", "OrderedStorage", "Primitives",
-                "RequestSamples", "Signing", "SimulatedAPI", "SimulatedRuntime", "Simulation",
-                "StoreNode", "Telemetry", "TestSupport",
+                "APIDocuments", "APISchema", "Catalog", "ClusterClient", "Cryptography", "Delta",
+                "DriveAccess", "FileClient", "FilesAPI", "Formats", "HTTPSyntax", "IORuntime",
+                "MetaNode", "Node", "ObjectAccess", "OrderedStorage", "Primitives", "Signing",
+                "SimulatedAPI", "SimulatedRuntime", "Simulation", "Telemetry", "TestSupport",
             ], path: "Tests/Edge/FilesAPITests"),
         .testTarget(
             name: "GatewayTests",
             dependencies: [
-                "CacheNode", "CachePolicy", "Catalog", "ClusterClient", "Cryptography", "Delta",
-                "DriveAccess", "EdgeNode", "Formats", "Gateway", "HTTPSyntax", "HTTPTransport",
-                "Health", "IORuntime", "MetaNode", "Node", "ObjectAccess", "Primitives", "Signing",
-                "SimulatedAPI", "SimulatedRuntime", "Simulation", "Telemetry", "TestSupport",
-                "Wire",
+                "APIDocuments", "CacheNode", "CachePolicy", "Catalog", "ClusterClient",
+                "Compression", "Cryptography", "Delta", "DriveAccess", "EdgeNode", "FileClient",
+                "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "Health", "IORuntime",
+                "MetaNode", "Node", "ObjectAccess", "Primitives", "Signing", "SimulatedAPI",
+                "SimulatedRuntime", "Simulation", "Telemetry", "TestSupport", "Wire",
             ], path: "Tests/Edge/GatewayTests"),
         .testTarget(
             name: "NextcloudAPITests",
@@ -615,8 +629,8 @@ let package = Package(
             dependencies: [
                 "CachePolicy", "Catalog", "CatalogSupport", "ChunkProtocol", "ClusterClient",
                 "Compression", "Cryptography", "IORuntime", "ObjectAccess", "OrderedStorage",
-                "PeerTransport", "Placement", "Primitives", "SimulatedRuntime", "Telemetry",
-                "TestSupport", "Wire",
+                "PeerTransport", "Placement", "Primitives", "Signing", "SimulatedRuntime",
+                "Telemetry", "TestSupport", "Wire",
             ], path: "Tests/Edge/ObjectAccessTests"),
         .testTarget(
             name: "S3APITests",
@@ -648,8 +662,9 @@ let package = Package(
             name: "FileClientTests",
             dependencies: [
                 "APIDocuments", "Backup", "Cryptography", "FileClient", "Formats", "HTTPSyntax",
-                "HTTPTransport", "Health", "IORuntime", "Primitives", "Signing", "SimulatedRuntime",
-                "Telemetry", "TestSupport",
+                "HTTPTransport", "Health", "IORuntime", "Node", "ObjectAccess", "Primitives",
+                "Signing", "SimulatedAPI", "SimulatedRuntime", "Simulation", "Telemetry",
+                "TestSupport",
             ], path: "Tests/Client/FileClientTests"),
         .testTarget(
             name: "SyncAgentTests",
@@ -671,7 +686,7 @@ let package = Package(
             name: "ClusterTests",
             dependencies: [
                 "APITesting", "ChaosKit", "FileClient", "HTTPSyntax", "HTTPTransport", "Health",
-                "IORuntime", "Linearizability", "Primitives", "TestSupport", "holdfast",
+                "IORuntime", "Primitives", "TestSupport", "holdfast",
             ], path: "Tests/Programs/ClusterTests"),
         .testTarget(
             name: "ExportTests",
@@ -696,6 +711,12 @@ let package = Package(
                 "Telemetry",
             ], path: "Tests/Programs/SettingsTests"),
         .testTarget(
+            name: "ChaosKitTests",
+            dependencies: [
+                "ChaosKit", "FileClient", "IORuntime", "Linearizability", "Primitives",
+                "TestSupport",
+            ], path: "Tests/Testing/ChaosKitTests"),
+        .testTarget(
             name: "ExplorationTests",
             dependencies: ["Exploration", "Primitives", "SimulatedRuntime", "TestSupport"],
             path: "Tests/Testing/ExplorationTests"),
@@ -704,6 +725,10 @@ let package = Package(
             dependencies: [
                 "Consensus", "Primitives", "RaftSimulation", "SimulatedRuntime", "TestSupport",
             ], path: "Tests/Testing/EtcdComparisonTests", resources: [.copy("driver.go")]),
+        .testTarget(
+            name: "LinearizabilityTests",
+            dependencies: ["Linearizability", "Primitives", "SimulatedRuntime", "TestSupport"],
+            path: "Tests/Testing/LinearizabilityTests"),
         .testTarget(
             name: "SimulatedRuntimeTests",
             dependencies: [
@@ -714,11 +739,12 @@ let package = Package(
             name: "SimulationTests",
             dependencies: [
                 "CacheNode", "Catalog", "CatalogSupport", "ChunkProtocol", "ChunkStore",
-                "ClusterClient", "Consensus", "Cryptography", "DriveAccess", "EdgeNode",
-                "FileClient", "Formats", "HTTPSyntax", "Health", "IORuntime", "Linearizability",
-                "MetaNode", "Node", "ObjectAccess", "OrderedStorage", "PeerTransport", "Placement",
-                "Primitives", "SimulatedAPI", "SimulatedRuntime", "Simulation", "StoreNode",
-                "Telemetry", "TestSupport", "Wire", "Workloads",
+                "ClusterClient", "Compression", "Consensus", "Cryptography", "DriveAccess",
+                "EdgeNode", "FileClient", "FilesAPI", "Formats", "Gateway", "HTTPSyntax",
+                "HTTPTransport", "Health", "IORuntime", "Linearizability", "Mail", "MetaNode",
+                "Node", "ObjectAccess", "OrderedStorage", "PeerTransport", "Placement",
+                "Primitives", "RequestSamples", "Signing", "SimulatedAPI", "SimulatedRuntime",
+                "Simulation", "StoreNode", "Telemetry", "TestSupport", "Wire", "Workloads",
             ], path: "Tests/Testing/SimulationTests"),
         .testTarget(
             name: "TidyTests", dependencies: ["TestSupport"], path: "Tests/Tidy",

@@ -4,7 +4,8 @@ import Testing
 /// Checks that no file of Catalog names a type that a higher area declares.
 ///
 /// The areas are folders of one module, so the compiler can't check this. The test reads names
-/// only: it misses a type that is inferred, and a member that a higher area adds in an extension.
+/// only: it misses a type that is inferred and, above the kernel, a member that a higher area adds
+/// in an extension.
 struct CatalogAreaTests {
     private static let folder = "Sources/Core/Catalog"
     /// The folders of Catalog, from the bottom up.
@@ -12,72 +13,7 @@ struct CatalogAreaTests {
         "Kernel", "System", "Store", "Accounts", "Drives", "Derived", "Registry",
     ]
     private static let keywords = ["class", "struct", "enum", "actor", "protocol", "typealias"]
-
-    /// The arrows that still point up: a file, and types that it names. This list may only shrink.
-    /// Instead of adding to it, move the type down or the code that needs it up.
-    private static let exceptions = """
-        AdoptSlots: BackupHold HolderRule IndexBuild
-        BatchQuery: SearchQuery
-        Catalog: RowSchema
-        CatalogCommand: CommandAudit
-        CatalogView+Slots: Restore
-        CatalogView: AccessKey ChunkKey ChunkRow Coverage DriveView GroupTable IndexBuild Manifest
-        CatalogView: NodeRecord SearchCache SearchQuery ThumbnailRow URLKey UsersView
-        Command: CommandTable VerifiedCredential
-        CommandProposer: CommandTable
-        CommandResult: CommandTable ReserveQuota
-        ImportRows: ChunkRow
-        KeyFormat: ChunkQueue EmailAddress UserNotification
-        OpenEntry: AuditQueue AuthorizeDeletions BackupHold Chunks CopyObject DriveTree FenceWriter
-        OpenEntry: GlobalIndex ItemCommand Manifests Notifications Objects Quotas RepairLedger
-        OpenEntry: RowSchema Secrets SystemRows URLRevocations Uploads
-        Query: QueryTable
-        Rows: AccessKey BucketSettings CrossOriginRule ObjectAttributes ObjectChecksum
-        Rows: URLRevocationState Versioning
-        SlotSection: RowSchema
-        Slots: IndexBuild
-        Table: GlobalEntry RepairCount StoredSecret
-        Tables: ACMEState BackupHold BackupStatus Coverage Enrollment GroupTable IndexBuild
-        Tables: IndexNotice IndexRow MasterKeys NodeRecord RepairLedger Restore StoredSecret URLKey
-        Tables: VersionTable
-        Bootstrap: AccessKey MasterKeys URLKey
-        ChangeConfig: AccountPolicy SecretOutcome VerifiedCredential
-        ClusterConfig: AccountPolicy
-        ClusterTables: MasterKeys
-        ConfigSection+ACME: EmailAddress
-        ConfigSection+Webhooks: EventTarget
-        SetACMEState: SecretOutcome
-        AccessRequest: Membership
-        CatalogView+Secrets: RowSchema
-        CatalogView+Uploads: ClaimKind FileUpload
-        ChangeObject: AuditEntry
-        ChargeBucket: Drive DriveUsage Item
-        ConfigureBucket: AuditEntry QueuedAudit
-        CreateAccessKey: VerifiedCredential
-        CreateBucket: AuditEntry QueuedAudit
-        Credentials: User
-        DeleteOwnAccessKey: VerifiedCredential
-        DeleteVersion: AuditEntry
-        Manifests: AnnouncedChunks
-        MasterKeys: WebhookID
-        ObjectAttributes: ItemQuota
-        ObjectQuery: ScanStatus
-        OpenUpload: ItemQuota
-        PutPart: AnnouncedChunks FileUpload ItemQuota
-        Quotas: ScopedCommand
-        TransferBucket: VerifiedCredential
-        Upload: ItemQuota
-        CreateTeam: DriveTree
-        CreateUser: DriveTree
-        QueuedMail: UserNotification
-        RemoveUser: ClaimBasis ShareNotice
-        ReviewIdentity: AuditAction AuditEntry QueuedAudit UserNotification
-        Tables+Users: DriveJob Favorites Inbox MountTable Share UserNotification
-        Drive: DerivedKind DerivedState
-        FileCensus: ItemType
-        Tables+Drives: DerivedKind DerivedRow ThumbnailRow
-        WorkKind: Coverage Derivation StoreDerived StoreThumbnail
-        """
+    private static let memberKeywords = ["func", "var", "let", "case"]
 
     private func height(of path: String) throws -> Int {
         let area = String(path.split(separator: "/")[3])
@@ -100,8 +36,7 @@ struct CatalogAreaTests {
         // A nested type hides a top-level type of the same name.
         var ownTypes: [String: Set<String>] = [:]
         for match in try SourceTree.search(pattern, in: [Self.folder], named: "*.swift") {
-            let words = self.names(in: match.text).drop { !Self.keywords.contains($0) }
-            guard let type = words.dropFirst().first else { continue }
+            guard let type = self.name(after: Self.keywords, in: match.text) else { continue }
             ownTypes[match.path, default: []].insert(type)
             if !match.text.hasPrefix(" ") { heights[type] = try self.height(of: match.path) }
         }
@@ -119,16 +54,41 @@ struct CatalogAreaTests {
         return arrows
     }
 
-    @Test func `arrows between the areas of Catalog point down`() throws {
-        var listed: Set<String> = []
-        for line in Self.exceptions.split(separator: "\n") {
-            let words = line.split(separator: " ")
-            for type in words.dropFirst() { listed.insert("\(words[0]) \(type)") }
+    /// Returns the members that a file's extensions add to types, such as `buckets` in `Tables`.
+    private func members(in lines: [String], addedTo types: Set<String>) -> [String] {
+        var isAdding = false
+        return lines.compactMap { line -> String? in
+            if line.first?.isLetter == true || line.hasPrefix("@") {
+                let words = self.names(in: line).drop { $0 != "extension" }
+                isAdding = words.dropFirst().first.map(types.contains) ?? false
+            }
+            guard isAdding, !line.hasPrefix("     ") else { return nil }
+            return self.name(after: Self.memberKeywords, in: line)
         }
-        let found = try self.upwardArrows()
-        let added = found.subtracting(listed).sorted()
-        let removed = listed.subtracting(found).sorted()
-        #expect(added.isEmpty, "These files name a type of a higher area: \(added)")
-        #expect(removed.isEmpty, "Delete these from the exceptions: \(removed)")
+    }
+
+    private func name(after keywords: [String], in line: String) -> String? {
+        self.names(in: line).drop { !keywords.contains($0) }.dropFirst().first
+    }
+
+    /// To remove an arrow, move the type down or the code that needs it up.
+    @Test func `arrows between the areas of Catalog point down`() throws {
+        #expect(try self.upwardArrows().sorted() == [])
+    }
+
+    /// What the kernel declares in a protocol, such as `TableRegistry`, counts as its own.
+    @Test func `the kernel uses no member that an area adds to its types`() throws {
+        var (kernel, added) = ([String](), Set<String>())
+        for file in try SourceTree.files(under: Self.folder + "/Kernel") { kernel += file.lines }
+        let types = Set(kernel.compactMap { self.name(after: Self.keywords, in: $0) })
+        for file in try SourceTree.files(under: Self.folder) {
+            added.formUnion(self.members(in: file.lines, addedTo: types))
+        }
+        added.subtract(kernel.compactMap { self.name(after: Self.memberKeywords, in: $0) })
+        #expect(added.isSuperset(of: ["buckets", "chunks", "setClock"]))
+
+        let code = kernel.map { $0.components(separatedBy: "//")[0] }.joined(separator: "\n")
+        let used = code.matches(of: #/\.(\w+)/#).map { String($0.1) }
+        #expect(added.intersection(used).sorted() == [])
     }
 }

@@ -37,6 +37,20 @@ test("an editor makes no request once another user has signed in", async () => {
     assert.deepEqual([server.connect(), urls], [null, []]);
 });
 
+test("a conflict copy is uploaded as untrusted", async () => {
+    serveText(() => new Response(JSON.stringify(opened)));
+    const url = await new Promise(resolve => {
+        globalThis.XMLHttpRequest = class {
+            open(_, url) {
+                resolve(url);
+                throw new Error("The test needs only the URL");
+            }
+        };
+        new AppServer({id: "1", parent_id: "2"}).create("copy.txt", new Uint8Array(1), null).catch(() => {});
+    });
+    assert.match(url, /copy\.txt\?untrusted=true$/);
+});
+
 test("an editor that has had peers doesn't fall back to plain saves", async () => {
     let status = 200;
     const urls = serveText(() => new Response(JSON.stringify(opened), {status}));

@@ -216,6 +216,7 @@ export class Tab {
         const clock = {now: () => world.time, random: () => world.random(), after: world.after.bind(world)};
         const server = {
             id: "1", name: "notes.txt", user, file: null, connect: () => this.socket = new Socket(world, user, this.isOnline && !this.refusal),
+            updateFile: () => this.updateFile?.(),
             ...Object.fromEntries(["read", "save", "create"].map(name => [name, (...values) => this.#request(name, values)])),
         };
         EditingSession.open({Y, server, storage, clock}).then(session => {

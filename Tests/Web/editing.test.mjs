@@ -32,6 +32,27 @@ test("cursors follow the text, and undo takes back only one's own change", async
     assert.deepEqual([world.text, ada.shown, ben.shown, ada.state, ben.state], ["2ab", "2ab", "2ab", "saved", "saved"]);
 });
 
+test("a save is announced before the file's details are read", async () => {
+    const {world, ada, ben} = await open("");
+    ada.updateFile = () => new Promise(resolve => world.after(10_000, resolve));
+    ben.type("b");
+    await world.run(15_000);
+    assert.deepEqual([world.text, world.counts.saves, ada.state, ben.state], ["b", 1, "saved", "saved"]);
+});
+
+test("a member that takes over, and finds that another has saved, goes back to waiting", async () => {
+    const {world, ada, ben} = await open("");
+    ben.socket.deliver = () => {};
+    ben.type("b");
+    await world.run(4_500);
+    ben.type("c");
+    await world.run(1_500);
+    // Ada's save, and Ben's refused one.
+    assert.deepEqual([world.text, world.counts.saves], ["b", 2]);
+    await world.run(10_000);
+    assert.deepEqual([world.text, ada.state, ben.state], ["bc", "saved", "saved"]);
+});
+
 test("while the drive drops states, a peer that saves in the epoch that I have left doesn't double my text", async () => {
     const {world, ada, ben} = await open("one\ntwo\n", world => { world.hasSpaceForStates = false; });
     ada.type("a", 0);
@@ -182,7 +203,7 @@ test("a stored state that doesn't render the file is discarded", async () => {
     }
 });
 
-test("a peer's claim to have saved doesn't make it so", async () => {
+test("a peer's word that it has saved doesn't make it so", async () => {
     const {world, ada} = await open("a");
     ada.type("b");
     await world.run(6_000);
@@ -193,8 +214,8 @@ test("a peer's claim to have saved doesn't make it so", async () => {
     await world.run(100);
     const states = [];
     ada.session.addEventListener("status", () => states.push(ada.state));
-    const claim = JSON.stringify({id: "0", etag: "false", previous: world.read().etag});
-    send(4, [...Buffer.from(`${claim}\n`), ...world.traffic.slice(update).find(frame => frame[6] === 2).subarray(23)]);
+    const saved = JSON.stringify({id: "0", etag: "false", previous: world.read().etag});
+    send(4, [...Buffer.from(`${saved}\n`), ...world.traffic.slice(update).find(frame => frame[6] === 2).subarray(23)]);
     await world.run(10_000);
     assert.deepEqual([states.includes("saved"), listDrafts("ada", ada.storage)[0]?.text], [false, "abc"]);
 });

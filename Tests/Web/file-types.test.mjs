@@ -5,7 +5,7 @@ import test from "node:test";
 import {arePhotos, hasThumbnail, iconOf, prefersIcon, viewerOf} from "../../Sources/Web/app/files/file-types.js";
 
 test("the table of formats is the server's", () => {
-    const [source, copy] = ["Core/Catalog/Derived/Thumbnails/FileFormat.swift", "Web/app/files/formats.js"]
+    const [source, copy] = ["Core/Catalog/Drives/FileTypes/FileFormat.swift", "Web/app/files/formats.js"]
         .map(path => new URL(`../../Sources/${path}`, import.meta.url));
     const swift = readFileSync(source, "utf8");
     const lines = swift.split('"""')[1].trim().split(/(?<!\\)\n */);

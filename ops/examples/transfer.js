@@ -1,6 +1,6 @@
 // Uploads a file, shares it, offers its download, and lists the changes. Choose the same file again to resume.
 
-const chunkSize = 5_000_000;
+const partSize = 5_000_000;
 /** Web Crypto hashes only what is in memory, so a larger file gets no fingerprint. It still resumes. */
 const maxFingerprintSize = 500_000_000;
 const headers = {"Content-Type": "application/json"};
@@ -37,20 +37,20 @@ async function sha256(blob) {
 }
 
 async function describe(file) {
-    const chunks = [];
-    for (let start = 0; start < file.size; start += chunkSize) {
-        const chunk = file.slice(start, start + chunkSize);
-        chunks.push({id: await sha256(chunk), size: chunk.size});
+    const parts = [];
+    for (let start = 0; start < file.size; start += partSize) {
+        const part = file.slice(start, start + partSize);
+        parts.push({id: await sha256(part), size: part.size});
     }
     const fingerprint = file.size <= maxFingerprintSize ? await sha256(file) : undefined;
-    return {name: file.name, size: file.size, fingerprint, chunks};
+    return {name: file.name, size: file.size, fingerprint, chunks: parts};
 }
 
 async function upload(file, description) {
     const announced = await call("/files/presigned-url", description);
-    for (const {index, url} of announced.chunks.filter(chunk => chunk.url)) {
-        await send(url, {method: "PUT", body: file.slice(index * chunkSize, (index + 1) * chunkSize)});
-        log(`Sent chunk ${index}`);
+    for (const {index, url} of announced.chunks.filter(part => part.url)) {
+        await send(url, {method: "PUT", body: file.slice(index * partSize, (index + 1) * partSize)});
+        log(`Sent part ${index}`);
     }
     return announced.file_id;
 }

@@ -14,7 +14,7 @@ import time
 from urllib.error import HTTPError, URLError
 from urllib.request import Request, urlopen
 
-CHUNK_SIZE = 5_000_000
+PART_SIZE = 5_000_000
 nodes = os.environ.get("NODES", "http://127.0.0.1:9001").split()
 headers = {"Content-Type": "application/json"}
 
@@ -40,22 +40,22 @@ def retry(step, *arguments):
 
 
 def describe(path):
-    whole, chunks = hashlib.sha256(), []
+    whole, parts = hashlib.sha256(), []
     with open(path, "rb") as file:
-        while data := file.read(CHUNK_SIZE):
+        while data := file.read(PART_SIZE):
             whole.update(data)
-            chunks.append({"id": hashlib.sha256(data).hexdigest(), "size": len(data)})
-        return {"name": os.path.basename(path), "size": file.tell(), "fingerprint": whole.hexdigest(), "chunks": chunks}
+            parts.append({"id": hashlib.sha256(data).hexdigest(), "size": len(data)})
+        return {"name": os.path.basename(path), "size": file.tell(), "fingerprint": whole.hexdigest(), "chunks": parts}
 
 
 def upload(path, description):
     announced = call("/files/presigned-url", description)
     with open(path, "rb") as file:
-        for chunk in announced["chunks"]:
-            if chunk["url"]:
-                file.seek(chunk["index"] * CHUNK_SIZE)
-                urlopen(Request(chunk["url"], file.read(CHUNK_SIZE), method="PUT"), timeout=60).close()
-                print(f"Sent chunk {chunk['index']}")
+        for part in announced["chunks"]:
+            if part["url"]:
+                file.seek(part["index"] * PART_SIZE)
+                urlopen(Request(part["url"], file.read(PART_SIZE), method="PUT"), timeout=60).close()
+                print(f"Sent part {part['index']}")
     return announced["file_id"]
 
 

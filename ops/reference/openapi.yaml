@@ -5,7 +5,7 @@ info:
   description: >
     Users sign in and store files in drives. Any edge can serve any request. `ops/guide/api.md` is a guide with
     examples. Web pages of any origin may call the API with a bearer token or a signed URL, but only those on
-    localhost may sign in.
+    localhost may sign in. A large file is uploaded in parts, which paths, fields and error messages call chunks.
 
     Send the session token as `Authorization: Bearer TOKEN`, as the password of Basic authentication, or in the cookie
     that is set when you sign in without a `scope`. Write requests that use the cookie require the `X-Requested-With`
@@ -27,7 +27,7 @@ info:
     Rewinds and the listings of folders need an ID.
     It also serves for sharing if it names exactly one file in the user's own drive. Otherwise that gets 409
     `ambiguous-fingerprint`, with `choices`.
-    A large file that is uploaded in chunks gets its fingerprint in the background, unless the upload declares it.
+    A large file that is uploaded in parts gets its fingerprint in the background, unless the upload declares it.
     Until the server has verified a declared one, it finds only the user's own upload or file. Downloads wait up to 5 seconds for
     that, and then return 409 `fingerprint-unverified` with `Retry-After`. During the upload, downloads and
     `/files/metadata` by fingerprint return 409 `incomplete`.
@@ -55,7 +55,7 @@ servers:
 tags:
   - name: presigned
     description: >
-      The presigned API uploads chunks to presigned URLs, and downloads by signed URLs. Names are paths in the user's
+      The presigned API uploads parts to presigned URLs, and downloads by signed URLs. Names are paths in the user's
       own drive, and missing folders are created. Each call under `/files` also works under `/dropbox/v1/files`.
 
       Send the session token as `Authorization: Bearer TOKEN`, or as `auth_token` in a JSON body if the URL has no
@@ -64,8 +64,8 @@ tags:
       S3's XML error remains for a form without the parameter `name`, and for a malformed ID.
 
       Unknown fields get 400, as under `/v1`. The calls that upload accept and ignore these descriptive ones:
-      `uploadedBy`, `createdAt`, `updatedAt` and `lastModified`, and in a chunk `index`, `url` and `eTag`. A report of
-      chunks may also repeat the announced `name`, `size`, `mimeType` and `fingerprint`.
+      `uploadedBy`, `createdAt`, `updatedAt` and `lastModified`, and in a part `index`, `url` and `eTag`. A report of
+      parts may also repeat the announced `name`, `size`, `mimeType` and `fingerprint`.
       `auth_token` is ignored if the request has a bearer token.
 security:
   - session: []
@@ -1957,6 +1957,7 @@ paths:
         and is recorded as a read in the audit log. A file of more than 4 MiB is refused with 413. Visitors of an edit
         link get the same from `/s/SECRET/PATH?text`. Until an upgrade is confirmed, this and the save are refused with 501.
         Both are refused with 403 `quarantined` if the file is infected. 403 `not-scanned` refuses only this, so repeat it.
+        A state that can't be read is dropped, as by a save without one, which changes the ETag.
       responses:
         "200":
           description: The file
@@ -3139,6 +3140,7 @@ paths:
           description: The file's modification time on the client
         - {name: executable, in: query, schema: {type: boolean}}
         - {name: owner_only, in: query, schema: {type: boolean}}
+        - {name: untrusted, in: query, schema: {type: boolean}, description: "With virus scanning, block the content until it is clean, like an upload through a link"}
         - {name: compression, in: query, schema: {$ref: "#/components/schemas/Compression"}}
         - {name: encoding, in: query, schema: {type: string}, description: "The character encoding of a text file, such as `windows-1251`"}
         - {$ref: "#/components/parameters/ifMatch"}
@@ -3212,7 +3214,7 @@ paths:
         - {$ref: "#/components/parameters/cursor"}
       responses:
         "200":
-          description: The uploads, without their chunks
+          description: The uploads, without their parts
           content:
             application/json:
               schema:
@@ -3225,9 +3227,9 @@ paths:
     post:
       summary: Start a resumable upload
       description: >
-        Chunks can be sent to any edge, in any order and in parallel. The file appears when the last one arrives. If
+        Parts can be sent to any edge, in any order and in parallel. The file appears when the last one arrives. If
         you send `content_hash` or `chunks`, you get back your unfinished upload of the same content, if there is one.
-        Preconditions are evaluated when the file appears and, with `content_hash`, also now. Send only the chunks
+        Preconditions are evaluated when the file appears and, with `content_hash`, also now. Send only the parts
         that the response lists as `missing`. If the drive has them all, the response already has the `file`.
       parameters:
         - {$ref: "#/components/parameters/ifMatch"}
@@ -3256,8 +3258,8 @@ paths:
                   minimum: 262144
                   nullable: true
                   description: >-
-                    Defaults to 4 MiB, or more if the file would have over 10,000 chunks. An upload resumed by its
-                    `content_hash` alone keeps its chunk size. Keeping `blocks`, and a `content_hash` for a file over
+                    Defaults to 4 MiB, or more if the file would have over 10,000 parts. An upload resumed by its
+                    `content_hash` alone keeps its part size. Keeping `blocks`, and a `content_hash` for a file over
                     4 GiB, need a multiple of 4 MiB
                 fingerprint: {$ref: "#/components/schemas/Fingerprint"}
                 compression: {$ref: "#/components/schemas/Compression"}
@@ -3266,9 +3268,9 @@ paths:
                   nullable: true
                   pattern: "^[0-9a-f]{64}$"
                   description: >-
-                    The file's content hash. If the chunks add up to another, the last one fails with 400
+                    The file's content hash. If the parts add up to another, the last one fails with 400
                     `content-mismatch` and the upload is cancelled. If you can read a file of at least 1 MiB with this
-                    hash in the drive, no chunk needs to be sent
+                    hash in the drive, no part needs to be sent
                 base:
                   type: object
                   nullable: true
@@ -3284,7 +3286,7 @@ paths:
                   format: byte
                   nullable: true
                   description: >-
-                    The concatenated SHA-256s of the file's 4 MiB blocks, at most 65,536. A chunk needn't be sent if
+                    The concatenated SHA-256s of the file's 4 MiB blocks, at most 65,536. A part needn't be sent if
                     `base` has all its blocks, at any position
                 if_version: {type: string, nullable: true, description: Fail with 412 unless this is the file's version}
                 if_absent: {type: boolean, nullable: true, description: Fail with 412 if the name is taken}
@@ -3297,7 +3299,7 @@ paths:
                   type: array
                   nullable: true
                   maxItems: 10000
-                  description: The SHA-256 of each chunk, in hexadecimal
+                  description: The SHA-256 of each part, in hexadecimal
                   items: {type: string, pattern: "^[0-9a-f]{64}$"}
                 mime_type: {type: string, maxLength: 255, nullable: true}
                 modified_at:
@@ -3321,22 +3323,22 @@ paths:
     parameters:
       - {name: id, in: path, required: true, schema: {type: string}}
     get:
-      summary: Get an upload, with a new URL for each missing chunk
+      summary: Get an upload, with a new URL for each missing part
       responses:
         "200": {$ref: "#/components/responses/Upload"}
         default: {$ref: "#/components/responses/Problem"}
     delete:
       summary: Cancel an upload
       responses:
-        "204": {description: The upload and its chunks are deleted}
+        "204": {description: The upload and its parts are deleted}
         default: {$ref: "#/components/responses/Problem"}
   /v1/uploads/{id}/chunks/{number}:
     put:
-      summary: Upload a chunk, with a session or to its signed URL (compressible)
+      summary: Upload a part, with a session or to its signed URL (compressible)
       description: >
         With a session, the body can be a patch in the format of librsync's `rdiff delta`. Its copy commands have
         offsets in the upload's `base`, and there may be 1,024 of them. A patch fails with
-        400 `invalid-patch` if it is malformed, and with 409 `base-gone` if the base can't be read. A stored chunk
+        400 `invalid-patch` if it is malformed, and with 409 `base-gone` if the base can't be read. A stored part
         stays stored if the file is then refused: complete the upload later, or cancel it.
       parameters:
         - {name: id, in: path, required: true, schema: {type: string}}
@@ -3344,16 +3346,16 @@ paths:
         - name: sha256
           in: query
           schema: {type: string, pattern: '^[0-9a-f]{64}$'}
-          description: The chunk is rejected unless it has this hash, after any patch is applied
+          description: The part is rejected unless it has this hash, after any patch is applied
         - name: complete
           in: query
           schema: {type: boolean, default: true}
-          description: With `false`, the last chunk doesn't store the file. `POST /v1/uploads/{id}/complete` then does
+          description: With `false`, the last part doesn't store the file. `POST /v1/uploads/{id}/complete` then does
         - name: offset
           in: query
           schema: {type: integer, minimum: 0, default: 0}
           description: >
-            With a session, a chunk of up to 32 MiB can be sent in consecutive ranges. A range is ignored unless it
+            With a session, a part of up to 32 MiB can be sent in consecutive ranges. A range is ignored unless it
             begins where the stored bytes end, so continue at the response's `offset`
         - name: length
           in: query
@@ -3368,7 +3370,7 @@ paths:
           "application/octet-stream": {schema: {type: string, format: binary}}
       responses:
         "200":
-          description: The chunk is stored up to `offset`
+          description: The part is stored up to `offset`
           headers:
             ETag: {schema: {type: string}}
           content:
@@ -3381,15 +3383,15 @@ paths:
                   offset: {type: integer, format: int64}
                   file:
                     nullable: true
-                    description: The file, if this chunk completed the upload
+                    description: The file, if this part completed the upload
                     allOf:
                       - {$ref: "#/components/schemas/File"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/uploads/{id}/complete:
     post:
-      summary: Complete an upload whose chunks have all arrived
+      summary: Complete an upload whose parts have all arrived
       description: >
-        This is needed only if the last chunk returned an error, because the folder was deleted (`folder-gone`) or the
+        This is needed only if the last part returned an error, because the folder was deleted (`folder-gone`) or the
         name was taken.
       parameters:
         - {name: id, in: path, required: true, schema: {type: string}}
@@ -3771,9 +3773,9 @@ paths:
       tags: [presigned]
       summary: Start or resume an upload
       description: >
-        PUT each chunk that has a `url` to that URL, in any order. The file appears when the last one arrives, or at
+        PUT each part that has a `url` to that URL, in any order. The file appears when the last one arrives, or at
         once if none is missing. Without `chunks`, a file of up to 5 GiB gets one `url`, and a larger one a URL for
-        each `chunk_size` bytes. With `chunks`, repeat this request at any edge to resume. A chunk has no `url` if you
+        each `chunk_size` bytes. With `chunks`, repeat this request at any edge to resume. A part has no `url` if you
         can read it in the drive: in a file with this fingerprint, in the previous version, or in any file or
         unfinished upload of yours for which it was announced.
       parameters:
@@ -3798,7 +3800,7 @@ paths:
                   maxItems: 10000
                   description: >-
                     In the file's order. Their sizes may differ or be left out, but must add up to the file's. Only an
-                    empty file may have an empty chunk
+                    empty file may have an empty part
                   items:
                     type: object
                     required: [id]
@@ -3815,9 +3817,9 @@ paths:
   /files/upload:
     post:
       tags: [presigned]
-      summary: Start an upload in chunks whose size the server chooses
+      summary: Start an upload in parts whose size the server chooses
       description: >
-        Cut the file into chunks of `chunk_size` bytes, and PUT each to its URL. The file appears when the last one
+        Cut the file into parts of `chunk_size` bytes, and PUT each to its URL. The file appears when the last one
         arrives. The URLs are null if a verified file has the `fingerprint`.
       parameters:
         - {$ref: "#/components/parameters/ifMatch"}
@@ -3876,10 +3878,10 @@ paths:
   /files/{id}/chunks:
     patch:
       tags: [presigned]
-      summary: Check that chunks have arrived
+      summary: Check that parts have arrived
       description: >
-        This call is optional, since the server records each chunk itself. The response is 409 with the type
-        `incomplete` if a chunk with the status `uploaded` isn't stored. Otherwise it is the file without `chunks`,
+        This call is optional, since the server records each part itself. The response is 409 with the type
+        `incomplete` if a part with the status `uploaded` isn't stored. Otherwise it is the file without `chunks`,
         whose `status` is `uploading` until the upload is complete.
       parameters:
         - {$ref: "#/components/parameters/idOrFingerprint"}
@@ -4242,7 +4244,7 @@ components:
       content:
         application/json: {schema: {$ref: "#/components/schemas/Job"}}
     Upload:
-      description: The upload, with a URL for each missing chunk
+      description: The upload, with a URL for each missing part
       content:
         application/json:
           schema:
@@ -4253,7 +4255,7 @@ components:
                 properties:
                   missing:
                     type: array
-                    description: The chunks that aren't stored, as ascending ranges of first and last number
+                    description: The parts that aren't stored, as ascending ranges of first and last number
                     items: {type: array, minItems: 2, maxItems: 2, items: {type: integer, minimum: 1, maximum: 10000}}
                   file:
                     nullable: true
@@ -4267,22 +4269,22 @@ components:
                       required: [number, size, status, url, sha256]
                       properties:
                         number: {type: integer, minimum: 1, maximum: 10000}
-                        size: {oneOf: [{type: integer, minimum: 0, nullable: true}, {type: string}], description: Null if the chunks are uneven}
+                        size: {oneOf: [{type: integer, minimum: 0, nullable: true}, {type: string}], description: Null if the parts are uneven}
                         status: {type: string, enum: [uploaded, not-uploaded]}
                         url:
                           type: string
                           nullable: true
                           description: >-
-                            PUT the chunk to this URL within 7 days. It needs no session, and works on any edge if you
+                            PUT the part to this URL within 7 days. It needs no session, and works on any edge if you
                             replace the host
                         sha256:
                           type: string
                           nullable: true
                           description: >-
-                            The hexadecimal hash of a stored chunk, until the upload is complete. Compare it with your
+                            The hexadecimal hash of a stored part, until the upload is complete. Compare it with your
                             data before you resume an upload
     PresignedUpload:
-      description: The upload, with a URL for each missing chunk
+      description: The upload, with a URL for each missing part
       content:
         application/json: {schema: {$ref: "#/components/schemas/PresignedUpload"}}
     PresignedDownload:
@@ -4406,8 +4408,8 @@ components:
       description: >-
         The SHA-256 of the whole file in hexadecimal, by which reads can then find the upload and the file. The server
         verifies it in the background. If you can read a verified file with this one in the
-        drive, no chunk needs to be sent. It doesn't resume an upload: for that, send `chunks`, or get the upload by its
-        ID and compare the stored chunks' hashes yourself. It gets 501 until an upgrade from 0.1.0 is confirmed
+        drive, no part needs to be sent. It doesn't resume an upload: for that, send `chunks`, or get the upload by its
+        ID and compare the stored parts' hashes yourself
     FingerprintStatus:
       type: string
       enum: [unverified, verified, mismatch]
@@ -4442,17 +4444,17 @@ components:
         file_id: {type: string, description: The ID that the file will have}
         upload_id: {type: string, description: Its ID under `/v1/uploads`}
         status: {type: string, enum: [uploading, uploaded]}
-        url: {type: string, nullable: true, description: "Present if there is one chunk, as in `upload_urls`"}
+        url: {type: string, nullable: true, description: "Present if there is one part, as in `upload_urls`"}
         chunk_size: {oneOf: [{type: integer, minimum: 0, nullable: true}, {type: string}], description: Null if the sizes differ or are unknown}
         upload_urls:
           type: array
           description: >-
-            The URL of each chunk, or null if it is stored. A URL is valid for 7 days and needs no session. It leads to
+            The URL of each part, or null if it is stored. A URL is valid for 7 days and needs no session. It leads to
             `PUT /v1/uploads/{id}/chunks/{number}`
           items: {type: string, nullable: true}
         chunks:
           type: array
-          description: Present if the request listed the chunks
+          description: Present if the request listed the parts
           items:
             type: object
             required: [index, id, status, url]
@@ -4568,7 +4570,7 @@ components:
         verdict: {type: string, enum: [pending, clean, infected, not_scanned, released]}
         readable: {type: boolean, description: "Whether it can be downloaded, previewed or copied"}
         signature: {type: string, nullable: true, description: What the scanner has found}
-        reason: {type: string, nullable: true, description: "For not_scanned: too_large, encrypted, scanner_failed or alerts_off"}
+        reason: {type: string, nullable: true, description: "For not_scanned: too_large, encrypted, malformed_archive, scanner_failed or alerts_off"}
     LinkPage:
       type: object
       required: [links, next_cursor]
@@ -4669,7 +4671,7 @@ components:
         size: {$ref: "#/components/schemas/Size"}
         chunk_size: {$ref: "#/components/schemas/Size"}
         chunk_count: {type: integer}
-        received: {type: integer, description: The number of chunks received}
+        received: {type: integer, description: The number of parts received}
         status: {type: string, enum: [uploading, uploaded]}
         created_at: {type: string, format: date-time}
         modified_at: {type: string, format: date-time, nullable: true, description: The modification time on the client}
@@ -4919,13 +4921,13 @@ components:
         chunk_size: {oneOf: [{type: integer, minimum: 0, nullable: true}, {type: string}], description: Null if the sizes differ or are unknown}
         chunks:
           type: array
-          description: Present while the file is uploading. For their URLs, get the upload, or announce its chunks again
+          description: Present while the file is uploading. For their URLs, get the upload, or announce its parts again
           items: {$ref: "#/components/schemas/ChunkState"}
     ChunkState:
       type: object
       required: [index, id, size, status]
       properties:
         index: {type: integer, minimum: 0}
-        id: {type: string, nullable: true, description: "The chunk's SHA-256, if it was declared or is stored"}
-        size: {oneOf: [{type: integer, minimum: 0, nullable: true}, {type: string}], description: Null until an uneven chunk is stored}
+        id: {type: string, nullable: true, description: "The part's SHA-256, if it was declared or is stored"}
+        size: {oneOf: [{type: integer, minimum: 0, nullable: true}, {type: string}], description: Null until an uneven part is stored}
         status: {type: string, enum: [uploaded, not-uploaded]}

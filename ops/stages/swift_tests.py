@@ -17,14 +17,15 @@ from runner import Job, JobError
 TIERS = "plain", "short", "ci", "full", "long"
 # The stage of each test target that isn't in `unit`. Those of `sockets` have real deadlines or time limits.
 STAGES = {
-    **dict.fromkeys(["HTTPSyntaxTests", "HTTPTransportTests", "IORuntimeTests", "PeerTransportTests"], "sockets"),
+    **dict.fromkeys(["ChaosKitTests", "HTTPSyntaxTests", "HTTPTransportTests", "IORuntimeTests", "PeerTransportTests"],
+                    "sockets"),
     "ClusterTests": "processes", "SimulationTests": "simulations", "SyncAgentTests": "simulations",
     "ExplorationTests": "simulations", "EtcdComparisonTests": "etcd-raft",
 }
 # Killed simulated nodes leak their memory, so the suites of these targets are divided among processes.
 LARGE_TARGETS = {
-    "ACMETests", "BackupTests", "DriveAccessTests", "FilesAPITests", "GatewayTests", "IntegrationsTests",
-    "MetaNodeTests", "SimulationTests", "SyncAgentTests", "WebUITests",
+    "ACMETests", "BackupTests", "DriveAccessTests", "FileClientTests", "FilesAPITests", "GatewayTests",
+    "IntegrationsTests", "MetaNodeTests", "SimulationTests", "SyncAgentTests", "WebUITests",
 }
 # The short tier skips the tests that leak most. So its suites share a process, up to this many tests, which
 # saves most of a second for each. In later tiers, each suite has its own.
@@ -146,7 +147,8 @@ def plain_job(events):
         count = count_passed(events, "plain", total)
         if count < 0.75 * total:
             raise JobError(f"it ran only {count} of {total} tests")
-        if untested := untested_targets(Events.read(events).passed):
+        # Clusters of real processes would miss their deadlines beside thousands of other tests.
+        if untested := [name for name in untested_targets(Events.read(events).passed) if name != "ClusterTests"]:
             raise JobError(f"it ran no test of {', '.join(untested)}")
         return count
     command = ["swift", "test", "--event-stream-version", "0", "--event-stream-output-path", events]

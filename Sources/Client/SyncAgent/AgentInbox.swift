@@ -177,10 +177,10 @@ final class AgentInbox: Sendable {
     }
 
     /// Shows a large file in the status while `transfer` runs.
-    func showing<Value, Failure>(
+    func showing<Value>(
         _ work: JobItem, isUpload: Bool,
-        _ transfer: (TransferProgress) async throws(Failure) -> Value
-    ) async throws(Failure) -> Value {
+        _ transfer: (TransferProgress) async throws -> Value
+    ) async throws -> Value {
         let progress = TransferProgress()
         let file = SyncStatus.Transfer(
             path: work.path, isUpload: isUpload, doneBytes: 0, sizeBytes: work.sizeBytes)

@@ -85,6 +85,7 @@ final class AgentRun {
                 arrivals.requests,
                 hasRemoteChanged: arrivals.hasRemoteChanged || arrivals.feedAsOf != nil,
                 hasResults: arrivals.results.contains(where: \.needsPull), at: environment.now)
+            // An overflow causes a full scan.
             if start == .withFeedAndFullScan { arrivals.events.append(.overflow) }
             // The feed is read after the results were taken, so that it includes their effects.
             let pull = start == .withoutFeed ? nil : try await self.pull(for: &arrivals, &group)
@@ -94,6 +95,7 @@ final class AgentRun {
             let digestMatched = try await self.checkDigestIfDue()
             let next = self.core.finish(digestMatched: digestMatched, at: environment.now)
             if next == .again { continue }
+            // A pass that hasn't been verified must not report that the folder is up to date.
             if next == .end(isVerified: false), status.state == .upToDate {
                 status.state = .syncing
             }
@@ -114,6 +116,7 @@ final class AgentRun {
         // The rounds read `self.feed` meanwhile.
         var feed = self.feed
         defer { self.feed = feed }
+        // The callback can throw only a client error, so a round's own error is passed around it.
         var failure: SyncError?
         do throws(SyncError) {
             return try await feed.pull(after: results) { () async throws(FileClientError) in
@@ -211,6 +214,8 @@ final class AgentRun {
         }
     }
 
+    /// Wakes the loop when the server announces a change, or after `feedInterval` in case it
+    /// hasn't.
     private func watchRemote(_ group: inout DiscardingTaskGroup) {
         guard let watcher = self.remoteWatcher, !self.isWatchingRemote else { return }
         self.isWatchingRemote = true

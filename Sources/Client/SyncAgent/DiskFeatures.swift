@@ -25,7 +25,7 @@ struct DiskFeatures {
         let diskBytes = try files.space(tree.pinnedPath()).totalBytes
         self.reservedBytes = min(max(diskBytes / 20, 72 << 20), 1 << 30)
         self.hasPermissions = [true, false].allSatisfy { bit in
-            do throws(FileError) {
+            do {
                 try tree.setExecutable(StatePath.clock, bit)
                 return try tree.status(StatePath.clock)?.isExecutable == bit
             } catch { return false }

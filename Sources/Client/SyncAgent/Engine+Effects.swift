@@ -82,6 +82,7 @@ extension Engine {
         case .move(_, let place), .renameAside(let place):
             try self.folder.move(
                 entry, to: place, isAside: step.operation == .renameAside(to: place))
+            // Patterns with a path may ignore other items at the new place.
             if entry.isFolder, self.trees.rules.dependOnFolders {
                 self.scanner.mark(entry.id, .subtree)
             }
@@ -99,7 +100,7 @@ extension Engine {
         _ intent: Intent, over entry: SyncEntry, _ content: Content, _ attributes: NodeAttributes
     ) -> SyncInput {
         do throws(ItemError) {
-            let clock = try onItem { () throws(FileError) in
+            let clock = try onItem {
                 if let known = self.scratch.clock { return known }
                 return try self.folder.tree.touch(StatePath.clock)
             }
@@ -164,7 +165,8 @@ extension Engine {
         guard self.scanner.isDirty else { return nil }
         let isFull = self.scanner.willScanAll
         try self.scanner.scan { self.setup.inbox.isCancelled }
-        // What an unmounted folder shows must never be committed.
+        // If the disk was unmounted during the scan, every file looks deleted. That result must
+        // never be committed.
         try Self.checkMounted(self.folder.tree, self.setup)
         let hasUnsynced = try onFolder { () throws(FileError) in
             guard self.trees.position.wasRevoked else { return false }
@@ -191,6 +193,7 @@ extension Engine {
         let isRenamed = entry?.local.map { $0.place.name != SyncRules.ignoreFile } == true
         let isBeingSaved =
             status == nil ? remote?.localStamp != nil && !isRenamed : tree.isOpenForWriting(path)
+        // Half a file, or none, would mean fewer rules, and ignored files would be uploaded.
         if isBeingSaved, self.ignoreFile != nil { return false }
         if status?.kind == .file {
             do {

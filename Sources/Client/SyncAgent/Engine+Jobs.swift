@@ -3,12 +3,18 @@ import IORuntime
 import Primitives
 import SyncPlan
 
+// Translates between the core's intents and the jobs that carry them out.
+//
+// A request that replaces or deletes something names the state that was planned against: a file's
+// version, a folder's change number, or the item's place. If another device was faster, the server
+// refuses it, instead of overwriting a change that this device hasn't seen.
 extension Engine {
     /// Builds the request for an intent, and checks that the folder can take its result.
     func prepare(_ intent: Intent) throws(ItemError) {
         let (entry, operation) = (intent.entry, intent.operation)
         guard let action = self.action(for: intent) else { throw .tooDeep }
         if operation == .download(keepsLocal: false), entry.local != nil {
+            // The file that is replaced goes to the local trash.
             try self.folder.trashLimit.admit(entry)
         }
         if operation == .upload || operation == .download(keepsLocal: true) {
@@ -33,6 +39,7 @@ extension Engine {
     private func translate(_ outcome: Outcome, of intent: Intent) -> SyncRound.Outcome {
         switch outcome {
         case .hashed(let hashes):
+            // A small file is sent whole, so its block hashes aren't worth the memory.
             let isNeeded = intent.isPrefix || hashes.sizeBytes > RemoteFolder.maxSmallFileBytes
             if intent.operation == .hash(.local) {
                 self.blockHashes[intent.entry.id] = isNeeded ? hashes : nil
@@ -50,7 +57,7 @@ extension Engine {
     /// reserve.
     private func reserve(for entry: SyncEntry) throws(ItemError) {
         let (tree, size) = (self.folder.tree, entry.remote?.content?.sizeBytes ?? 0)
-        let (free, partial) = try onItem { () throws(FileError) in
+        let (free, partial) = try onItem {
             let isResumable = size > JobLane.maxSmallFileBytes
             let partial = isResumable ? try tree.status(StatePath.download(entry.id)) : nil
             return (try self.unpromisedBytes(), partial?.sizeBytes ?? 0)
@@ -59,6 +66,7 @@ extension Engine {
         guard free >= reserved, free - reserved >= needed else {
             throw .awaitsSpace(missingBytes: needed &+ reserved &- free, reservedBytes: reserved)
         }
+        // The next download that is prepared must not count on the same free space.
         self.scratch.freeBytes = free - needed
     }
 
@@ -87,6 +95,8 @@ extension Engine {
         case .hash: return .hashRemote(stamp)
         case .checkHistory: return .listVersions(stamp)
         case .download:
+            // Blocks are reused from the file's old version, or else from one with the same
+            // content.
             let base = entry.local != nil ? entry : remote.content.flatMap(self.trees.entry(with:))
             let folder = self.trees.path(of: (entry.local ?? remote).place.parent, on: .local) ?? ""
             return .download(
@@ -129,7 +139,8 @@ extension Engine {
             destination = .new(place)
         }
         let attributes = FileAttributes(local)
-        // If the drive already has the content, the server copies it.
+        // If the drive already has the content, the server copies it. A retry sends the bytes,
+        // since the copy may be what failed.
         if !intent.isRetry, let twin = self.trees.entry(with: content)?.remoteStamp {
             return .change(.copy(twin.number, version: twin.version, to: destination, attributes))
         }
@@ -154,7 +165,7 @@ extension FolderTree {
     /// uploaded would never arrive.
     fileprivate func presence(ofFile path: [UInt8]) -> UploadGate.Presence {
         let folder = Array(path[..<(path.lastIndex(of: UInt8(ascii: "/")) ?? 0)])
-        do throws(FileError) {
+        do {
             if try self.status(path)?.kind == .file { return .present }
             if folder.isEmpty { return .gone }
             return try self.status(folder) == nil ? .elsewhere : .gone

@@ -28,11 +28,11 @@ extension Engine {
         self.folder.trashLimit.measure(freeBytes: try onFolder(tree.freeBytes))
         for (entry, path) in synced {
             // What can't be removed, or doesn't fit into the trash, is kept with the rest.
-            do throws(ItemError) {
-                let status = try onItem { () throws(FileError) in try tree.status(path) }
+            do {
+                let status = try onItem { try tree.status(path) }
                 guard entry.isUnchanged(status) else { continue }
                 if entry.isFolder {
-                    _ = try onItem { () throws(FileError) in try tree.removeFolder(path) }
+                    _ = try onItem { try tree.removeFolder(path) }
                 } else {
                     try self.folder.removeFile(entry, at: path)
                 }

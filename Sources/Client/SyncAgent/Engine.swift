@@ -229,7 +229,7 @@ final class Engine {
         var unsupportedVersion: Int?
         do throws(StoreError) {
             let store = try setup.stores.open(directory, SyncTrees.storeOptions)
-            do throws(StoreError) {
+            do {
                 unsupportedVersion = try SyncTrees.unsupportedVersion(in: store)
                 return (store, try SyncTrees(store))
             } catch {

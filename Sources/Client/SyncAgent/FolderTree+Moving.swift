@@ -13,7 +13,7 @@ extension FolderTree {
         }
         let draft = StatePath.temporary("copy.\(status.identity.inode)", beside: to)
         do { try self.remove(draft) } catch .notFound {}
-        do throws(FileError) {
+        do {
             if status.kind == .symbolicLink {
                 try self.createLink(draft, to: self.readLink(from))
             } else {

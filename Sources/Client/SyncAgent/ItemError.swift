@@ -40,20 +40,21 @@ extension ItemError {
         self.init(code: refusal.code, message: refusal.message, isTransient: isTransient)
     }
 
-    init(_ error: FileClientError) {
-        if case .refused(let refusal, _) = error {
-            self.init(refusal)
-        } else if case .file(let error) = error {
-            self.init(error)
-        } else if case .changedWhileSent = error {
-            self = .changed
-        } else {
-            self.init(code: "transfer-failed", message: "\(error)", isTransient: true)
+    /// Converts whatever the work on one item throws.
+    init(converting error: any Error) {
+        switch error {
+        case let error as ItemError: self = error
+        case let error as FileError: self.init(error)
+        case let refusal as EdgeRefusal: self.init(refusal)
+        case FileClientError.file(let error): self.init(error)
+        case FileClientError.refused(let refusal, _): self.init(refusal)
+        case FileClientError.changedWhileSent: self = .changed
+        default: self.init(code: "transfer-failed", message: "\(error)", isTransient: true)
         }
     }
 }
 
 /// Runs file operations for one item.
-func onItem<Value>(_ work: () throws(FileError) -> Value) throws(ItemError) -> Value {
-    do { return try work() } catch { throw ItemError(error) }
+func onItem<Value>(_ work: () throws -> Value) throws(ItemError) -> Value {
+    do { return try work() } catch { throw ItemError(converting: error) }
 }

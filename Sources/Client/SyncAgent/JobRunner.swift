@@ -3,11 +3,14 @@ import IORuntime
 import SyncPlan
 
 /// Hashes and transfers files in the background. It writes only to the temporary folder.
+///
+/// Whatever fails here concerns only the job's items, so `run` turns every error into an
+/// `ItemError`.
 struct JobRunner: Sendable {
     /// A file that is open for writing is hashed only once it has not changed for this long.
     private static let openQuietNanoseconds: Int64 = 5_000_000_000
 
-    private typealias Outcomes = [Result<Outcome, ItemError>]
+    private typealias Outcomes = [Result<Outcome, any Error>]
 
     let setup: SyncContext
     let tree: any FolderTree
@@ -15,7 +18,7 @@ struct JobRunner: Sendable {
 
     func run(_ job: Job) async -> JobResult {
         let outcomes: Outcomes
-        do throws(ItemError) {
+        do {
             switch job.lane {
             case .local: outcomes = []
             case .hash, .hashLarge: outcomes = try await self.hash(job.items)
@@ -26,7 +29,8 @@ struct JobRunner: Sendable {
             case .fetch: outcomes = try await self.fetch(job.items)
             }
         } catch { outcomes = job.items.map { _ in .failure(error) } }
-        return JobResult(job: job, outcomes: outcomes)
+        let converted = outcomes.map { $0.mapError(ItemError.init(converting:)) }
+        return JobResult(job: job, outcomes: converted)
     }
 
     /// Returns whether a job has one file that is too large for a batch, which can't resume it.
@@ -40,15 +44,13 @@ struct JobRunner: Sendable {
 
     /// Hashes files, and makes them durable. Otherwise a power failure could revert a file after
     /// its upload, and the old content would be uploaded as an edit.
-    private func hash(_ items: [JobItem]) async throws(ItemError) -> Outcomes {
-        let clock = try await self.onDisk { () throws(FileError) in
-            try self.tree.touch(StatePath.clock)
-        }
+    private func hash(_ items: [JobItem]) async throws -> Outcomes {
+        let clock = try await self.onDisk { try self.tree.touch(StatePath.clock) }
         var outcomes: Outcomes = []
         if items.allSatisfy({ !$0.isPrefix && $0.sizeBytes <= RemoteFolder.maxSmallFileBytes }) {
             outcomes = await self.setup.environment.blocking(.compute) {
                 items.map { work in
-                    Result { () throws(ItemError) in
+                    Result {
                         try self.checkQuiet(work, at: clock)
                         let bytes = try self.read(work)
                         try self.checkUnchanged(work)
@@ -66,119 +68,115 @@ struct JobRunner: Sendable {
         let paths = zip(items, outcomes).compactMap { work, outcome in
             if case .success = outcome { Array(work.path.utf8) } else { nil }
         }
-        try await self.onDisk { () throws(FileError) in try self.tree.sync(paths) }
+        try await self.onDisk { try self.tree.sync(paths) }
         return outcomes
     }
 
-    private func hashLarge(_ work: JobItem, at clock: Int64) async throws(ItemError) -> Outcome {
+    private func hashLarge(_ work: JobItem, at clock: Int64) async throws -> Outcome {
         if work.isPrefix { return try await self.hashPrefix(work) }
         let environment = self.setup.environment
-        try await environment.blocking(.disk) { () throws(ItemError) in
-            try self.checkQuiet(work, at: clock)
-        }
-        let hashes = try await self.reading(work) { (file) async throws(FileClientError) in
+        try await self.onDisk { try self.checkQuiet(work, at: clock) }
+        let hashes = try await self.reading(work) { file in
             try await BlockHashes.of(file, environment)
         }
-        try await environment.blocking(.disk) { () throws(ItemError) in
-            try self.checkUnchanged(work)
-        }
+        try await self.onDisk { try self.checkUnchanged(work) }
         return .hashed(hashes)
     }
 
     /// Hashes what a growing file has so far. If two reads agree, it had those bytes between them.
-    private func hashPrefix(_ work: JobItem) async throws(ItemError) -> Outcome {
-        try await self.reading(work) { (file) async throws(FileClientError) in
+    private func hashPrefix(_ work: JobItem) async throws -> Outcome {
+        try await self.reading(work) { file in
             let environment = self.setup.environment
             if let start = work.requiredBeginning,
                 try await BlockHashes.of(file, environment, maxBytes: start.sizeBytes).contentHash
                     != start.hash
             {
-                throw .changedWhileSent(path: work.path)
+                throw ItemError.changed
             }
             let hashes = try await BlockHashes.of(file, environment)
             guard hashes.sizeBytes >= work.sizeBytes,
                 try await BlockHashes.of(file, environment, maxBytes: hashes.sizeBytes) == hashes
-            else { throw .changedWhileSent(path: work.path) }
+            else { throw ItemError.changed }
             return .hashed(hashes)
         }
     }
 
-    private func checkQuiet(_ work: JobItem, at clock: Int64) throws(ItemError) {
+    private func checkQuiet(_ work: JobItem, at clock: Int64) throws {
         // Another write within the same tick of the clock would not change the stamp.
-        guard let changed = work.entry.localStamp?.changed, changed != clock else { throw .changed }
+        guard let changed = work.entry.localStamp?.changed, changed != clock else {
+            throw ItemError.changed
+        }
         let path = Array(work.path.utf8)
         guard self.tree.isOpenForWriting(path) else { return }
-        if (0..<Self.openQuietNanoseconds).contains(clock &- changed) { throw .inUse }
+        if (0..<Self.openQuietNanoseconds).contains(clock &- changed) { throw ItemError.inUse }
         // A write through a memory mapping changes the stamp only if its page was clean, so one
         // that follows the read would go unnoticed unless the pages are written back first.
-        try onItem { () throws(FileError) in try self.tree.sync([path]) }
+        try self.tree.sync([path])
     }
 
-    private func checkUnchanged(_ work: JobItem) throws(ItemError) {
-        let status = try onItem { () throws(FileError) in
-            try self.tree.status(Array(work.path.utf8))
-        }
-        guard work.entry.isUnchanged(status) else { throw .changed }
+    private func checkUnchanged(_ work: JobItem) throws {
+        let status = try self.tree.status(Array(work.path.utf8))
+        guard work.entry.isUnchanged(status) else { throw ItemError.changed }
     }
 
     /// Reads a link's target, or as much of a small file as the entry has.
-    private func read(_ work: JobItem) throws(ItemError) -> [UInt8] {
+    private func read(_ work: JobItem) throws -> [UInt8] {
         let path = Array(work.path.utf8)
-        let bytes = try onItem { () throws(FileError) in
-            if work.entry.local?.content?.isLink == true { return try self.tree.readLink(path) }
+        let bytes: [UInt8]
+        if work.entry.local?.content?.isLink == true {
+            bytes = try self.tree.readLink(path)
+        } else {
             let file = try self.tree.open(path, .read)
             defer { file.close() }
-            return try file.read(Int(work.sizeBytes), at: 0)
+            bytes = try file.read(Int(work.sizeBytes), at: 0)
         }
-        guard bytes.count == work.sizeBytes else { throw .changed }
+        guard bytes.count == work.sizeBytes else { throw ItemError.changed }
         return bytes
     }
 
     // MARK: Batches
 
-    private func send(_ items: [JobItem]) async throws(ItemError) -> Outcomes {
+    private func send(_ items: [JobItem]) async throws -> Outcomes {
         let prepared = await self.setup.environment.blocking(.compute) {
-            items.map { work in Result { () throws(ItemError) in try self.change(for: work) } }
+            items.map { work in Result { try self.change(for: work) } }
         }
         let changes = prepared.compactMap {
             if case .success(let change) = $0 { change } else { nil }
         }
-        var results = try await self.request { () async throws(FileClientError) in
-            changes.isEmpty ? [] : try await self.remote.apply(changes)
-        }.makeIterator()
+        var results = (changes.isEmpty ? [] : try await self.remote.apply(changes)).makeIterator()
         return prepared.map { change in
-            change.flatMap { _ in
-                results.next()?.map(Outcome.sent).mapError(ItemError.init) ?? .failure(.changed)
+            Result {
+                _ = try change.get()
+                guard let result = results.next() else { throw ItemError.changed }
+                return Outcome.sent(try result.get())
             }
         }
     }
 
-    private func change(for work: JobItem) throws(ItemError) -> RemoteChange {
+    private func change(for work: JobItem) throws -> RemoteChange {
         if case .change(let change) = work.action { return change }
         guard case .upload(let destination, let attributes, _, _) = work.action else {
-            throw .changed
+            throw ItemError.changed
         }
         let bytes = try self.read(work)
         guard BlockHashes(bytes: bytes).contentHash == work.entry.local?.content?.hash else {
-            throw .changed
+            throw ItemError.changed
         }
         return .put(destination, bytes: bytes, attributes)
     }
 
-    private func fetch(_ items: [JobItem]) async throws(ItemError) -> Outcomes {
+    private func fetch(_ items: [JobItem]) async throws -> Outcomes {
         let files = items.compactMap { work in
             work.entry.remoteStamp.map {
                 (number: $0.number, version: $0.version, sizeBytes: work.sizeBytes)
             }
         }
-        let contents = try await self.request { () async throws(FileClientError) in
-            try await self.remote.fetch(files)
-        }
-        return try await self.onDisk { () throws(FileError) in
+        let contents = try await self.remote.fetch(files)
+        return try await self.onDisk {
             var paths: [[UInt8]] = []
             let outcomes = zip(items, contents).map { work, content in
-                Result { () throws(ItemError) in
-                    let outcome = try self.write(content.mapError(ItemError.init).get(), for: work)
+                Result {
+                    let outcome = try self.write(content.get(), for: work)
                     paths.append(StatePath.download(work.entry.id))
                     return outcome
                 }
@@ -188,56 +186,49 @@ struct JobRunner: Sendable {
         }
     }
 
-    private func write(_ bytes: [UInt8], for work: JobItem) throws(ItemError) -> Outcome {
+    private func write(_ bytes: [UInt8], for work: JobItem) throws -> Outcome {
         let hash = BlockHashes(bytes: bytes).contentHash
         guard let content = work.entry.remote?.content,
             case .download(let stamp, _, let folder) = work.action,
             bytes.count == content.sizeBytes, (content.hash ?? hash) == hash
-        else { throw .corrupted }
+        else { throw ItemError.corrupted }
         let path = StatePath.download(work.entry.id)
-        try onItem { () throws(FileError) in
-            if try self.tree.status(path) != nil { try self.tree.remove(path) }
-            if content.isLink {
-                try self.tree.createLink(path, to: bytes)
-            } else {
-                let file = try self.tree.create(path, asIn: folder)
-                defer { file.close() }
-                try file.write(bytes, at: 0)
-            }
-            try self.tree.setModified(path, nanoseconds: stamp.modified)
+        if try self.tree.status(path) != nil { try self.tree.remove(path) }
+        if content.isLink {
+            try self.tree.createLink(path, to: bytes)
+        } else {
+            let file = try self.tree.create(path, asIn: folder)
+            defer { file.close() }
+            try file.write(bytes, at: 0)
         }
+        try self.tree.setModified(path, nanoseconds: stamp.modified)
         return .downloaded(hash: hash)
     }
 
     // MARK: Single files
 
-    private func transfer(_ work: JobItem) async throws(ItemError) -> Outcome {
+    private func transfer(_ work: JobItem) async throws -> Outcome {
         switch work.action {
-        case .hash: throw .changed
+        case .hash: throw ItemError.changed
         case .change: return try await self.send([work])[0].get()
         case .hashRemote(let stamp):
-            return try await self.request { () async throws(FileClientError) in
-                .hashed(try await self.remote.hashes(of: stamp.number, version: stamp.version))
-            }
+            return .hashed(try await self.remote.hashes(of: stamp.number, version: stamp.version))
         case .listVersions(let stamp):
             let (ours, base) = (work.entry.local?.content?.hash, work.entry.synced?.content?.hash)
             let baseVersions = work.entry.sent.compactMap(\.baseVersion)
-            return try await self.request { () async throws(FileClientError) in
-                .versions(
-                    try await self.remote.history(
-                        of: stamp.number, ours: ours, base: base, baseVersions: baseVersions))
-            }
+            return .versions(
+                try await self.remote.history(
+                    of: stamp.number, ours: ours, base: base, baseVersions: baseVersions))
         case .download(let stamp, let base, let folder):
             return try await self.download(work, stamp, base: base, into: folder)
         case .upload(let destination, let attributes, let known, let gate):
-            return try await self.reading(work) { (file) async throws(FileClientError) in
+            return try await self.reading(work) { file in
                 var hashes = known
                 if hashes == nil { hashes = try await BlockHashes.of(file, self.setup.environment) }
                 guard let hashes, hashes.contentHash == work.entry.local?.content?.hash else {
-                    throw .changedWhileSent(path: work.path)
+                    throw ItemError.changed
                 }
-                return try await self.setup.inbox.showing(work, isUpload: true) {
-                    (progress) async throws(FileClientError) in
+                return try await self.setup.inbox.showing(work, isUpload: true) { progress in
                     .sent(
                         try await self.remote.upload(
                             file, hashes, attributes, to: destination, gate: gate,
@@ -249,65 +240,53 @@ struct JobRunner: Sendable {
 
     private func download(
         _ work: JobItem, _ stamp: RemoteStamp, base basePath: String?, into folder: [UInt8]
-    ) async throws(ItemError) -> Outcome {
-        guard let content = work.entry.remote?.content, !content.isLink else { throw .corrupted }
+    ) async throws -> Outcome {
+        guard let content = work.entry.remote?.content, !content.isLink else {
+            throw ItemError.corrupted
+        }
         let path = StatePath.download(work.entry.id)
-        let (partial, base) = try await self.onDisk { () throws(FileError) in
+        let (partial, base) = try await self.onDisk { () -> (any File, (any File)?) in
             let partial: any File
-            do throws(FileError) { partial = try self.tree.open(path, .update) } catch {
+            do { partial = try self.tree.open(path, .update) } catch {
                 // An earlier attempt may have left a link, or a file that is already read-only.
                 if try self.tree.status(path) != nil { try self.tree.remove(path) }
                 partial = try self.tree.create(path, asIn: folder)
             }
             // Without a base, the whole file is downloaded.
-            do throws(FileError) {
-                guard let basePath else { return (partial, (any File)?.none) }
+            do {
+                guard let basePath else { return (partial, nil) }
                 return (partial, try self.tree.open(Array(basePath.utf8), .read))
             } catch { return (partial, nil) }
         }
         defer { for file in [partial, base] { file?.close() } }
-        let hashes = try await self.request { () async throws(FileClientError) in
-            try await self.setup.inbox.showing(work, isUpload: false) {
-                (progress) async throws(FileClientError) in
-                try await self.remote.download(
-                    stamp.number, version: stamp.version, into: partial, base: base,
-                    progress: progress)
-            }
+        let hashes = try await self.setup.inbox.showing(work, isUpload: false) { progress in
+            try await self.remote.download(
+                stamp.number, version: stamp.version, into: partial, base: base, progress: progress)
         }
         let hash = hashes.contentHash
         guard hashes.sizeBytes == content.sizeBytes, (content.hash ?? hash) == hash else {
-            throw .corrupted
+            throw ItemError.corrupted
         }
-        try await self.onDisk { () throws(FileError) in
+        try await self.onDisk {
             try self.tree.setModified(path, nanoseconds: stamp.modified)
             try self.tree.sync([path])
         }
         return .downloaded(hash: hash)
     }
 
-    // MARK: Errors
+    // MARK: Files
 
     private func reading<Value>(
-        _ work: JobItem, _ body: (any File) async throws(FileClientError) -> Value
-    ) async throws(ItemError) -> Value {
-        let file = try await self.onDisk { () throws(FileError) in
-            try self.tree.open(Array(work.path.utf8), .read)
-        }
+        _ work: JobItem, _ body: (any File) async throws -> Value
+    ) async throws -> Value {
+        let file = try await self.onDisk { try self.tree.open(Array(work.path.utf8), .read) }
         defer { file.close() }
-        do { return try await body(file) } catch { throw ItemError(error) }
-    }
-
-    private func request<Value>(
-        _ send: () async throws(FileClientError) -> Value
-    ) async throws(ItemError) -> Value {
-        do { return try await send() } catch { throw ItemError(error) }
+        return try await body(file)
     }
 
     private func onDisk<Value: Sendable>(
-        _ work: @escaping @Sendable () throws(FileError) -> Value
-    ) async throws(ItemError) -> Value {
-        do { return try await self.setup.environment.blocking(.disk, throwing: work) } catch {
-            throw ItemError(error)
-        }
+        _ work: @escaping @Sendable () throws -> Value
+    ) async throws -> Value {
+        try await self.setup.environment.blocking(.disk, throwing: work)
     }
 }

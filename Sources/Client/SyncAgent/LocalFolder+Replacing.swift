@@ -58,14 +58,16 @@ extension LocalFolder {
         if entry.local != nil, self.tree.isOpenForWriting(path) { throw .inUse }
         // With no state listed for it, the old file comes back as a conflict copy.
         let old = entry.local == nil || keepsLocal ? [] : [try self.willDisplace(entry, at: text)]
-        let (new, installed) = try onItem { () throws(FileError) in
+        let (new, installed) = try onItem {
             try self.willChange(text)
             // Permissions come before the rename, so that a private file is never readable.
             if !content.isLink, let model = self.permissionSource(for: entry, at: place) {
                 try self.tree.copyPermissions(from: model, to: download)
             }
             try self.setFlags(attributes, at: download, mayOpen: false)
-            guard let new = try self.tree.status(download) else { throw .notFound(path: text) }
+            guard let new = try self.tree.status(download) else {
+                throw FileError.notFound(path: text)
+            }
             if entry.local == nil {
                 // This throws if the user has just created a file of that name.
                 try self.tree.move(download, to: path)
@@ -108,7 +110,7 @@ extension LocalFolder {
         if self.tree.isOpenForWriting(path) { throw .inUse }
         let text = String(repairing: path)
         let state = try self.willDisplace(entry, at: text)
-        try onItem { () throws(FileError) in
+        try onItem {
             try self.willChange(text)
             let displaced = try self.temporary(for: path) + Self.displacedName(entry.id, [state])
             try self.tree.rename(path, to: displaced)
@@ -146,7 +148,7 @@ extension LocalFolder {
         }
         let condition = "\(state)_\(Self.label(ofHash: entry.local?.content?.hash))"
         guard isKept else { return condition }
-        try onItem { () throws(FileError) in try self.trash.describe(id, record) }
+        try onItem { try self.trash.describe(id, record) }
         return Self.trashMark + condition
     }
 
@@ -209,7 +211,7 @@ extension LocalFolder {
         self.stranded[text] = nil
         // This comes first, or a program could write and close the file between the two checks.
         let isOpen = self.tree.isOpenForWriting(path)
-        do throws(FileError) {
+        do {
             guard let status = try self.tree.status(path) else { return }
             // An open file may still be written, so no state allows its removal.
             let states = isOpen ? [] : name.splitBytes(separator: "_").map(String.init)

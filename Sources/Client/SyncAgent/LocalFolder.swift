@@ -124,7 +124,7 @@ final class LocalFolder {
     func createFolder(_ entry: SyncEntry, among shares: ShareGroup?) throws(ItemError) {
         guard let node = entry.remote else { return }
         let path = try self.path(to: node.place)
-        let status = try onItem { () throws(FileError) in
+        let status = try onItem {
             try self.tree.createFolder(Array(path.utf8))
             if node.attributes.isOwnerOnly {
                 try self.setFlags(node.attributes, at: Array(path.utf8), mayOpen: false)
@@ -135,7 +135,7 @@ final class LocalFolder {
         if shares?.remembers(status) == true {
             // It would pass for a share that was created and deleted within this tick of the file
             // system's clock. A retry gets a later birth time.
-            _ = try onItem { () throws(FileError) in try self.tree.removeFolder(Array(path.utf8)) }
+            _ = try onItem { try self.tree.removeFolder(Array(path.utf8)) }
             throw .changed
         }
         self.didChange(Array(path.utf8))
@@ -152,7 +152,7 @@ final class LocalFolder {
         {
             self.keepPrivate(Array(from.utf8), isFolder: entry.isFolder)
         }
-        do throws(FileError) {
+        do {
             for path in [from, to] { try self.willChange(path) }
             try self.tree.rename(Array(from.utf8), to: Array(to.utf8))
         } catch {
@@ -183,7 +183,7 @@ final class LocalFolder {
         let bytes = Array(path.utf8)
         self.didChange(bytes)
         if entry.isFolder {
-            guard try onItem({ () throws(FileError) in try self.removeFolder(at: path) }) else {
+            guard try onItem({ try self.removeFolder(at: path) }) else {
                 self.unscanned += entry.local.map { [$0.place] } ?? []
                 return self.report(.keptFolder(entry.id))
             }
@@ -217,7 +217,7 @@ final class LocalFolder {
             if self.tree.isOpenForWriting(Array(try self.path(of: entry).utf8)) { throw .inUse }
         } else if let place = entry.remote?.place {
             let path = Array(try self.path(to: place).utf8)
-            if try onItem({ () throws(FileError) in try self.tree.status(path) }) != nil {
+            if try onItem({ try self.tree.status(path) }) != nil {
                 throw .blocked
             }
         }
@@ -228,7 +228,7 @@ final class LocalFolder {
         let path = Array(try self.path(of: entry).utf8)
         let isTouched = new.modified != old.attributes.modified
         if isTouched, self.tree.isOpenForWriting(path) { throw .inUse }
-        let status = try onItem { () throws(FileError) in
+        let status = try onItem {
             try self.setFlags(new, at: path, mayOpen: entry.synced?.attributes.isOwnerOnly == true)
             if isTouched { try self.tree.setModified(path, nanoseconds: new.modified) }
             return try self.tree.status(path)
@@ -258,9 +258,7 @@ final class LocalFolder {
     func path(of entry: SyncEntry) throws(ItemError) -> String {
         guard let path = self.trees.path(of: entry.id, on: .local),
             try entry.isUnchanged(
-                onItem { () throws(FileError) in
-                    try self.tree.status(Array(path.utf8))
-                })
+                onItem { try self.tree.status(Array(path.utf8)) })
         else { throw .changed }
         return path
     }
@@ -269,7 +267,7 @@ final class LocalFolder {
     func path(to place: Place) throws(ItemError) -> String {
         guard self.features.allows(place.name) else { throw .unsupportedName }
         guard let parent = self.trees.path(of: place.parent, on: .local),
-            try onItem({ () throws(FileError) in try self.hasFolder(place.parent, at: parent) })
+            try onItem({ try self.hasFolder(place.parent, at: parent) })
         else {
             self.unscanned += self.trees[place.parent]?.local.map { [$0.place] } ?? []
             throw .changed

@@ -72,7 +72,7 @@ struct RemoteFeed {
                 if isShared { try engine.renewIdentity() }
                 return engine.trees.position.writer
             }
-            do throws(FileClientError) {
+            do {
                 try await self.folder.fence(writer: writer)
                 self.hasFenced = true
             } catch {
@@ -166,7 +166,7 @@ struct RemoteFeed {
     private func request<Value>(
         _ send: () async throws(FileClientError) -> Value
     ) async throws(SyncError) -> Value {
-        do throws(FileClientError) { return try await send() } catch {
+        do { return try await send() } catch {
             guard error.isMissing else { throw .remote(error) }
         }
         let isRevoked: Bool

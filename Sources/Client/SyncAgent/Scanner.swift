@@ -4,6 +4,19 @@ import Primitives
 import SyncPlan
 
 /// Reports how the folder differs from the local tree. Events only say where to look.
+///
+/// The user keeps working during a scan, and whatever is reported as deleted may be deleted on
+/// every device. So:
+///
+/// - An item that isn't in its place is only *detached* at first. It counts as deleted if the scan
+///   ends without having found it elsewhere.
+/// - A folder that can't be read is reported as unreadable, never as empty.
+/// - A folder that isn't where the tree has it is *stalled*, and visited again once a move is
+///   found.
+///
+/// For example, the user writes `a/x.txt` and renames `a` to `b`. If `a` is visited first, it
+/// stalls, and its name is looked up in the parent. Once the folder is recognized as `b`, the next
+/// pass finds `b/x.txt`.
 final class Scanner {
     /// Deeper folders are skipped. It exceeds what a drive allows, so the server reports the rest.
     static let maxDepth = 100
@@ -85,6 +98,7 @@ final class Scanner {
 
     func mark(_ event: FolderEvent) {
         switch event {
+        // Events were lost, so anything may have changed.
         case .overflow: self.mark(.root, .subtree)
         case .changed(let watch, let name), .closed(let watch, let name):
             if let id = self.watches[watch], id == .root || self.trees[id]?.local != nil {
@@ -97,6 +111,7 @@ final class Scanner {
                 }
                 return self.mark(id, .names([name]))
             }
+            // The watched folder is no longer in the local tree.
             self.watches[watch] = nil
             self.watcher?.remove(watch)
         }
@@ -130,6 +145,7 @@ final class Scanner {
         self.noteUnreadable()
         if exchange(&self.mayHaveMisplaced, with: false) { self.findMisplaced() }
         (self.missingFolders, self.written) = ([:], [:])
+        // What is left stays marked, so that `isDirty` shows that the scan is incomplete.
         for (id, scope) in self.work + Self.ordered(self.stalled) + (self.undecided ?? [])
         where id == .root || self.trees.path(of: id, on: .local) != nil {
             self.mark(id, scope)
@@ -148,7 +164,8 @@ final class Scanner {
         guard let path = self.trees.path(of: id, on: .local) else { return self.stall(id, scope) }
         do throws(FileError) {
             var listing = try self.read(id, at: path, scope)
-            // Checking afterwards proves that the listing belongs to this folder.
+            // Another folder may have taken this path. Comparing its listing would make all of this
+            // one's items look deleted. Checking after the listing also covers a rename during it.
             guard try self.folder.hasFolder(id, at: path) else { throw .notFound(path: path) }
             if self.untracksShare(id, listing) { return }
             if let watch = listing.watch { self.watches[watch] = id }
@@ -183,6 +200,7 @@ final class Scanner {
             let file = prefix + node.place.name.utf8
             // After an error, the job that hashes the file again reports it.
             do { if try self.folder.contentHash(of: file, status) == hash { continue } } catch {}
+            // This stamp no longer matches the file's, so the comparison finds a change.
             listing.known[index].localStamp?.changed = -1
         }
     }

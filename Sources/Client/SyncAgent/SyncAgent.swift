@@ -17,7 +17,7 @@ import SyncPlan
 ///
 /// The caller must make sure that only one agent runs per folder.
 package final class SyncAgent: Sendable {
-    private static let retryDelays = Duration.milliseconds(250)...Duration.seconds(15)
+    private static let retryDelays = Backoff(from: .milliseconds(250), upTo: .seconds(15))
     /// The longest delay while no edge answers, since the network may return at any moment.
     private static let maxOfflineDelay = Duration.seconds(4)
     /// How often `runOnce` starts over because its state is outdated.
@@ -49,14 +49,14 @@ package final class SyncAgent: Sendable {
     /// Syncs until the task is cancelled, and retries whatever fails.
     package func run() async {
         if let shares { return await shares.run() }
-        var delay = Self.retryDelays.lowerBound
+        var delays = Self.retryDelays
         var reported: SyncError?
         while !Task.isCancelled {
             let start = self.setup.environment.now
             let error = await AgentRun.run(self.setup, isContinuous: true)
             guard let error, !Task.isCancelled else { return }
-            if self.setup.environment.now - start > Self.retryDelays.upperBound * 4 {
-                (delay, reported) = (Self.retryDelays.lowerBound, nil)
+            if self.setup.environment.now - start > delays.limit * 4 {
+                (delays, reported) = (Self.retryDelays, nil)
             }
             if error != reported { self.setup.options.log(.notice("\(error)")) }
             self.setup.inbox.stop(with: error)
@@ -66,12 +66,11 @@ package final class SyncAgent: Sendable {
                 do { try await self.setup.loop.sleep(for: SyncCore.shareQuietPeriod) } catch {}
             }
             if case .remote(.retriesExhausted(_, _, _, nil, _)) = error {
-                delay = min(delay, Self.maxOfflineDelay)
+                delays.shorten(to: Self.maxOfflineDelay)
             }
             // A question that no run has taken would end every wait at once. It will be repeated.
             self.setup.inbox.post { $0.askedAt = nil }
-            await self.setup.inbox.wait(atMost: delay)
-            delay = min(delay * 2, Self.retryDelays.upperBound)
+            await self.setup.inbox.wait(atMost: delays.next())
         }
     }
 

@@ -3,7 +3,7 @@ import ChunkProtocol
 import Primitives
 import Synchronization
 
-/// The locations and headers of recently read records, so that a chunk's blocks share one lookup.
+/// The locations and headers of recently read records, so that a chunk's slices share one lookup.
 ///
 /// An entry is only a hint. If its record has moved, a read fails verification, and the index
 /// decides. The lock is never held during I/O.

@@ -80,8 +80,8 @@ final class SegmentFiles: Sendable {
     /// its marker, and still refuse a new file or one of these calls.
     func rehearseWrite() throws(FileError) {
         try self.checkMarker()
-        let (path, bytes) = (self.directory + "/probe", UInt64(BlockBuffer.blockBytes))
-        let block = BlockBuffer(capacityBytes: BlockBuffer.blockBytes)
+        let (path, bytes) = (self.directory + "/probe", UInt64(AlignedBuffer.alignmentBytes))
+        let block = AlignedBuffer(capacityBytes: AlignedBuffer.alignmentBytes)
         let file = try self.files.open(path, .openOrCreate)
         defer {
             withExtendedLifetime(block) { file.close() }

@@ -47,15 +47,22 @@ extension SegmentWriter {
     }
 
     /// Ensures that a record of this size can be appended. Returns `false` if the disk is full.
+    ///
+    /// Deleting a chunk means appending a tombstone, so a disk that chunks had filled completely
+    /// could never be emptied. Therefore chunks leave a reserve, compaction may use half of it, and
+    /// tombstones all of it. If even that is gone, tombstones go into a spare file that was
+    /// allocated in advance.
     mutating func allocate(
         _ bytes: UInt64, for purpose: Purpose, _ space: inout FreeSpace, _ syncs: inout UInt64
     ) throws -> Bool {
+        // An empty segment takes a record of any size, since the next would be no larger.
         if let current = self.current, current.offset > 0,
             current.offset + bytes > self.settings.segmentBytes || RarePath.earlySegmentEnd.isForced
         {
             try self.endSegment()
             syncs += 1
         }
+        // Once the reserve is in use, refuse even a record that fits into preallocated space.
         if purpose != .tombstones, try !space.holds(0, for: purpose) { return false }
         if let current = self.current, current.offset + bytes <= current.allocatedBytes {
             return true

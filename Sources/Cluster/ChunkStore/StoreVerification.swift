@@ -8,6 +8,10 @@ import Primitives
 /// It checks every header and every frame of the live records, and compares the index with the
 /// segments in both directions. Memory use grows with the number of records after the watermark, or
 /// of all chunks if there is no index.
+///
+/// The *watermark* is the position up to which the index describes the segments. Records after it
+/// aren't damage: the node would index them at its next start. They may also replace or delete
+/// chunks that the index lists, so they are read first, and their outcome is kept in `later`.
 package struct StoreVerification {
     /// Why a store could not be verified.
     package enum Failure: Error, Equatable, Sendable {
@@ -104,6 +108,8 @@ extension StoreVerification {
         var iterator = try SegmentIterator(segment, in: self.files, from: start)
         var torn: (name: ChunkName, position: ChunkIndex.Position, frames: [Int])?
         while let (offset, header) = try iterator.next() {
+            // A bad record at the end of a segment is a write that a crash has torn. If another
+            // record follows it, it is reported as damage.
             if let bad = torn { self.report.addBad(bad.name, bad.position, frames: bad.frames) }
             torn = nil
             let position = ChunkIndex.Position(segment: segment, offset: offset)
@@ -220,6 +226,8 @@ extension StoreVerification {
     private mutating func findSurplusRows() throws {
         let reader = SegmentReader(files: self.files)
         let page = 1000
+        // The first pass only counts. If every row's record was seen, that saves the second, which
+        // reads a header for each row.
         for isNaming in [false, true] {
             var last: ChunkName?
             var rows = 0

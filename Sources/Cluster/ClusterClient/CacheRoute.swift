@@ -103,11 +103,14 @@ package struct CacheRoute {
     private var candidates: [Candidate] {
         let records = self.cluster.state.withLock { $0.index.cacheNodes }
         let found = self.cluster.locator.locate(self.client)
+        // A node must be nearer than the cluster. Without a location, only assigned nodes qualify.
         let limit = found.map { $0.client.kilometers(to: $0.origin) } ?? 0
         var ranked: [(rank: Int, candidate: Candidate)] = []
         for record in records {
             guard let site = record.cacheSite else { continue }
             if let bits = site.matchingBits(of: self.client) {
+                // A negative rank sorts before every distance, and a longer prefix before a
+                // shorter.
                 ranked.append((-1 - bits, Candidate(record: record, site: site, kilometers: nil)))
             } else if let found, let distance = site.location?.kilometers(to: found.client),
                 distance < limit
@@ -122,6 +125,7 @@ package struct CacheRoute {
     /// Returns which of a node's settings keeps a download away from it.
     private func obstacle(to kind: DownloadKind, at candidate: Candidate) -> String? {
         let site = candidate.site
+        // In an assigned network, a client that can fall back on an edge may always try its node.
         if candidate.kilometers == nil, !kind.isRedirect { return nil }
         if self.isSecure, !site.url.hasBytePrefix("https:") { return "it doesn't use HTTPS" }
         if kind == .signedIn { return site.attractsUsers ? nil : "--signed-in is off" }

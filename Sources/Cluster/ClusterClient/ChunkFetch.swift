@@ -8,6 +8,12 @@ import Primitives
 import Wire
 
 /// Obtains encrypted chunks from their copies or fragments, for a repair or a backup.
+///
+/// It asks one source after another, and stops as soon as the pieces make a verified chunk. Next it
+/// searches all stores, if the caller allows that. Last, it tries again without each node in turn.
+///
+/// A result of `nil` doesn't prove that the chunk is lost: a store may have been down. Check
+/// `isConclusive` before acting on that.
 package struct ChunkFetch: Sendable {
     /// What asking one store counts for. Otherwise no rate would limit searches that find nothing.
     private static let searchCostBytes = 16 << 10
@@ -62,7 +68,8 @@ package struct ChunkFetch: Sendable {
             copies.append((source.node, copy))
             if let chunk = await recover(from: copies.map(\.copy)) { return chunk }
         }
-        // Checksums can be forged, so one node may have spoiled the result.
+        // A checksum can be forged. One node's false frame may then have passed `ChunkReassembly`
+        // in place of the true one, and failed only at the digests. So leave out each node in turn.
         for suspect in Set(copies.map(\.node)).sorted() {
             let others = copies.filter { $0.node != suspect }.map(\.copy)
             if let chunk = await recover(from: others) { return chunk }
@@ -90,6 +97,7 @@ package struct ChunkFetch: Sendable {
                 self.silent.insert(node)
                 continue
             }
+            // The store couldn't look on all its disks, so it may have the chunk after all.
             if answer.count != records.count || answer.contains(RecordPresence.unknown) {
                 self.hasMissedDisk = true
             }

@@ -180,6 +180,16 @@ extension ClusterClient {
         }
     }
 
+    /// Returns one group's answer to a query for a page, which every data group must have.
+    func list<Q: Query>(_ query: Q, in group: GroupID, deadline: Instant) async throws(ClusterError)
+        -> Q.Answer
+    {
+        let answer = try await self.query(
+            query, in: group, freshness: .linearizable, deadline: deadline)
+        guard let page = answer.found else { throw .malformed("no list from group \(group)") }
+        return page
+    }
+
     /// Returns `nil` if slots moved during the listing.
     private func gatherOnce<Q: Query, Row, Cursor>(
         skipping: [GroupID], deadline: Instant, onlyFirst: Bool,
@@ -191,13 +201,8 @@ extension ClusterClient {
             (group) async throws(ClusterError) -> [Q.Answer] in
             var pages: [Q.Answer] = []
             repeat {
-                let answer = try await self.query(
-                    query(pages.last?.rows.next), in: group, freshness: .linearizable,
-                    deadline: deadline)
-                guard let page = answer.found else {
-                    throw .malformed("no list from group \(group)")
-                }
-                pages.append(page)
+                let next = query(pages.last?.rows.next)
+                pages.append(try await self.list(next, in: group, deadline: deadline))
             } while !onlyFirst && pages.last?.rows.hasMore == true
             return pages
         }

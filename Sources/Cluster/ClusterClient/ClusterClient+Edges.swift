@@ -52,11 +52,11 @@ extension ClusterClient {
     /// It keeps checking the cached record, because a command of the node's previous process may
     /// arrive late. A restart on the same ports writes nothing.
     package func publish(_ ports: EdgePorts) async {
-        var pause = Self.firstPortCheck
+        var pauses = Backoff(from: Self.firstPortCheck, upTo: self.settings.refreshPeriod)
         while true {
+            let pause = pauses.next()
             do { try await self.loop.sleep(for: pause) } catch { return }
             let isStarting = pause < self.settings.refreshPeriod
-            pause = min(pause * 2, self.settings.refreshPeriod)
             guard let own = self.state.withLock({ $0.index.records[self.node] }),
                 own.roles.contains(.edge), !own.isRemoved
             else { continue }

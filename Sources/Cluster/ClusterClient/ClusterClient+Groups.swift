@@ -138,6 +138,7 @@ extension ClusterClient {
     func proposeToLeader(
         _ command: CatalogCommand, in group: GroupID, deadline: Instant, check: CommandGuard? = nil
     ) async throws(ClusterError) -> Decision {
+        try await self.checkVersion(allows: command.operation, in: group, by: deadline)
         let commands = [command.encoded]
         func request(timeouts: Int) async throws(ClusterError) -> ProposeRequest {
             try await check?()

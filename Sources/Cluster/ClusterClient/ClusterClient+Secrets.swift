@@ -31,8 +31,7 @@ extension ClusterClient {
     }
 
     private func announcements(of key: AccessKey) -> [Invalidation]? {
-        // A leader of release 0.1.0 doesn't announce that a key was revoked.
-        self.isKnownToHaveReached(.secondRelease) ? key.invalidationName.map { [.access($0)] } : nil
+        key.invalidationName.map { [.access($0)] }
     }
 
     /// Returns a bucket and its plaintext key, or `nil` if the bucket does not exist. The caller

@@ -146,8 +146,7 @@ extension ClusterClient {
     package func revokeClaims(
         of name: UserName, in drive: BucketName, keeping teams: [Membership]?, deadline: Instant
     ) async throws(ClusterError) {
-        var find = RevokeClaims(of: name, in: drive, keeping: teams)
-        if self.isKnownToHaveReached(.secondRelease) { find.only = [] }
+        let find = RevokeClaims(of: name, in: drive, keeping: teams, only: [])
         guard
             case .claimsSpared(let ids) = try await self.submitIdempotent(find, deadline: deadline),
             let user = try await self.query(UserQuery(name), deadline: deadline).found

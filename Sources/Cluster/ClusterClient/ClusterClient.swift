@@ -156,6 +156,39 @@ package final class ClusterClient: Sendable {
         version <= self.versions?.current ?? .first
     }
 
+    /// Whether the cluster is known to be at a version that this release doesn't serve.
+    ///
+    /// Such a cluster may still have nodes that can't read what this release writes. So the client
+    /// doesn't start, and proposes only what an upgrade needs. The node's edge, duties, store
+    /// maintenance and backups wait too. Raft runs, or the version could never be raised.
+    package var isWaitingForUpgrade: Bool {
+        // Either may be stale, but the version never falls.
+        let known = [self.versions?.current, self.settings.savedVersion].compactMap { $0 }.max()
+        return known.map { $0 < self.settings.oldestServedVersion } ?? false
+    }
+
+    /// What to do while `isWaitingForUpgrade`, for the operator.
+    package static let upgradeAdvice =
+        "the cluster still has the version of release 0.1.0. Run 0.2.0 on all nodes and confirm "
+        + "that upgrade first, or install this release on all nodes and run "
+        + "`holdfast upgrade confirm`"
+
+    /// Throws `.unavailable` while `isWaitingForUpgrade`, unless the upgrade needs the command.
+    func checkVersion(
+        allows command: AnyCommand, in group: GroupID, by deadline: Instant
+    ) async throws(ClusterError) {
+        // Nodes that can't reach each other can't confirm, so they may announce their addresses.
+        let needed = [SetNodeAddress.rules, SetNodeVersion.rules, RaiseClusterVersion.rules]
+        guard self.settings.oldestServedVersion > .first,
+            !needed.contains(where: { $0.tag == command.rules.tag })
+        else { return }
+        // To find a data group, an operator's command has fetched the tables already.
+        if self.versions == nil, group == .system, self.node == CommandProposer.operatorNode {
+            try await self.refreshTables(by: deadline)
+        }
+        if self.isWaitingForUpgrade { throw .unavailable(Self.upgradeAdvice) }
+    }
+
     /// Calls `act` whenever a node joins, leaves or changes state. Call this once, before `start`.
     package func onNodesChange(_ act: @escaping @Sendable ([NodeRecord]) -> Void) {
         self.state.withLock { $0.nodesChanged = act }
@@ -193,7 +226,7 @@ package final class ClusterClient: Sendable {
     // MARK: Starting
 
     /// Obtains the tables from group 0, retrying indefinitely, and then refreshes them in the
-    /// background.
+    /// background. It doesn't return while `isWaitingForUpgrade`.
     ///
     /// - Throws: `ClusterError.unavailable` if the task is cancelled.
     package func start() async throws(ClusterError) {
@@ -201,15 +234,17 @@ package final class ClusterClient: Sendable {
             do throws(ClusterError) {
                 try await self.refreshTables(by: self.callDeadline)
                 try await self.announceVersion()
-                self.state.withLock { $0.isStarted = true }
-                break
+                if !self.isWaitingForUpgrade { break }
             } catch {
                 await self.refreshFromAnyReplica()
-                do { try await self.loop.sleep(for: .milliseconds(50)) } catch {
-                    throw .unavailable("stopped while starting")
-                }
+            }
+            // An operator may take days to confirm.
+            let pause: Duration = .milliseconds(self.isWaitingForUpgrade ? 500 : 50)
+            do { try await self.loop.sleep(for: pause) } catch {
+                throw .unavailable("stopped while starting")
             }
         }
+        self.state.withLock { $0.isStarted = true }
         self.loop.spawn {
             while true {
                 do { try await self.loop.sleep(for: self.settings.refreshPeriod) } catch { return }
@@ -356,6 +391,10 @@ package struct ClusterClientSettings: Sendable {
     package var refreshPeriod: Duration = .seconds(5)
     /// The cluster versions that this node supports, or `nil` if the process isn't a node.
     package var supportedVersions: ClosedRange<ClusterVersion>?
+    /// Below this version, the client `isWaitingForUpgrade`.
+    package var oldestServedVersion = ClusterVersion.first
+    /// The version that the node's previous process saw, which counts until group 0 answers.
+    package var savedVersion: ClusterVersion?
 
     package init(metaNodes: [NodeID]) { self.metaNodes = metaNodes }
 }

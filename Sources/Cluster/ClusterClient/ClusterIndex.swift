@@ -69,9 +69,6 @@ package struct ClusterIndex: Sendable {
             where: { $1.kind == .policies ? $0.grantees.contains(name) : Self.isOwned($0, by: $1) })
         if let buckets { return !buckets.isEmpty }
         guard try await self.buckets(of: [name], in: [.buckets]).isEmpty else { return true }
-        guard try await self.cluster.hasReached(.secondRelease, by: self.deadline) else {
-            return false
-        }
         return try await !self.gather { BucketsQuery(owner: nil, after: $0, grantee: name) }.isEmpty
     }
 

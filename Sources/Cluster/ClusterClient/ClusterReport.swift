@@ -7,6 +7,9 @@ import Primitives
 /// Rows are listed in the order of their keys, which begin with the slot. So a cursor is just the
 /// last row's ID, and stays valid when slots move to other groups between two pages.
 ///
+/// `ClusterClient.gather` instead reads all rows of all groups at once, in no order. This asks only
+/// as many groups as fill the page, so its memory doesn't grow with the cluster.
+///
 /// A value serves one page, all of whose calls share its deadline. Methods throw as
 /// `ClusterClient.query` does.
 package struct ClusterReport: Sendable {
@@ -73,12 +76,8 @@ package struct ClusterReport: Sendable {
                     .reduce(SlotTally()) { $0 + SlotTally($1.slots) }
                 var position = after
                 repeat {
-                    let answer = try await self.cluster.query(
-                        query(position), in: range.group, freshness: .linearizable,
-                        deadline: self.deadline)
-                    guard let page = answer.found else {
-                        throw .malformed("no list from group \(range.group)")
-                    }
+                    let page = try await self.cluster.list(
+                        query(position), in: range.group, deadline: self.deadline)
                     // A move to or from a group that is down doesn't end, so don't wait for it.
                     guard page.slots == expected || !self.skipped.isEmpty else {
                         try await self.cluster.slotMoved(deadline: self.deadline)

@@ -89,7 +89,7 @@ package struct HealthMonitor: Sendable {
         few.problems.removeAll { $0.check != .noQuorum && $0.check != .nodeDown }
         let own = HealthSummary(few)
         var summary = best ?? own
-        // A clone must not claim the progress of its original.
+        // A clone must not report the progress of its original.
         summary.progress[cluster.node] = own.progress[cluster.node]
         status.problems = summary.problems
         cluster.health.withLock { ($0.latest, $0.summary) = (status, summary) }

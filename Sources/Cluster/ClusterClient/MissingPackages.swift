@@ -15,7 +15,6 @@ package struct MissingPackages: Sendable {
     package func list(
         by deadline: Instant
     ) async throws(ClusterError) -> [ClusterStatus.MissingPackage] {
-        guard try await self.cluster.hasReached(.secondRelease, by: deadline) else { return [] }
         var files: [UInt8: UInt64] = [:]
         for group in self.cluster.dataGroups {
             let answer = try await self.cluster.query(

@@ -332,7 +332,7 @@ package actor MetaNode {
         if let report = envelope.link, let sent = envelope.clock?.sent {
             self.links.heard(report, from: peer, sent: sent, received: received)
         }
-        self.comparison.take(envelope.claims, from: peer, on: self)
+        self.comparison.take(envelope.digests, from: peer, on: self)
         if self.isStopped { return }
         for item in envelope.items {
             guard let driver = self.groups[item.group], !self.disk.mustIgnore(item.message)

@@ -20,7 +20,7 @@ package struct MetaSettings: Sendable {
     /// The initial state of a new cluster, which the groups' first leaders propose.
     package var bootstrap: Bootstrap?
     /// The version of a new cluster.
-    package var bootstrapVersion = ClusterVersion.first
+    package var bootstrapVersion = ClusterVersion.oldestServed
     /// What creates the first user and the buckets of a new cluster. Each command has a slot.
     package var initialCommands: [AnyCommand] = []
     /// Whether the previous process ended with a disk failure. States are then read in full.

@@ -10,14 +10,18 @@ package struct RepairWindow {
     private static let maxBytes = 256 << 20
     private static let targetLatency = Duration.milliseconds(750)
 
-    /// The time until which the finished copies have used up the rate.
-    package private(set) var notBefore: Instant
+    private var bucket: TokenBucket
     private var size = Self.minBytes
     private var inFlight = 0
     private var disks = 1
     private var bytesPerSecond = 1
 
-    package init(notBefore: Instant) { self.notBefore = notBefore }
+    package init(notBefore: Instant) {
+        self.bucket = TokenBucket(capacity: Self.targetLatency, emptyAt: notBefore)
+    }
+
+    /// The time until which the finished copies have used up the rate.
+    package var notBefore: Instant { self.bucket.repaidAt }
 
     package mutating func limit(disks: Int, bytesPerSecondEach rate: Int) {
         if disks > self.disks { self.size = min(disks * 2 * Self.minBytes, Self.maxBytes) }
@@ -39,7 +43,6 @@ package struct RepairWindow {
         self.inFlight -= cost
         let size = self.size + (latency > Self.targetLatency ? -cost / 2 : bytes > 0 ? cost : 0)
         self.size = max(Self.minBytes, min(size, self.disks * Self.bytesPerDisk, Self.maxBytes))
-        let share = Duration.seconds(1) * bytes / self.bytesPerSecond
-        self.notBefore = max(self.notBefore, now - Self.targetLatency) + share
+        self.bucket.take(bytes, perSecond: self.bytesPerSecond, at: now)
     }
 }

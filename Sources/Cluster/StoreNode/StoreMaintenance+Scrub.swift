@@ -37,7 +37,7 @@ extension StoreMaintenance {
         var notBefore: [String: Instant] = [:]
         while !Task.isCancelled {
             let next = self.environment.now + Self.scrubPollInterval
-            if let pass = await self.currentScrub() {
+            if !self.cluster.isWaitingForUpgrade, let pass = await self.currentScrub() {
                 notBefore = await withTaskGroup(of: (String, Instant).self) { group in
                     for disk in self.store.onlineDisks where !pass[disk.id].isFinished {
                         let start = max(

@@ -26,17 +26,65 @@ extension RequestDocument {
 
     public init(request json: JSONValue) throws {
         guard let names = json.names else { throw RequestError("must be an object") }
-        let coder = DocumentCoder(source: json, request: Self.self)
-        try self.init(from: coder)
+        let convention = RequestConvention(isSnakeCase: Self.isSnakeCase)
+        self = try json.decode(as: Self.self, by: convention)
         // A misspelled name is both unknown and missing, and the former says more.
-        for name in names where !coder.names.contains(where: name.hasSameBytes) {
+        for name in names where !convention.names.contains(where: name.hasSameBytes) {
             guard !Self.ignoredNames.contains(where: name.hasSameBytes) else { continue }
-            throw RequestError.unknown(name, "field", known: coder.names)
+            throw RequestError.unknown(name, "field", known: convention.names)
         }
-        if let missing = coder.missing { throw RequestError("is missing").within(missing) }
+        if let missing = convention.missing { throw RequestError("is missing").within(missing) }
     }
 
-    public var json: JSONValue { DocumentCoder(source: .null, request: Self.self).encode(self) }
+    public var json: JSONValue { RequestConvention(isSnakeCase: Self.isSnakeCase).encode(self) }
+}
+
+/// Codes one object of a request. While it decodes, it learns the names of the declared members,
+/// which `Codable` reveals in no other way.
+private final class RequestConvention: DocumentConvention {
+    let writesNull = false
+    private let isSnakeCase: Bool
+    /// The members that the document has asked for, and the first required one that is missing.
+    private(set) var names: [String] = []
+    private(set) var missing: String?
+
+    init(isSnakeCase: Bool) { self.isSnakeCase = isSnakeCase }
+
+    func name(of property: String) -> String {
+        self.isSnakeCase ? self.snakeCase(property) : property
+    }
+
+    func hasMember(_ name: String, in object: JSONValue) -> Bool {
+        self.names.append(name)
+        return object[name] != nil
+    }
+
+    func decode<Value: Decodable>(
+        _ type: Value.Type, from name: String, in object: JSONValue
+    ) throws -> Value {
+        // For an optional property, `hasMember` has just added the name.
+        if self.names.last != name { self.names.append(name) }
+        guard let type = type as? any JSONConvertible.Type,
+            let value = try self.read(type, from: name, in: object) as? Value
+        else { notADocument() }
+        return value
+    }
+
+    /// A missing member gets a blank value, so that decoding goes on to learn the other names.
+    private func read<Value: JSONConvertible>(
+        _ type: Value.Type, from name: String, in object: JSONValue
+    ) throws -> Value {
+        if let json = object[name], json != .null || type is any ExpressibleByNilLiteral.Type {
+            do { return try Value(request: json) } catch let error as RequestError {
+                throw error.within(name)
+            }
+        }
+        self.missing = self.missing ?? name
+        for blank: JSONValue in ["0", false, []] {
+            if let value = Value(json: blank) { return value }
+        }
+        throw RequestError("is missing").within(name)
+    }
 }
 
 /// Why a request doesn't match its declaration.

@@ -13,8 +13,8 @@ extension Requests {
     public static let descriptiveNames = [
         "status", "uploadedBy", "createdAt", "updatedAt", "lastModified",
     ]
-    /// The fields that describe a chunk and ask for nothing.
-    public static let descriptiveChunkNames = ["status", "index", "url", "eTag"]
+    /// The fields that describe a part and ask for nothing.
+    public static let descriptivePartNames = ["status", "index", "url", "eTag"]
 
     /// `POST /files/upload`.
     @Memberwise public struct PresignedUpload: PresignedRequest {
@@ -30,7 +30,7 @@ extension Requests {
     }
 
     /// `POST /files/presigned-url`.
-    @Memberwise public struct ChunkedUpload: PresignedRequest {
+    @Memberwise public struct UploadInParts: PresignedRequest {
         public let name: String
         public let size: UInt64
         public var mimeType: String?
@@ -38,24 +38,24 @@ extension Requests {
         /// Another name for `fingerprint`.
         public var id: String?
         public var compression: String?
-        public var chunks: [Chunk]?
+        public var chunks: [Part]?
 
-        @Memberwise public struct Chunk: PresignedRequest {
-            public static let ignoredNames = Requests.descriptiveChunkNames + ["status"]
+        @Memberwise public struct Part: PresignedRequest {
+            public static let ignoredNames = Requests.descriptivePartNames + ["status"]
             public let id: String
             public var size: UInt64?
         }
     }
 
     /// `PATCH /files/{id}/chunks`.
-    @Memberwise public struct ChunkReport: PresignedRequest {
+    @Memberwise public struct PartReport: PresignedRequest {
         /// A client may send the record that it announced again.
         public static let ignoredNames =
             Requests.descriptiveNames + ["name", "size", "mimeType", "fingerprint"]
-        public let chunks: [Chunk]
+        public let chunks: [Part]
 
-        @Memberwise public struct Chunk: PresignedRequest {
-            public static let ignoredNames = Requests.descriptiveChunkNames + ["size"]
+        @Memberwise public struct Part: PresignedRequest {
+            public static let ignoredNames = Requests.descriptivePartNames + ["size"]
             public let id: String
             public let status: String
         }

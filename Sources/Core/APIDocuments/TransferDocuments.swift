@@ -17,14 +17,14 @@ import Primitives
     public let modifiedAt: String?
 }
 
-/// An upload, with the first and last number of each run of missing chunks.
+/// An upload, with the first and last number of each run of missing parts.
 @Memberwise public struct UploadProgressDocument: APIDocument {
     @Flattened public var upload: UploadDocument
     public let missing: [[Int]]
     public let file: FileDocument?
-    @Omittable public var chunks: [Chunk]?
+    @Omittable public var chunks: [Part]?
 
-    @Memberwise public struct Chunk: APIDocument {
+    @Memberwise public struct Part: APIDocument {
         public let number: Int
         public let size: UInt64?
         public let status: String
@@ -33,10 +33,10 @@ import Primitives
     }
 }
 
-/// The response to a chunk. It has the file if that is now complete.
-@Memberwise public struct StoredChunkDocument: APIDocument {
+/// The response to a part. It has the file if that is now complete.
+@Memberwise public struct StoredPartDocument: APIDocument {
     public let status: String
-    /// The number of the chunk's bytes that are stored.
+    /// The number of the part's bytes that are stored.
     public let offset: UInt64
     public let file: FileDocument?
 }

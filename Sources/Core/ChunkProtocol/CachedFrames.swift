@@ -1,5 +1,7 @@
+import Primitives
+
 /// Consecutive frames that a store can probably read without blocking. Their reader verifies them.
-public struct CachedFrames {
+@Memberwise public struct CachedFrames {
     /// Returns what it has read of the frames, or `nil` if one is evicted or invalid.
     public typealias Reader = (CachedFrames) -> [UInt8]?
 
@@ -7,13 +9,4 @@ public struct CachedFrames {
     public let frames: [SealedFrame]
     /// Fills a buffer from an offset within the frames, or returns `false`.
     public let read: (UnsafeMutableRawBufferPointer, Int) -> Bool
-
-    public init(
-        chunkSealedBytes: UInt32, frames: [SealedFrame],
-        read: @escaping (UnsafeMutableRawBufferPointer, Int) -> Bool
-    ) {
-        self.chunkSealedBytes = chunkSealedBytes
-        self.frames = frames
-        self.read = read
-    }
 }

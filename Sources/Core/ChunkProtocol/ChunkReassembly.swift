@@ -42,6 +42,10 @@ public struct StoredCopy: Sendable {
 ///
 /// The chunk's checksum, which its writer computed, verifies the list of frames, and that verifies
 /// each frame. Stripes are decoded one by one, so damage in different stripes doesn't add up.
+///
+/// A data fragment holds a run of consecutive frames, and stripe `n` consists of frame `n` of each
+/// run and of each parity fragment. For example, if one data fragment is damaged in stripe 0 and
+/// another in stripe 1, one parity fragment recovers both, although neither is intact.
 public struct ChunkReassembly: Sendable {
     private let name: ChunkName
     private let checksum: UInt32
@@ -57,6 +61,7 @@ public struct ChunkReassembly: Sendable {
     public mutating func add(_ copy: StoredCopy) {
         self.copies.append(copy)
         guard self.frames.isEmpty else { return }
+        // A fragment's own frames aren't the chunk's. Its frame 0 is a header that lists those.
         let listed =
             copy.name.fragment == nil
             ? copy.frames : copy.body[0].flatMap(FragmentFormat.frames(inHeader:))
@@ -94,6 +99,7 @@ public struct ChunkReassembly: Sendable {
             if let id = copy.name.fragment {
                 let run = id.code.runs(frameCount: self.frames.count)[id.index]
                 guard run.contains(number) else { continue }
+                // The 1 skips the fragment's header.
                 place = number - run.lowerBound + 1
             }
             if let frame = copy.body[place], self.accept(frame, as: number) { return frame }
@@ -101,6 +107,8 @@ public struct ChunkReassembly: Sendable {
         return nil
     }
 
+    /// Computes a frame from the rest of its stripe, or returns `nil` if too little of it is
+    /// intact.
     private mutating func decode(
         _ number: Int, _ code: ErasureCode, _ parity: [StoredCopy]
     ) -> ArraySlice<UInt8>? {
@@ -109,6 +117,7 @@ public struct ChunkReassembly: Sendable {
         let stripe = number - runs[own].lowerBound
         var data: [(index: Int, bytes: ArraySlice<UInt8>)] = []
         for (index, run) in runs.enumerated() where index != own {
+            // A run that ends before this stripe counts as an empty frame, not as a missing one.
             let frame: ArraySlice<UInt8>? =
                 stripe < run.count ? self.stored(run.lowerBound + stripe) : []
             if let frame { data.append((index, frame)) }

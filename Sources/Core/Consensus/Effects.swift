@@ -157,7 +157,7 @@ public enum ReplicaError: Hashable, Sendable {
     case diverged(at: LogPosition, peer: NodeID, ours: UInt64, theirs: UInt64)
     /// A leader sent entries that would replace committed ones.
     case commitContradicted(at: LogPosition, by: NodeID, commit: LogIndex)
-    /// Another replica claims to be the leader of this leader's term.
+    /// Another replica acts as the leader of this leader's term.
     case secondLeader(NodeID, term: Term)
     /// The entries in a message are not consecutive or have a wrong chain hash.
     case malformedEntries(from: NodeID, after: LogPosition)
@@ -184,7 +184,7 @@ extension ReplicaError: CustomStringConvertible {
         case .commitContradicted(let position, let leader, let commit):
             "node \(leader) sent entry \(position), which conflicts with commit index \(commit)"
         case .secondLeader(let node, let term):
-            "node \(node) also claims to be the leader of term \(term)"
+            "node \(node) also acts as the leader of term \(term)"
         case .malformedEntries(let node, let position):
             "node \(node) sent invalid entries after \(position)"
         case .damagedStorage(let position): "the stored entries after \(position) are corrupt"

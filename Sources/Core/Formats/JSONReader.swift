@@ -103,6 +103,7 @@ private struct JSONReader {
         let start = self.position
         _ = self.take("-")
         let first = self.position
+        // A leading zero must be the only digit before the fraction (RFC 8259 §6).
         guard self.skipDigits(),
             self.bytes[first] != UInt8(ascii: "0") || self.position == first + 1
         else { return nil }
@@ -175,6 +176,7 @@ private struct JSONReader {
     /// Parses the code unit or surrogate pair after `\u` (RFC 8259 §7).
     private mutating func readCodePoint() -> Unicode.Scalar? {
         guard let first = self.readCodeUnit() else { return nil }
+        // A lone second half is no scalar, so `Unicode.Scalar` refuses it.
         guard (0xd800..<0xdc00).contains(first) else { return Unicode.Scalar(first) }
         guard self.take("\\u"), let second = self.readCodeUnit(),
             (0xdc00..<0xe000).contains(second)

@@ -1,47 +1,29 @@
-import Primitives
-
 extension JSONValue {
-    /// Decodes a `Decodable` value. Returns `nil` if a member is missing or has the wrong type.
-    public func decode<Value: Decodable>(as type: Value.Type) -> Value? {
-        do { return try self.read(type) } catch { return nil }
-    }
-
-    /// A member is missing or has the wrong type.
-    fileprivate struct Mismatch: Error {}
-
-    fileprivate func read<Value: Decodable>(_ type: Value.Type) throws -> Value {
-        let found: Any?
-        if type == String.self {
-            found = self.text
-        } else if type == Bool.self {
-            if case .bool(let flag) = self { found = flag } else { found = nil }
-        } else if let number = type as? any (LosslessStringConvertible & Numeric).Type {
-            if case .number(let digits) = self {
-                found = number.init(digits)
-            } else {
-                found = nil
-            }
-        } else {
-            return try Value(from: JSONValueDecoder(value: self))
-        }
-        guard let value = found as? Value else { throw Mismatch() }
-        return value
+    /// Decodes a value, and leaves the form of each of its properties to a convention.
+    ///
+    /// - Throws: The convention's errors, or another if this is the wrong kind of value.
+    public func decode<Value: Decodable>(
+        as type: Value.Type, by convention: any JSONConvention
+    ) throws -> Value {
+        try Value(from: JSONValueDecoder(value: self, convention: convention))
     }
 }
 
 private struct JSONValueDecoder: Decoder, SingleValueDecodingContainer {
     let value: JSONValue
+    let convention: any JSONConvention
     var codingPath: [any CodingKey] { [] }
     var userInfo: [CodingUserInfoKey: Any] { [:] }
 
-    func container<Key: CodingKey>(keyedBy type: Key.Type) throws -> KeyedDecodingContainer<Key> {
-        guard case .object(let members) = self.value else { throw JSONValue.Mismatch() }
-        return KeyedDecodingContainer(JSONMembersDecoder<Key>(members: members))
+    func container<Key>(keyedBy: Key.Type) throws -> KeyedDecodingContainer<Key> {
+        guard case .object = self.value else { throw JSONValue.Mismatch() }
+        return KeyedDecodingContainer(
+            JSONMembersDecoder(object: self.value, convention: self.convention))
     }
 
     func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
         guard case .array(let elements) = self.value else { throw JSONValue.Mismatch() }
-        return JSONElementsDecoder(elements: elements)
+        return JSONElementsDecoder(rest: elements[...], convention: self.convention)
     }
 
     func singleValueContainer() -> any SingleValueDecodingContainer { self }
@@ -51,82 +33,69 @@ private struct JSONValueDecoder: Decoder, SingleValueDecodingContainer {
 }
 
 private struct JSONMembersDecoder<Key: CodingKey>: KeyedDecodingContainerProtocol {
-    let members: [JSONValue.Member]
+    let object: JSONValue
+    let convention: any JSONConvention
     var codingPath: [any CodingKey] { [] }
-    var allKeys: [Key] { self.members.compactMap { Key(stringValue: $0.name) } }
+    var allKeys: [Key] { self.object.names?.compactMap { Key(stringValue: $0) } ?? [] }
 
-    func contains(_ key: Key) -> Bool {
-        self.members.contains { $0.name.hasSameBytes(as: key.stringValue) }
-    }
-    func decodeNil(forKey key: Key) throws -> Bool { try self.value(for: key) == .null }
+    private func name(_ key: Key) -> String { self.convention.name(of: key.stringValue) }
+
+    func contains(_ key: Key) -> Bool { self.convention.hasMember(self.name(key), in: self.object) }
+    func decodeNil(forKey key: Key) -> Bool { self.object[self.name(key)] == .null }
 
     func decode<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value {
-        try self.value(for: key).read(type)
+        try self.convention.decode(type, from: self.name(key), in: self.object)
     }
 
-    func nestedContainer<Nested: CodingKey>(
-        keyedBy type: Nested.Type, forKey key: Key
-    ) throws -> KeyedDecodingContainer<Nested> {
-        try JSONValueDecoder(value: self.value(for: key)).container(keyedBy: type)
+    func decodeIfPresent<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value? {
+        guard self.contains(key) else { return nil }
+        // For a double optional, null is a value. The standard library would take it for missing.
+        if self.decodeNil(forKey: key), !(type is any ExpressibleByNilLiteral.Type) { return nil }
+        return .some(try self.decode(type, forKey: key))
     }
 
-    func nestedUnkeyedContainer(forKey key: Key) throws -> any UnkeyedDecodingContainer {
-        try JSONValueDecoder(value: self.value(for: key)).unkeyedContainer()
+    func superDecoder() -> any Decoder {
+        JSONValueDecoder(value: self.object, convention: self.convention)
     }
-
-    func superDecoder() -> any Decoder { JSONValueDecoder(value: .object(self.members)) }
-
     func superDecoder(forKey key: Key) throws -> any Decoder {
-        JSONValueDecoder(value: try self.value(for: key))
+        guard let member = self.object[self.name(key)] else { throw JSONValue.Mismatch() }
+        return JSONValueDecoder(value: member, convention: self.convention)
     }
-
-    private func value(for key: Key) throws -> JSONValue {
-        guard let member = self.members.first(where: { $0.name.hasSameBytes(as: key.stringValue) })
-        else {
-            throw JSONValue.Mismatch()
-        }
-        return member.value
+    func nestedUnkeyedContainer(forKey key: Key) throws -> any UnkeyedDecodingContainer {
+        try self.superDecoder(forKey: key).unkeyedContainer()
     }
+    func nestedContainer<Inner>(keyedBy type: Inner.Type, forKey key: Key) throws
+        -> KeyedDecodingContainer<Inner>
+    { try self.superDecoder(forKey: key).container(keyedBy: type) }
 }
 
 private struct JSONElementsDecoder: UnkeyedDecodingContainer {
-    let elements: [JSONValue]
-    private(set) var currentIndex = 0
-
-    init(elements: [JSONValue]) { self.elements = elements }
-
+    /// The elements that haven't been decoded yet.
+    var rest: ArraySlice<JSONValue>
+    let convention: any JSONConvention
     var codingPath: [any CodingKey] { [] }
-    var count: Int? { self.elements.count }
-    var isAtEnd: Bool { self.currentIndex == self.elements.count }
+    var count: Int? { self.rest.endIndex }
+    var currentIndex: Int { self.rest.startIndex }
+    var isAtEnd: Bool { self.rest.isEmpty }
+
+    private mutating func next() throws -> JSONValue {
+        guard let element = self.rest.popFirst() else { throw JSONValue.Mismatch() }
+        return element
+    }
 
     mutating func decodeNil() throws -> Bool {
-        guard !self.isAtEnd else { throw JSONValue.Mismatch() }
-        guard self.elements[self.currentIndex] == .null else { return false }
-        self.currentIndex += 1
-        return true
+        try self.rest.first == .null && self.next() == .null
     }
-
     mutating func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
-        try self.takeElement().read(type)
-    }
-
-    mutating func nestedContainer<Nested: CodingKey>(
-        keyedBy type: Nested.Type
-    ) throws -> KeyedDecodingContainer<Nested> {
-        try JSONValueDecoder(value: self.takeElement()).container(keyedBy: type)
-    }
-
-    mutating func nestedUnkeyedContainer() throws -> any UnkeyedDecodingContainer {
-        try JSONValueDecoder(value: self.takeElement()).unkeyedContainer()
+        try self.next().read(type)
     }
 
     mutating func superDecoder() throws -> any Decoder {
-        JSONValueDecoder(value: try self.takeElement())
+        JSONValueDecoder(value: try self.next(), convention: self.convention)
     }
-
-    private mutating func takeElement() throws -> JSONValue {
-        guard !self.isAtEnd else { throw JSONValue.Mismatch() }
-        defer { self.currentIndex += 1 }
-        return self.elements[self.currentIndex]
+    mutating func nestedUnkeyedContainer() throws -> any UnkeyedDecodingContainer {
+        try self.superDecoder().unkeyedContainer()
     }
+    mutating func nestedContainer<Key>(keyedBy type: Key.Type) throws -> KeyedDecodingContainer<Key>
+    { try self.superDecoder().container(keyedBy: type) }
 }

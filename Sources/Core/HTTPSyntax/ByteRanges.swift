@@ -104,6 +104,7 @@ public struct RangeRequest: Equatable, Sendable {
                 joined.append(range)
             }
         }
+        // If nothing was coalesced, keep the order of the request (RFC 9110 §15.3.7.2).
         return joined.count == ranges.count ? ranges : joined
     }
 }

@@ -94,35 +94,18 @@ public struct RequestParser: Sendable {
         case refused(HTTPRefusal)
     }
 
-    private let limits: HeadLimits
-    private var scan = HeadScanner(hasStartLine: true)
-    private var line: RequestLine?
+    private var parser: HeadParser<RequestLine>
 
     public init(limits: HeadLimits = HeadLimits()) {
-        self.limits = limits
+        self.parser = HeadParser(limits: limits)
     }
 
     /// Continues parsing. `bytes` must start where the previous message ended.
     public mutating func parse(_ bytes: UnsafeRawBufferPointer) -> Outcome {
-        while true {
-            let step = self.scan.step(
-                bytes, startLineBytes: self.limits.startLineBytes,
-                headBytes: self.limits.headBytes, headerCount: self.limits.headerCount)
-            switch step {
-            case .needMore: return .needMore
-            case .refused(let refusal): return .refused(refusal)
-            case .startLine(let range):
-                switch RequestLine.parse(bytes, range) {
-                case .success(let line): self.line = line
-                case .failure(let refusal): return .refused(refusal)
-                }
-            case .complete(let end):
-                guard let line = self.line else { return .refused(.malformedRequestLine) }
-                let scan = self.scan
-                self.scan = HeadScanner(hasStartLine: true)
-                self.line = nil
-                return Self.head(line, scan, bytes, end: end)
-            }
+        switch self.parser.step(bytes, missing: .malformedRequestLine, parse: RequestLine.parse) {
+        case .needMore: .needMore
+        case .refused(let refusal): .refused(refusal)
+        case .complete(let line, let scan, let end): Self.head(line, scan, bytes, end: end)
         }
     }
 

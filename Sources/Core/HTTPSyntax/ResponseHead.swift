@@ -23,37 +23,21 @@ public struct ResponseParser: Sendable {
         case refused(HTTPRefusal)
     }
 
-    private let limits: HeadLimits
-    private var scan = HeadScanner(hasStartLine: true)
-    private var line: StatusLine?
+    private var parser: HeadParser<StatusLine>
 
     public init(limits: HeadLimits = HeadLimits()) {
-        self.limits = limits
+        self.parser = HeadParser(limits: limits)
     }
 
     /// Continues parsing. `method` is the request's, on which the framing depends.
     public mutating func parse(_ bytes: UnsafeRawBufferPointer, respondingTo method: Method)
         -> Outcome
     {
-        while true {
-            let step = self.scan.step(
-                bytes, startLineBytes: self.limits.startLineBytes,
-                headBytes: self.limits.headBytes, headerCount: self.limits.headerCount)
-            switch step {
-            case .needMore: return .needMore
-            case .refused(let refusal): return .refused(refusal)
-            case .startLine(let range):
-                switch StatusLine.parse(bytes, range) {
-                case .success(let line): self.line = line
-                case .failure(let refusal): return .refused(refusal)
-                }
-            case .complete(let end):
-                guard let line = self.line else { return .refused(.malformedStatusLine) }
-                let scan = self.scan
-                self.scan = HeadScanner(hasStartLine: true)
-                self.line = nil
-                return Self.head(line, scan, bytes, end: end, method: method)
-            }
+        switch self.parser.step(bytes, missing: .malformedStatusLine, parse: StatusLine.parse) {
+        case .needMore: .needMore
+        case .refused(let refusal): .refused(refusal)
+        case .complete(let line, let scan, let end):
+            Self.head(line, scan, bytes, end: end, method: method)
         }
     }
 

@@ -1,14 +1,17 @@
 import Primitives
 
-/// A WebSocket frame (RFC 6455). Only small, unfragmented messages are supported.
+/// A WebSocket frame (RFC 6455). Only small messages are supported.
 @Memberwise public struct WebSocketFrame: Equatable, Sendable {
     /// Raw values are the protocol's opcodes (§5.2).
     public enum Kind: UInt8, Sendable {
+        case continuation = 0
         case text = 1
         case binary = 2
         case close = 8
         case ping = 9
         case pong = 10
+
+        var isControl: Bool { self.rawValue >= Self.close.rawValue }
     }
 
     /// The result of parsing the input so far.
@@ -19,15 +22,17 @@ import Primitives
         case refused
     }
 
-    /// The maximum payload size accepted.
+    /// The maximum payload size accepted, of a frame and of a whole message.
     public static let payloadLimitBytes = 16 << 10
 
     @Label("_") public let kind: Kind
     @Label("_") public private(set) var payload: [UInt8] = []
+    /// Whether this is its message's last frame.
+    public private(set) var isFinal: Bool = true
 
     /// The encoded frame as a server sends it, unmasked (§5.1).
     public var bytes: [UInt8] {
-        var bytes: [UInt8] = [0x80 | self.kind.rawValue]
+        var bytes: [UInt8] = [(self.isFinal ? 0x80 : 0) | self.kind.rawValue]
         let count = self.payload.count
         if count < 126 {
             bytes.append(UInt8(count))
@@ -52,9 +57,9 @@ import Primitives
         _ bytes: UnsafeRawBufferPointer, isFromClient: Bool = true
     ) -> Parsed {
         guard bytes.count >= 2 else { return .needMore }
-        // Known bug: ops/reference/known-bugs.md#fragmented-websocket-messages
-        guard bytes[0] & 0xf0 == 0x80, let kind = Kind(rawValue: bytes[0] & 0x0f),
-            (bytes[1] & 0x80 != 0) == isFromClient
+        let isFinal = bytes[0] & 0x80 != 0
+        guard bytes[0] & 0x70 == 0, let kind = Kind(rawValue: bytes[0] & 0x0f),
+            (bytes[1] & 0x80 != 0) == isFromClient, isFinal || !kind.isControl
         else { return .refused }
         var count = Int(bytes[1] & 0x7f)
         var start = 2
@@ -71,6 +76,38 @@ import Primitives
         if isFromClient {
             for index in payload.indices { payload[index] ^= bytes[start + index % 4] }
         }
-        return .frame(WebSocketFrame(kind, payload), consumed: end)
+        return .frame(WebSocketFrame(kind, payload, isFinal: isFinal), consumed: end)
+    }
+}
+
+/// Joins the frames of fragmented WebSocket messages (RFC 6455 §5.4), which a proxy may send.
+public struct WebSocketAssembler: Sendable {
+    /// The result of adding a frame.
+    public enum Step: Equatable, Sendable {
+        /// A whole message as one frame, or a control frame. It is never a continuation.
+        case complete(WebSocketFrame)
+        case needMore
+        /// The frame is out of order or the message too large, and the connection must be closed.
+        case refused
+    }
+
+    /// The kind of the message that has begun, or `nil` between messages.
+    private var kind: WebSocketFrame.Kind?
+    private var payload: [UInt8] = []
+
+    public init() {}
+
+    /// Adds the next frame. A control frame may come between fragments, and is returned at once.
+    public mutating func add(_ frame: WebSocketFrame) -> Step {
+        if frame.kind.isControl { return .complete(frame) }
+        guard (frame.kind == .continuation) == (self.kind != nil),
+            self.payload.count + frame.payload.count <= WebSocketFrame.payloadLimitBytes
+        else { return .refused }
+        if self.kind == nil, frame.isFinal { return .complete(frame) }
+        let kind = self.kind ?? frame.kind
+        self.payload += frame.payload
+        self.kind = frame.isFinal ? nil : kind
+        guard frame.isFinal else { return .needMore }
+        return .complete(WebSocketFrame(kind, exchange(&self.payload, with: [])))
     }
 }

@@ -153,14 +153,4 @@ public struct HealthProblem: Codable, Equatable, Sendable {
         self.severity = check.severity
         self.details = details
     }
-
-    /// The problem under a check that the commands of release 0.1.0 know. They reject others.
-    public var forFirstRelease: HealthProblem {
-        var problem = self
-        // The other new checks need reports that nodes send only after the upgrade.
-        if [.dataUnavailable, .operationStalled].contains(self.check) {
-            problem.check = .copiesMissing
-        }
-        return problem
-    }
 }

@@ -113,9 +113,7 @@ struct OperationList {
         // That no copy is pending proves nothing until all groups have counted, so the drain stays
         // listed while anything prevents that.
         let wait: Wait? =
-            if self.activities.isEmpty {
-                Wait.expected("it can't finish before holdfast upgrade confirm")
-            } else if self.status.moves != nil || self.status.isRestoring == true {
+            if self.status.moves != nil || self.status.isRestoring == true {
                 Wait.expected("a slot move or restore comes first")
             } else {
                 self.countWait
@@ -159,7 +157,7 @@ struct OperationList {
         if self.repairs.chunksWithoutCopy > 0 {
             return .blocked("some chunks have no readable copy; see holdfast damage")
         }
-        return self.countWait ?? self.upgradeWait
+        return self.countWait
     }
 
     /// The change between whole copies and erasure coding. Without a configured code, every chunk
@@ -186,7 +184,7 @@ struct OperationList {
             return .blocked(obstacle)
         }
         // With no chunk under way there is nothing whose progress could be measured.
-        guard self.repairs.chunksConverting == 0 else { return self.upgradeWait }
+        guard self.repairs.chunksConverting == 0 else { return nil }
         return .expected("the groups are looking for the next chunks")
     }
 
@@ -224,7 +222,7 @@ struct OperationList {
         return Entry(
             name: "holdings check of node \(store.id)",
             progress: "\(checked) of \(self.dataGroups.count) groups",
-            performer: "node \(store.id)", wait: wait ?? self.upgradeWait,
+            performer: "node \(store.id)", wait: wait,
             steps: self.activities.reduce(checked) { $0 &+ $1.holdingsPages })
     }
 
@@ -260,7 +258,7 @@ struct OperationList {
             name: "move of slots \(move.first)-\(move.last) from group \(group) to \(move.to)",
             progress: ClusterStatus.counted(batches, "batch", "batches")
                 + (moves.count > 1 ? ", \(moves.count - 1) more queued" : ""),
-            performer: "the leader of group \(group)", wait: wait ?? self.upgradeWait,
+            performer: "the leader of group \(group)", wait: wait,
             steps: batches)
     }
 
@@ -276,7 +274,7 @@ struct OperationList {
         var entry = Entry(
             name: "voter change of group \(plan.id)",
             progress: "\(plan.voters.count - joining.count) of \(plan.voters.count) voters",
-            performer: "the leader of group \(plan.id)", wait: absence ?? self.upgradeWait)
+            performer: "the leader of group \(plan.id)", wait: absence)
         // A new voter catches up by a snapshot and then by the log, so both count as progress. But
         // not while a needed node is absent: another new voter applies every write of the clients,
         // which would hide the stall.
@@ -373,13 +371,6 @@ struct OperationList {
     /// long ended.
     private func activity(of node: UInt32?) -> NodeActivity? {
         self.status.nodes.first { $0.id == node && $0.isResponding }?.report?.activity
-    }
-
-    /// Nodes report no `NodeActivity` until an upgrade is confirmed. Without it, slow work looks
-    /// like stalled work that has no known reason, and would cause false alerts.
-    private var upgradeWait: Wait? {
-        guard self.activities.isEmpty else { return nil }
-        return .expected("unknown until holdfast upgrade confirm")
     }
 
     private var throttleWait: Wait? {

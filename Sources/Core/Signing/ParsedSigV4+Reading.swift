@@ -2,7 +2,11 @@ internal import Primitives
 
 /// Parsing of the `Authorization` header and of presigned URLs.
 ///
-/// They work on arrays of bytes, which are several times faster to split than strings.
+/// This runs before authentication, so anybody controls the input, and nothing here verifies a
+/// signature. A repeated header or parameter is never used: with two values, the signature could be
+/// checked against one while the request is served by the other.
+///
+/// The functions work on arrays of bytes, which are several times faster to split than strings.
 extension ParsedSigV4 {
     typealias Bytes = ArraySlice<UInt8>
 
@@ -31,6 +35,8 @@ extension ParsedSigV4 {
         let fields = try Self.fields(of: bytes[Self.headerPrefix.count...])
         let (date, time) = try Self.readDate(of: request)
         let (accessKey, scope) = try Self.credential(fields.credential) { .malformedHeader($0) }
+        // The signing key is derived for the day in the scope. Without this check, a derived key
+        // that has leaked could sign requests on any later day.
         guard date.hasPrefix(scope.day) else {
             throw .malformedHeader("the credential's date must match the request's.")
         }
@@ -50,6 +56,9 @@ extension ParsedSigV4 {
 
     /// Acts like `readHeader` if the header differs from an earlier one only in a well-formed
     /// signature, and otherwise returns `nil`.
+    ///
+    /// A client's headers differ only in their last 64 digits for a whole day, so this saves
+    /// parsing the rest. The date and the payload hash are separate headers, and are always read.
     static func readRepeated(
         of request: SignableRequest, _ earlier: (Bytes) -> ParsedSigV4?
     ) throws(SigV4Refusal) -> ParsedSigV4? {
@@ -135,6 +144,7 @@ extension ParsedSigV4 {
             case "Signature": swap(&signature, &value)
             default: throw .malformedHeader("it requires Credential, SignedHeaders and Signature.")
             }
+            // After the swap, `value` holds what an earlier component of this name has set.
             guard value == nil else { throw .malformedHeader("a component is repeated.") }
         }
         guard let credential, let names, let signature else {
@@ -226,6 +236,7 @@ extension ParsedSigV4 {
             guard let value = query.only("X-Amz-Content-Sha256") else { throw .invalidPayloadHash }
             text = value
         }
+        // Whoever has the URL can add headers, so the header counts only if it is signed.
         if signedHeaders.contains(Self.payloadHeader) {
             guard let value = request.only(Self.payloadHeader) else { throw .invalidPayloadHash }
             text = value

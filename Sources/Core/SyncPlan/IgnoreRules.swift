@@ -58,6 +58,7 @@ public struct IgnoreRules: Sendable, Equatable {
 
     public init(_ text: [UInt8]) {
         var rest = text.prefix(Self.maxTextBytes)
+        // Drop the line that the limit cuts: `*.log` cut down to `*` would ignore everything.
         if text.count > Self.maxTextBytes { rest = rest[..<(rest.lastIndex(of: 10) ?? 0)] }
         self.rules = rest.split(separator: 10).compactMap(Self.rule)
         self.visibleRules = self.rules.filter {
@@ -147,12 +148,14 @@ public struct IgnoreRules: Sendable, Equatable {
             } else if case .one(let test) = steps[step], passes(test, elements[position], &budget) {
                 (step, position) = (step + 1, position + 1)
             } else if let previous = restart {
+                // A mismatch: let the latest wildcard take one more element, and try again.
                 (step, position) = (previous.step, previous.position + 1)
                 restart = (step, position)
             } else {
                 return false
             }
         }
+        // Any remaining steps end in a wildcard, which takes the remaining elements.
         return !steps.isEmpty || elements.isEmpty
     }
 }
@@ -161,6 +164,7 @@ public struct IgnoreRules: Sendable, Equatable {
 
 extension IgnoreRules {
     private static let maxClassBytes = 32
+    /// The POSIX classes. Each pair of characters is the first and last of a range.
     private static let namedClasses: [String: String] = [
         "alnum": "09AZaz", "alpha": "AZaz", "blank": "\t\t  ", "cntrl": "\0\u{1F}\u{7F}\u{7F}",
         "digit": "09", "graph": "!~", "lower": "az", "print": " ~", "punct": "!/:@[`{~",
@@ -170,6 +174,7 @@ extension IgnoreRules {
     private static func rule(_ line: ArraySlice<UInt8>) -> Rule? {
         var rest = line.last == 13 ? line.dropLast() : line
         guard rest.first != UInt8(ascii: "#") else { return nil }
+        // Trailing spaces are dropped, unless an odd number of backslashes escapes the last one.
         while rest.last == 32,
             rest.dropLast().reversed().prefix(while: { $0 == Self.backslash }).count % 2 == 0
         {
@@ -179,6 +184,7 @@ extension IgnoreRules {
         if isNegated { rest.removeFirst() }
         let isFolderOnly = rest.last == Self.slash
         if isFolderOnly { rest.removeLast() }
+        // As in git, a slash at the start or in the middle ties the pattern to the root.
         let isAnchored = rest.contains(Self.slash)
         if rest.first == Self.slash { rest.removeFirst() }
         guard !rest.isEmpty, let names = Self.names(rest) else { return nil }

@@ -267,17 +267,11 @@ extension SyncTrees {
             entry.remote = nil
             entry.unsync()
         }
-        // Known bug: ops/reference/known-bugs.md#owner-only-folders
-        // A umask would have made a folder's contents private too, so this mode is the user's.
-        let protectsContents =
-            old.isFolder && self[id]?.local?.attributes.isOwnerOnly == true
-            && self.children(of: id, on: .local).contains {
-                $0.localStamp?.isOwnerOnly == false && $0.local?.content?.isLink != true
-            }
+        let mayBeByUmask = !old.isFolder || self.isPrivateByUmask(id, pairedWith: oldID)
         self.update(id) { entry in
             // This is a forgotten download, which may be private only because of the umask.
             if entry.synced == nil, entry.local?.attributes.modified == remote.attributes.modified,
-                !remote.attributes.isOwnerOnly, !protectsContents
+                !remote.attributes.isOwnerOnly, mayBeByUmask
             {
                 entry.local?.attributes.isOwnerOnly = false
             }
@@ -299,5 +293,19 @@ extension SyncTrees {
                 if entry.synced?.place.parent == oldID { entry.synced?.place.parent = id }
             }
         }
+    }
+
+    /// Returns whether an owner-only folder is just what downloading `remote` would have left.
+    ///
+    /// A device whose umask is 077 has only such folders. If it sent their modes after losing its
+    /// state, all folders would become private on all devices. In every other case the mode may be
+    /// the user's choice, and is sent: a folder that is wrongly left open exposes its files.
+    private func isPrivateByUmask(_ id: EntryID, pairedWith remote: EntryID) -> Bool {
+        self.createsPrivateFolders
+            && self.children(of: id, on: .local).allSatisfy { child in
+                guard let node = child.local else { return false }
+                return (node.attributes.isOwnerOnly || node.content?.isLink == true)
+                    && self.entry(at: Place(remote, node.place.name), on: .remote) != nil
+            }
     }
 }

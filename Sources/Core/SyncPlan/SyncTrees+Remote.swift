@@ -59,6 +59,11 @@ public struct RemoteUpdate: Sendable {
 extension SyncTrees {
     /// Applies `update` to the remote tree. Excluded paths follow the folders that it moves.
     ///
+    /// Items are identified by number, so a rename keeps its entry. The update has no order, and
+    /// only its end state is a valid tree: if `a` and `b` have swapped names, applying either first
+    /// would collide. So this gives every item an entry, detaches all that have changed, attaches
+    /// them at their new places, and only then checks for cycles.
+    ///
     /// - Returns: `false` if the result is not a tree of valid names. The trees must then be
     ///   discarded without a commit.
     @_spi(Testing) public func apply(_ update: RemoteUpdate) -> Bool {
@@ -79,6 +84,7 @@ extension SyncTrees {
                 if let known { removed.append(known.id) }
                 continue
             }
+            // The server isn't trusted with names: `..` would lead out of the synced folder.
             guard SyncRules.isValid(name: item.name),
                 let entry = known ?? self.introduce(item, unconfirmed),
                 entry.isFolder == (item.content == nil)
@@ -102,12 +108,18 @@ extension SyncTrees {
                 return true
             }
         }
+        // If another user has changed the ignore file, remember the rules that this user last
+        // accepted. Otherwise others could change what is uploaded from here without notice.
         if case let new = self.remoteIgnoreFile, new?.version != ignoreFile?.version, !self.isNew {
             let isOwn = new?.updatedBy == self.position.user
             self.position.acceptedRules = isOwn ? nil : self.position.acceptedRules ?? self.rules
         }
         let paths = zip(anchors, self.rules.excludedPaths).map { anchor, old in
-            guard let path = self.path(of: anchor.folder, on: .remote) else { return old }
+            // A folder with an invented name has left the share, so its path stays as if it were
+            // gone. Otherwise the user's exclusions would keep that name forever.
+            guard let path = self.path(of: anchor.folder, on: .remote),
+                !self.hasInventedPath(anchor.folder)
+            else { return old }
             let new = (path.splitBytes(separator: "/") + anchor.rest).joined(separator: "/")
             return FoldedName.of(new) == FoldedName.of(old) ? old : new
         }
@@ -135,11 +147,22 @@ extension SyncTrees {
     /// Returns a placeholder's last known name, so that the same rules apply to it, or else one
     /// that other users can't predict.
     private func placeholderName(for old: SyncEntry, in parent: EntryID) -> String {
-        // Known bug: ops/reference/known-bugs.md#leftover-exclusion
         guard let name = (old.remote ?? old.synced)?.place.name,
             self.entry(at: Place(parent, name), on: .remote) == nil
-        else { return "withheld \(self.position.writer ^ old.id.rawValue)" }
+        else { return self.inventedName(for: old.id) }
         return name
+    }
+
+    private func inventedName(for id: EntryID) -> String {
+        "withheld \(self.position.writer ^ id.rawValue)"
+    }
+
+    /// Returns whether an entry is, or is in, a placeholder that couldn't keep its last known name.
+    private func hasInventedPath(_ id: EntryID) -> Bool {
+        self.ancestry(of: id, on: .remote).contains {
+            self.placeholders.contains($0)
+                && self[$0]?.remote?.place.name == self.inventedName(for: $0)
+        }
     }
 
     private var remoteIgnoreFile: RemoteStamp? {
@@ -196,6 +219,9 @@ extension SyncTrees {
     }
 
     /// Returns the entry for an unknown item: the one that this device sent, or else a new one.
+    ///
+    /// If the response to a creation was lost, the item first appears in the feed. As a new entry,
+    /// it would look like another device's file of the same name, and conflict with our own.
     private func introduce(_ item: RemoteNode, _ unconfirmed: [String: [EntryID]]) -> SyncEntry? {
         var sender: EntryID?
         if !item.stamp.isPlaceholder, let candidates = unconfirmed[item.name],
@@ -237,6 +263,7 @@ extension SyncTrees {
             entry.remote = node
             entry.remoteStamp = item.stamp
             guard !entry.isPlaceholder else { return }
+            // The feed shows a change of ours, which confirms it even if its response was lost.
             if let own = entry.sent.last(where: { $0.isApplied(to: node) }) { entry.confirm(own) }
         }
         return true

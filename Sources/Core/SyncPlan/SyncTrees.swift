@@ -54,6 +54,8 @@ public final class SyncTrees {
     private var excludedCount: Int?
     /// The private folders whose mode the server can't store. The next run tries again.
     var refusedModes: Set<EntryID> = []
+    /// Whether the umask makes new folders owner-only, so that this mode may not be the user's.
+    @_spi(Testing) public var createsPrivateFolders = false
     /// The local items that can't be read. Nothing is planned for them or their contents.
     public internal(set) var unreadable: Set<EntryID> = []
     /// The entries that are placeholders in the remote tree. They are never settled.

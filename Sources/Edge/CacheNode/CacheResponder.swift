@@ -15,6 +15,17 @@ import Telemetry
 
 /// Handles the requests of a cache node's clients: from a lease if there is one, and otherwise by
 /// asking the edge.
+///
+/// A request takes the first of these paths that applies:
+///
+/// 1. With a cached lease and the bytes in memory, it is answered without suspending.
+/// 2. If this node may not serve it, it is redirected to the cluster, or refused.
+/// 3. With a cached lease, it is served from the slice cache, which fetches what it lacks.
+/// 4. Otherwise the edge is asked, once for all equal requests. It answers with a lease, or with a
+///    response that is passed on. If it fails, an expired lease may serve as a fallback.
+///
+/// Access can be revoked while this node is cut off and can't hear of it. So a lease is used only
+/// within the site's `maxStaleness`, and a running download checks that bound again.
 final class CacheResponder: HTTPResponder {
     /// How a request was handled.
     private enum Outcome: Int, CaseIterable {
@@ -212,6 +223,7 @@ final class CacheResponder: HTTPResponder {
         let (head, isPublic) = (exchange.head, exchange.requestClass.isPublic)
         let isRead = isPublic && (head.method == .get || head.method == .head)
         let isReload = head.headers.text("cache-control").map(CacheControl.demandsValidation)
+        // A client that demands validation gets the edge's answer, and not a cached lease.
         let key = isReload == true ? nil : exchange.requestClass.reuseKey
         var timeout = isPublic ? Self.publicTimeout : Self.forwardingTimeout
         if let key {
@@ -225,6 +237,7 @@ final class CacheResponder: HTTPResponder {
         let requested = exchange.loop.now
         let result: MissResult
         do {
+            // Refuse a forged URL here, before it takes up a connection to the edge.
             if isRead { try await self.filter.checkSignature(of: exchange, at: site) }
             // A body would let one client make the others wait.
             if let key, head.method == .get, head.framing == .none {
@@ -293,6 +306,7 @@ final class CacheResponder: HTTPResponder {
             _ = await answered.receive(on: exchange.loop, by: deadline)
             lookup = self.find(exchange, site)
         }
+        // If the other request has brought no reusable lease, this one must ask for itself.
         if case .found(let found) = lookup { return .shared(found) }
         return .answer(try await self.present(exchange, transport, timeout: timeout))
     }

@@ -11,6 +11,14 @@ import Primitives
 import Synchronization
 
 /// Presents clients' requests to the edge, and takes in the leases that it answers with.
+///
+/// A cache node forwards a request that it has no lease for to an edge, which answers a download
+/// with one: the response, and where its content is. A reusable lease then serves later requests
+/// with the same `ReuseKey`. So the edge must see nothing of such a request that could change the
+/// lease and isn't in that key, or one client's answer would reach another.
+///
+/// A small file's content comes with its lease. If 100 users ask for the same file at once, each
+/// with their own URL, only the first lease brings it, and the others wait for that.
 @Memberwise final class LeaseClient: Sendable {
     /// The edge's answer to a request.
     enum Answer {
@@ -66,15 +74,17 @@ import Synchronization
         defer { if let ticket { self.origin.missQueue.release(ticket) } }
         let isFirst = ticket != nil && label.map(self.beginArrival) == true
         defer { if isFirst, let label { self.endArrival(of: label) } }
+        // With "*" the edge sends no content, and with a chunk's name it sends only another chunk.
         let have = label.flatMap { label in
             ticket != nil && (!isFirst || self.origin.isNetworkSlow)
                 ? "*" : self.slices.cachedChunk(labelled: label).map { "\($0)" }
         }
         let request = try self.outgoing(received, requestClass, have: have, isShared: key != nil)
         let isHopeless = { isAbandoned() || self.follower.isCutOff }
+        // Taken before the request leaves, so that it is no later than the edge's decision.
         let requested = loop.now
         let response: HTTPClientResponse
-        do throws(HTTPClientError) {
+        do {
             response = try await self.origin.send(
                 request, body: body, expectsContinue: head.expectsContinue,
                 in: ticket == nil ? .others : .misses, deadline: deadline, isAbandoned: isHopeless,
@@ -86,12 +96,13 @@ import Synchronization
             return .response(response)
         }
         var lease: ContentLease
-        do throws(OriginCallError) {
+        do {
             lease = try await self.origin.message(in: response, on: loop, by: deadline, isHopeless)
         } catch {
             throw Refusal.cutOff("\(error)")
         }
         let source = try self.storeContent(of: &lease, label: label)
+        // The wait uses no connection, so let another miss have the ticket now.
         if !isFirst, let ticket {
             self.origin.missQueue.release(ticket)
             await self.awaitContent(of: lease, label: label, on: loop)
@@ -150,7 +161,8 @@ import Synchronization
         _ received: HTTPRequest, _ requestClass: RequestClass, have: String?, isShared: Bool
     ) throws -> OutgoingRequest {
         let head = received.head
-        // The header would be dropped, and the edge would answer for another `ReuseKey`.
+        // A header that `Connection` names isn't relayed. The edge would answer a request without
+        // it, and that answer would be cached under the `ReuseKey` of requests that have it.
         let options = head.headers.joined("connection") ?? []
         let named = ArraySlice(String(repairing: options).lowercased().utf8)
         if isShared, Self.sharedHeaders.contains(where: named.containsBytes) {
@@ -171,7 +183,7 @@ import Synchronization
         guard let target = head.originForm, let host = head.host else {
             throw Refusal(.invalidRequest, "The request needs a Host header and a UTF-8 target")
         }
-        do throws(HeaderError) {
+        do {
             var request = try OutgoingRequest(
                 head.method, target: target, host: String(repairing: host),
                 headers: headers)

@@ -237,7 +237,7 @@ final class LeaseFollower: Sendable {
 
     private func send(_ request: FeedRequest) async -> FeedResponse? {
         let edge = self.origin.endpoint
-        do throws(OriginCallError) {
+        do {
             return try await self.origin.call(
                 CachePath.feed, request, on: self.loop, deadline: self.loop.now + Self.pollTimeout
             ) { edge != nil && self.origin.endpoint != edge }

@@ -18,7 +18,7 @@ extension OriginClient {
         on loop: any EventLoop, deadline: Instant, isAbandoned: @escaping () -> Bool
     ) async throws(OriginCallError) -> Answer {
         let response: HTTPClientResponse
-        do throws(HTTPClientError) {
+        do {
             response = try await self.send(
                 Self.request(.post, path), body: .bytes(message.encoded), in: pool,
                 deadline: deadline,
@@ -63,9 +63,7 @@ extension OriginClient {
             }
         } catch { throw .transport(error) }
         guard response.head.status == .ok else { throw .status(response.head.status) }
-        do throws(FormatError) { return try Message(decoding: body) } catch {
-            throw .malformed(error)
-        }
+        do { return try Message(decoding: body) } catch { throw .malformed(error) }
     }
 }
 

@@ -353,7 +353,7 @@ package final class OriginClient: Sendable {
             let client = self.client(.misses, on: loop)
             for _ in 0..<count {
                 loop.spawn {
-                    do throws(HTTPClientError) {
+                    do {
                         _ = try await client.send(
                             Self.request(.get, CachePath.ping), to: endpoint,
                             deadline: loop.now + Self.checkTimeout)
@@ -366,7 +366,7 @@ package final class OriginClient: Sendable {
     }
 
     static func request(_ method: Method, _ path: String) -> OutgoingRequest {
-        do throws(HeaderError) {
+        do {
             return try OutgoingRequest(method, target: path, host: "edge")
         } catch { brokenInvariant("the path is a valid target") }
     }

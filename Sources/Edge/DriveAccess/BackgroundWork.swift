@@ -15,6 +15,7 @@ package final class BackgroundWork: Sendable {
     private static let maxSmallTexts = 8
 
     private let drives: DriveAccess
+    private let pools: MemoryPools
     package let scanner: VirusScanner
     /// A file can outlast its turn. The reserve lets other tenants work meanwhile. Work that needs
     /// a decoder has only two turns, which leaves the other decoders to requests.
@@ -26,7 +27,8 @@ package final class BackgroundWork: Sendable {
     private let smallTextTurns = FairBudget(capacity: 1, reserve: 7)
     private let accepted = Mutex<Set<DriveWork>>([])
 
-    package init(_ drives: DriveAccess, _ registry: MetricsRegistry) {
+    package init(_ drives: DriveAccess, _ pools: MemoryPools, _ registry: MetricsRegistry) {
+        self.pools = pools
         (self.drives, self.scanner) = (drives, VirusScanner(drives, registry: registry))
     }
 
@@ -38,7 +40,6 @@ package final class BackgroundWork: Sendable {
             let bucket = try await self.drives.open(work.drive, deadline: deadline).bucket
             guard let owner = UserName(bucket.owner.text) else { return }
             TenantContext.current.identify(as: .user(owner.text))
-            let namesPackages = try await self.drives.canStoreDerivations()
             let done = await self.indexSmallTexts(of: assignment, owner, on: loop)
             var attempts = done.map { WorkAttempt($0, .done) }
             let rest = assignment.tasks.filter { !done.contains($0) }
@@ -59,7 +60,7 @@ package final class BackgroundWork: Sendable {
                         attempts.append(
                             WorkAttempt(
                                 task, reason?.verdict ?? .interrupted,
-                                awaits: namesPackages ? reason?.awaits : nil))
+                                awaits: reason?.awaits))
                     }
                 }
                 turns.release(turn, charging: Int((loop.now - began) / .milliseconds(1)))
@@ -90,7 +91,7 @@ package final class BackgroundWork: Sendable {
             do {
                 let isDone = try await TextIndexing.index(
                     DriveItem(task.item, in: assignment.work.drive), for: owner, self.drives,
-                    onlySmallText: true, on: loop)
+                    onlySmallText: true, reserving: self.pools, on: loop)
                 return isDone ? task : nil
             } catch { return nil }
         }
@@ -116,7 +117,9 @@ package final class BackgroundWork: Sendable {
         case .thumbnails:
             try await self.drives.generateThumbnailsAhead(
                 ThumbnailQuery(of: ItemPath(from: task.item), in: work.drive, for: owner), on: loop)
-        case .text: _ = try await TextIndexing.index(item, for: owner, self.drives, on: loop)
+        case .text:
+            _ = try await TextIndexing.index(
+                item, for: owner, self.drives, reserving: self.pools, on: loop)
         }
         return .done
     }

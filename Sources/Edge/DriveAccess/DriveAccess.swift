@@ -449,7 +449,7 @@ extension DriveAccess {
     ) throws -> NewFile {
         var details = original
         details.contentHash = original.contentHash ?? body.contentHash
-        details.chunkListHash = nil
+        details.partListHash = nil
         details.hashState = self.newHashState
         // A copy keeps a wrong hash. With the right one, it would pass for an ordinary file.
         if original.hashState == .damaged || details.contentHash != body.contentHash {

@@ -280,20 +280,14 @@ package struct DriveHandle {
 
     /// Gives a file the time, flags and encoding that `details` states, without creating a version.
     ///
-    /// - Throws: `DriveRefusal.wrongKind` for a folder, unless only `isOwnerOnly` is set and the
-    ///   cluster has `ClusterVersion.secondRelease`.
+    /// - Throws: `DriveRefusal.wrongKind` for a folder, unless only `isOwnerOnly` is set.
     package func setDetails(
         _ details: FileDetails, of path: ItemPath, precondition: ItemPrecondition
     ) async throws -> LocatedItem {
         if details.encoding != nil {
             try await self.access.objects.metadata.require(.thirdRelease, deadline: self.deadline())
         }
-        // Until an upgrade is confirmed, each check of the version costs a request.
-        var acceptsFolder = false
-        if details == FileDetails(isOwnerOnly: details.isOwnerOnly) {
-            acceptsFolder = try await self.access.objects.metadata.hasReached(
-                .secondRelease, deadline: self.deadline())
-        }
+        let acceptsFolder = details == FileDetails(isOwnerOnly: details.isOwnerOnly)
         return try await self.change(
             SetFileMetadata(
                 path, in: self.name, by: self.subject, details: details,

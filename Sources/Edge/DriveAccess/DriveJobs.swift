@@ -48,19 +48,16 @@ package struct DriveJobs: Sendable {
         let job = try await self.prepare(
             source, in: copy.sourceDrive, to: copy.target, in: copy.targetDrive,
             isMove: copy.isMove, createsParents: copy.createsParents)
-        let record = JobRecord(job, self.drives, try await self.policy(for: source), on: self.loop)
+        let record = JobRecord(job, self.drives, self.policy(for: source), on: self.loop)
         _ = try await record.write()
         let result = try await self.finish(record).get()
         return try await self.drives.drive(copy.targetDrive, for: self.current())
             .find(ItemPath(from: result)).located
     }
 
-    private func policy(for source: LocatedItem) async throws -> JobRecord.Policy {
+    private func policy(for source: LocatedItem) -> JobRecord.Policy {
         // A file is copied atomically. Another edge wouldn't know the scope of a session or link.
-        guard source.item.isFolder, self.subject.scope == nil else { return .never }
-        let isUpgraded = try await self.drives.objects.metadata.hasReached(
-            .secondRelease, deadline: self.drives.stepDeadline)
-        return isUpgraded ? .whileAwaited : .whenLong
+        source.item.isFolder && self.subject.scope == nil ? .whileAwaited : .never
     }
 
     private func prepare(

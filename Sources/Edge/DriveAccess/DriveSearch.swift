@@ -29,8 +29,6 @@ package struct DriveSearch: Sendable {
         package fileprivate(set) var indexing: Set<BucketName> = []
         fileprivate var failure: (any Error)?
         fileprivate var snippets: [DriveItem: [String]] = [:]
-        /// Whether the queries use the formats of `ClusterVersion.secondRelease`.
-        fileprivate var isExtended = false
 
         /// Returns the text around the words if a result was found by its contents. The pieces at
         /// odd indexes are matches.
@@ -83,10 +81,10 @@ package struct DriveSearch: Sendable {
     ///
     /// - Throws: The errors of `DriveAccess` if the first query is refused or fails.
     package func page(below folder: DriveItem, deadline: Instant) async throws -> Page {
-        var page = await self.emptyPage(deadline)
+        var page = self.emptyPage
         let query = SearchQuery(
             self.options, below: [folder.number], in: folder.drive, for: self.subject)
-        let answer = try await self.answer(query, isExtended: page.isExtended, deadline)
+        let answer = try await self.answer(query, deadline)
         page.add(answer, of: folder.drive, limit: self.limit)
         return await self.checkingCandidates(of: page, deadline)
     }
@@ -96,7 +94,7 @@ package struct DriveSearch: Sendable {
     ///
     /// - Throws: On overload, or if a drive failed and the others have no results.
     package func page(deadline: Instant) async throws -> Page {
-        var page = await self.emptyPage(deadline)
+        var page = self.emptyPage
         var titles: [BucketName: String] = [:]
         let tops: [DriveItem]
         if let item = self.subject.scope?.item {
@@ -114,7 +112,7 @@ package struct DriveSearch: Sendable {
     ///
     /// - Throws: As `page(deadline:)` does.
     package func page(belowAll folders: [DriveItem], deadline: Instant) async throws -> Page {
-        var page = await self.emptyPage(deadline)
+        var page = self.emptyPage
         let queries = self.queries(below: folders, includingTops: false, [:], &page)
         return try await self.merging(queries, into: page, deadline)
     }
@@ -144,7 +142,6 @@ package struct DriveSearch: Sendable {
     private func merging(
         _ queries: [SearchQuery], into empty: Page, _ deadline: Instant
     ) async throws -> Page {
-        let isExtended = empty.isExtended
         let page = try await withThrowingTaskGroup(
             of: (BucketName, Result<SearchPage, any Error>).self, returning: Page.self
         ) { group in
@@ -155,7 +152,7 @@ package struct DriveSearch: Sendable {
                 }
                 group.addTask {
                     do {
-                        let found = try await self.answer(query, isExtended: isExtended, deadline)
+                        let found = try await self.answer(query, deadline)
                         return (query.drive, .success(found))
                     } catch { return (query.drive, .failure(error)) }
                 }
@@ -169,15 +166,9 @@ package struct DriveSearch: Sendable {
         return await self.checkingCandidates(of: page, deadline)
     }
 
-    private func emptyPage(_ deadline: Instant) async -> Page {
+    private var emptyPage: Page {
         var page = Page()
-        guard self.snippets != nil || self.options.order == .taken else { return page }
-        // During an upgrade this asks group 0, which names and photos must not depend on.
-        do {
-            page.isExtended = try await self.drives.objects.metadata.hasReached(
-                .secondRelease, deadline: self.groupDeadline(deadline))
-        } catch { page.isExtended = false }
-        if self.snippets != nil { page.content = ContentStatus(isOff: !page.isExtended) }
+        if self.snippets != nil { page.content = ContentStatus(isOff: false) }
         return page
     }
 
@@ -259,13 +250,11 @@ package struct DriveSearch: Sendable {
     }
 
     /// Repeats a query while the drive's index is being built.
-    private func answer(_ query: SearchQuery, isExtended: Bool, _ deadline: Instant) async throws
-        -> SearchPage
-    {
+    private func answer(_ query: SearchQuery, _ deadline: Instant) async throws -> SearchPage {
         var query = query
         (query.after, query.limit) = (self.after, self.limit)
-        query.pairsPhotos = isExtended && self.options.order == .taken
-        if isExtended, let snippets {
+        query.pairsPhotos = self.options.order == .taken
+        if let snippets {
             let bucket = try await self.drives.open(
                 query.drive, deadline: self.groupDeadline(deadline))
             let key = WordKey(bucket)

@@ -15,7 +15,8 @@ import Primitives
 /// - The source is never changed. If it is gone, the copy isn't touched either.
 /// - The copy goes to the trash as a whole, in one command, so users never see it half deleted.
 /// - It is permanently deleted only if each of its items is also in the source, with the same name
-///   and, for a file, the same content. That is tested when the copy can no longer change.
+///   and properties and, for a file, the same content. That is tested when the copy can no longer
+///   change.
 /// - A permanent deletion takes the copy's history with it. So the original of each file must also
 ///   have the content of its old versions, and nothing in the trash may come from the copy.
 ///
@@ -23,18 +24,15 @@ import Primitives
 /// after b.jpg. `remove` moves the new folder to the trash, finds both its files in the source, and
 /// deletes it permanently: `.gone`. If ben had added notes.txt to it, or ada had deleted the
 /// original a.jpg, it would stay in the trash, from which it can be restored: `.inTrash`.
-///
-/// Properties aren't compared. Nor are old versions that a move from another drive has hidden from
-/// both the user and the drive's owner.
-@Memberwise struct FailedCopy {
+package struct FailedCopy {
     /// What became of the copy. The description is appended to the job's error message.
-    enum Outcome: CustomStringConvertible {
+    package enum Outcome: CustomStringConvertible {
         case gone
         case inTrash(of: BucketName)
         /// The folder stays, because it isn't the job's or is the only remaining copy.
         case left(ItemName, in: BucketName)
 
-        var description: String {
+        package var description: String {
             switch self {
             case .gone: ". The partial copy was removed, and the originals are unchanged"
             case .inTrash(let drive):
@@ -49,12 +47,18 @@ import Primitives
     /// If a drive's trash has more pages than this, the copy is kept without reading the rest.
     private static var maxTrashPages: Int { 100 }
 
-    @Label("_") private let job: DriveJob
-    @Label("_") private let drives: DriveAccess
-    @Label("by") private let subject: Subject
+    private let job: DriveJob
+    private let drives: DriveAccess
+    private let subject: Subject
+
+    package init(_ job: DriveJob, _ drives: DriveAccess, by subject: Subject) {
+        self.job = job
+        self.drives = drives
+        self.subject = subject
+    }
 
     /// Removes the copy as far as that is safe. After an error it is in place or in the trash.
-    func remove() async throws -> Outcome {
+    package func remove() async throws -> Outcome {
         let (source, target) = (self.job.source, self.job.target)
         let left = Outcome.left(self.job.name, in: target.drive)
         // If the source is gone, the copy may be all that is left.
@@ -89,14 +93,13 @@ import Primitives
             guard copy.isFolder, original.isFolder else {
                 // Equal names aren't enough, since either file may have been edited. A file in
                 // place of a folder fails here too.
-                guard let file = copy.file, let wanted = original.file, file.hasBytes(of: wanted)
+                guard let file = copy.file, let wanted = original.file, file.hasBytes(of: wanted),
+                    file.head.attributes.metadata.allSatisfy(
+                        wanted.head.attributes.metadata.contains),
+                    let versions = try await self.allVersions(of: copy, in: target)
                 else { return false }
-                // Known bug: ops/reference/known-bugs.md#hidden-versions-in-a-failed-copy
                 // A move copies old versions, so having some doesn't mean that it was edited.
-                let versions = try await target.versions(of: ItemPath(from: copy.number))
                 if versions.isEmpty { continue }
-                // A list of this length may be incomplete.
-                guard versions.count < CatalogLimits.listPage else { return false }
                 let history = try await source.versions(of: ItemPath(from: original.number))
                 let kept: [StoredFile] = [wanted] + history.map { $0.file }
                 for version in versions {
@@ -105,6 +108,10 @@ import Primitives
                     }
                 }
                 continue
+            }
+            // The job may have failed before it copied a folder's properties.
+            guard copy.properties.isEmpty || copy.properties == original.properties else {
+                return false
             }
             var copies = target.children(of: copy.number, pageSize: CatalogLimits.listPage)
             var originals = source.children(of: original.number, pageSize: CatalogLimits.listPage)
@@ -120,6 +127,20 @@ import Primitives
             }
         }
         return true
+    }
+
+    /// Returns all old versions of a file, or `nil` if some may be missing.
+    ///
+    /// If ben moves a file into the copy from his drive, its old versions are hidden even from this
+    /// drive's owner, but would be deleted with the rest. Older releases can't list those.
+    private func allVersions(of file: Item, in drive: DriveHandle) async throws -> [FileVersion]? {
+        let (metadata, deadline) = (self.drives.objects.metadata, self.drives.stepDeadline)
+        guard try await metadata.hasReached(.thirdRelease, deadline: deadline) else { return nil }
+        var query = FileVersionsQuery(
+            of: ItemPath(from: file.number), in: drive.name, for: drive.subject)
+        query.includesHidden = true
+        let versions: [FileVersion] = try await drive.all(query)
+        return versions.count < CatalogLimits.listPage ? versions : nil
     }
 
     /// Returns whether it is certain that nothing in the trash was deleted from inside the copy.

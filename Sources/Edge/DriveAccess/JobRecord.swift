@@ -9,8 +9,6 @@ final class JobRecord: Sendable {
     /// When a job is recorded.
     enum Policy {
         case always
-        /// Only once it has been running for a while.
-        case whenLong
         /// From the start, while a request waits for it. See `RecordJob.isAwaited`.
         case whileAwaited
         case never

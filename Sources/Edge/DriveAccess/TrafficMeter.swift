@@ -9,6 +9,10 @@ import Telemetry
 ///
 /// Counting never fails or delays a request. A crash loses what isn't committed, and a batch whose
 /// outcome is unknown isn't sent again, so reports may be too low, but never count twice.
+///
+/// A report costs a command in each group that it concerns, and two or three more when the leader
+/// passes it on to the cluster's totals. For a few open tabs, that would be more than all their
+/// users' writes. So a report that says little waits for further periods.
 package final class TrafficMeter: Sendable {
     private struct State: Sendable {
         var total = TransferredBytes()
@@ -19,6 +23,12 @@ package final class TrafficMeter: Sendable {
     }
 
     private static let period: Duration = .seconds(30)
+    /// A report may wait if it has less traffic than this, no link's visit, and no new tenant.
+    private static let minPromptBytes: UInt64 = 1 << 20
+    /// How many periods it waits at most.
+    private static let maxPeriods = 10
+    /// How many tenants are remembered as reported. Beyond that, all count as new again.
+    private static let maxReportedTenants = 10_000
     private static let timeout: Duration = .seconds(10)
     /// The most tenants, and the most links, in a period. Further traffic counts only in the total.
     private static let maxEntries = 100_000
@@ -29,6 +39,7 @@ package final class TrafficMeter: Sendable {
     private let cluster: ClusterClient
     private let dropped: Counter
     private let state = Mutex(State())
+    private let reportedTenants = Mutex<Set<String>>([])
 
     init(_ cluster: ClusterClient, registry: MetricsRegistry) {
         self.cluster = cluster
@@ -77,15 +88,31 @@ package final class TrafficMeter: Sendable {
         }
         guard !wasScheduled else { return }
         loop.spawn {
-            do { try await loop.sleep(for: Self.period) } catch { return }
+            for _ in 0..<Self.maxPeriods {
+                do { try await loop.sleep(for: Self.period) } catch { return }
+                guard self.mayWait else { break }
+            }
             await self.flush(on: loop, by: loop.now + Self.timeout)
+        }
+    }
+
+    private var mayWait: Bool {
+        let reported = self.reportedTenants.withLock { $0 }
+        return self.state.withLock { state in
+            max(state.total.uploaded, state.total.downloaded) < Self.minPromptBytes
+                && state.links.isEmpty && state.tenants.keys.allSatisfy { reported.contains($0) }
         }
     }
 
     /// Commits all counts. Before `ClusterVersion.thirdRelease`, it discards them.
     package func flush(on loop: any EventLoop, by deadline: Instant) async {
-        var counts = Self.counts(in: self.state.withLock { exchange(&$0, with: State()) })
+        let state = self.state.withLock { exchange(&$0, with: State()) }
         guard self.cluster.isKnownToHaveReached(.thirdRelease) else { return }
+        self.reportedTenants.withLock { reported in
+            reported.formUnion(state.tenants.keys)
+            if reported.count > Self.maxReportedTenants { reported = [] }
+        }
+        var counts = Self.counts(in: state)
         for attempt in 1...Self.maxAttempts where !counts.isEmpty {
             if attempt > 1 {
                 do {

@@ -40,7 +40,7 @@ package protocol ACMESite: Sendable {
         // An unknown token may be the key of an object in a bucket that the host names.
         guard let body else { return await self.next.respond(to: request, exchange) }
         response.headers.addChecked("Cache-Control", "no-store")
-        do throws(HTTPExchangeError) {
+        do {
             try await exchange.respond(response, body: Array(body.utf8))
         } catch { exchange.abort() }
     }

@@ -26,7 +26,7 @@ struct CacheNodeGate: HTTPResponder {
     func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async {
         // The node polls every second, so its removal takes effect as fast as a revocation.
         self.health.refreshNodes()
-        do throws(HTTPExchangeError) {
+        do {
             guard let node = request.peer?.node, let site = self.cluster.cacheSite(of: node) else {
                 return try await self.refuse(request, exchange)
             }

@@ -36,8 +36,8 @@ final class ClientLimits: Sendable {
     /// Returns the hashes of the client's network (unless it is loopback) and of its session token.
     private func clients(of exchange: APIExchange) -> [UInt64] {
         var clients: [UInt64] = []
-        // A cache node may state any address. Its claims have counters of their own, so that it
-        // can't use up the limit of somebody else, and they also count against the node.
+        // A cache node may state any address. Those addresses have counters of their own, so that
+        // it can't use up the limit of somebody else, and they also count against the node.
         let node = exchange.cacheNode
         let salt = node.map { StableHash.of("cache node \($0.node)".utf8) } ?? 0
         if let node, !SocketAddress(host: node.address, port: 0).isLoopback {

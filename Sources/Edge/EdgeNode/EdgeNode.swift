@@ -62,7 +62,9 @@ package final class EdgeNode: Sendable {
     ) {
         (self.logger, self.meter, self.health) = (logger, meter, HealthEndpoints(cluster))
         let drives = DriveAccess(access, registry: registry, logger: logger)
-        (self.drives, self.cluster, self.work) = (drives, cluster, BackgroundWork(drives, registry))
+        (self.drives, self.cluster) = (drives, cluster)
+        let pools = settings.http.pools ?? MemoryPools(settings.http.memory)
+        self.work = BackgroundWork(drives, pools, registry)
         self.failures = FailedSignIns(
             environment: environment, audit: drives.reads, registry: registry, logger: logger)
         self.denials = DenialLog(
@@ -161,6 +163,8 @@ package final class EdgeNode: Sendable {
 
     /// Handles a message from another node, ignoring unknown kinds.
     package func receive(_ message: [UInt8], kind: UInt16) {
+        // A leader of an older release still assigns jobs.
+        guard !self.cluster.isWaitingForUpgrade else { return }
         switch EdgeMessageKind(rawValue: kind) {
         case .clientUsage: self.limits.receive(message)
         case .passwordGuess: self.drives.linkPasswords.receive(message)

@@ -15,6 +15,17 @@ import WebDAV
 import WebUI
 
 /// Passes each request to its API, then records it in the metrics and the log.
+///
+/// A request takes one of three paths:
+///
+/// 1. Health checks are answered first, without limits or logging.
+/// 2. A repeated download whose lease and bytes are in memory takes the hot path, `respondNow`,
+///    which doesn't suspend.
+/// 3. Everything else goes through `route`, which applies the rate limit, the restrictions of cache
+///    nodes and CORS before the API sees it.
+///
+/// The hot path skips `route`. So a check that is added there must also hold for a reused lease, or
+/// keep its requests out of `respondNow`.
 final class EdgeRouter: HTTPResponder {
     private let environment: any Environment
     private let cluster: ClusterClient
@@ -101,6 +112,7 @@ final class EdgeRouter: HTTPResponder {
         let hit =
             bucket == nil
             ? self.respondNow(to: request, requestClass, id, headers, began, transport) : nil
+        // If the hot path could send only the beginning, `leases.serve` below sends the rest.
         if hit != nil, transport.writtenBytes == nil { return }
         let exchange = APIExchange(
             request, requestClass, transport, id: id, callTimeout: self.callTimeout,
@@ -198,6 +210,8 @@ final class EdgeRouter: HTTPResponder {
         } catch {
             let isPage = isPathStyleS3 && Self.isUnsignedPageLoad(head)
             let refusal = Refusal(of: error)
+            // A path that no API handles looks like a bucket to S3. A user who has mistyped an
+            // address should see a page, and not S3's XML.
             if isPage, [.forbidden, .noSuchKey].contains(refusal.kind) {
                 exchange.denial = refusal.denial
                 await self.web.sendFallback(exchange)

@@ -71,7 +71,7 @@ package final class HealthEndpoints: Sendable {
         var response = OutgoingResponse(reason == nil ? .ok : .unavailable)
         response.headers.addChecked("Content-Type", "text/plain")
         response.headers.addChecked("Cache-Control", "no-store")
-        do throws(HTTPExchangeError) {
+        do {
             try await exchange.respond(response, body: Array("\(reason ?? "ok")\n".utf8))
         } catch { exchange.abort() }
     }
@@ -82,6 +82,7 @@ package final class HealthEndpoints: Sendable {
         if let reason = self.notAliveReason.withLock({ $0 }) { return reason }
         if self.drain.isRaised { return "draining" }
         if cluster.isRemoved(cluster.node) { return "removed from the cluster" }
+        if cluster.isWaitingForUpgrade { return "waiting: " + ClusterClient.upgradeAdvice }
         if !cluster.isStarted { return "starting" }
         self.refreshNodes()
         if let group = cluster.cutOffGroup {
@@ -114,7 +115,7 @@ package final class HealthEndpoints: Sendable {
             guard !hasSlot(cluster.queryLocalReplica(query, in: group.id)?.answer)
             else { continue }
             // A replica that waits for a snapshot is empty too, but its node can serve.
-            do throws(ClusterError) {
+            do {
                 let leader = try await cluster.queryLeader(query, in: group.id, deadline: deadline)
                 guard hasSlot(leader.answer) else { return false }
             } catch { return false }
@@ -134,9 +135,7 @@ package final class HealthEndpoints: Sendable {
         guard isDue else { return }
         cluster.loop.spawn {
             let deadline = now + cluster.settings.attemptTimeout
-            do throws(ClusterError) {
-                try await cluster.refreshTables(.leaderLocal, by: deadline)
-            } catch {
+            do { try await cluster.refreshTables(.leaderLocal, by: deadline) } catch {
                 // If this lasts, the edge counts as cut off.
             }
         }

@@ -10,7 +10,7 @@ import Primitives
 /// Reading JSON bodies, within the edge's memory budgets.
 extension FilesRequest {
     static let defaultMaxBodyBytes = 64 << 10
-    /// Enough for 10,000 chunks with a dozen members each.
+    /// Enough for 10,000 parts with a dozen members each.
     private static let maxValues = 1 << 17
 
     /// Reads and decodes the body.

@@ -34,13 +34,12 @@ extension FilesRequest {
     /// Parses the fingerprint in a request that starts an upload.
     func declaredFingerprint(
         _ text: String?, field: String = "fingerprint"
-    ) async throws -> DeclaredFingerprint? {
+    ) throws -> DeclaredFingerprint? {
         guard let text else { return nil }
         guard let sha256 = Self.fingerprint(text) else {
             throw Refusal.invalid(
                 field, "\(field) must be the SHA-256 of the whole file, in hexadecimal")
         }
-        try await self.drives.objects.metadata.require(.secondRelease, deadline: self.deadline)
         return DeclaredFingerprint(sha256, by: try self.user)
     }
 

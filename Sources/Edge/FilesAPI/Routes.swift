@@ -158,7 +158,7 @@ extension FilesRoute {
             ContentOperations.get),
         .init(
             .put, "content/{*}",
-            query: "parents modified_at executable owner_only compression encoding",
+            query: "parents modified_at executable owner_only compression encoding untrusted",
             conditional: true, readsBody: true, compressed: true, ContentOperations.put),
         .init(.get, "uploads", query: "drive limit cursor", UploadOperations.list),
         .init(

@@ -13,7 +13,7 @@ extension APIExchange {
     /// The client's IP address.
     package var clientAddress: String { self.request.clientAddress }
 
-    /// The cache node that passed the request on. `clientAddress` is then only that node's claim.
+    /// The cache node that passed the request on. `clientAddress` is then only that node's word.
     package var cacheNode: HTTPPeer? { self.request.peer }
 
     /// What bucket policies may rely on, or `nil` behind a cache node. It ignores the public URL.

@@ -173,7 +173,7 @@ package final class APIExchange {
     func readBody(upTo limit: Int) async throws -> [UInt8] {
         let began = self.loop.now
         let bytes: [UInt8]
-        do throws(HTTPExchangeError) {
+        do {
             bytes = try await self.exchange.readBody(upTo: limit)
         } catch { throw Self.readFailure(error) }
         try await self.received(bytes.count, since: began)
@@ -183,7 +183,7 @@ package final class APIExchange {
     func readBody(into bytes: inout [UInt8], at part: Range<Int>) async throws -> Int {
         let began = self.loop.now
         let count: Int
-        do throws(HTTPExchangeError) {
+        do {
             count = try await self.exchange.readBody(into: &bytes, at: part)
         } catch { throw Self.readFailure(error) }
         try await self.received(count, since: began)
@@ -238,7 +238,7 @@ package final class APIExchange {
         guard await self.mayRespond(status) else { return }
         self.status = status
         let response = OutgoingResponse(status, headers: headers)
-        do throws(HTTPExchangeError) {
+        do {
             try await self.exchange.respond(response, body: body, isShared: isShared)
             if self.head.method != .head { self.sentBytes += UInt64(body.count) }
         } catch {
@@ -300,7 +300,7 @@ package final class APIExchange {
                 guard hasStarted else { throw error }
                 return self.cut(by: error)
             }
-            do throws(HTTPExchangeError) {
+            do {
                 if !hasStarted {
                     guard await self.mayRespond(status) else { return }
                     self.status = status
@@ -331,7 +331,7 @@ package final class APIExchange {
                 return
             }
         }
-        do throws(HTTPExchangeError) {
+        do {
             try await self.write(suffix[...])
             try self.exchange.finish()
         } catch {
@@ -352,7 +352,7 @@ package final class APIExchange {
     ) async throws {
         var slice = try await next()
         guard await self.mayRespond(status) else { return }
-        do throws(HTTPExchangeError) {
+        do {
             self.status = status
             try self.exchange.start(OutgoingResponse(status, headers: headers), length: lengthBytes)
             while let bytes = slice.take() {
@@ -382,9 +382,7 @@ package final class APIExchange {
         response.addChecked("Upgrade", "websocket")
         response.addChecked("Sec-WebSocket-Accept", WebSocketConnection.accept(of: key))
         self.status = .switchingProtocols
-        do throws(HTTPExchangeError) {
-            return try await self.exchange.switchToWebSocket(response)
-        } catch {
+        do { return try await self.exchange.switchToWebSocket(response) } catch {
             self.cause = "\(error)"
             return nil
         }
@@ -442,7 +440,7 @@ package final class APIExchange {
     package func respondToHead(_ status: Status, _ headers: HeaderBlock, length: UInt64?) async {
         guard await self.mayRespond(status) else { return }
         self.status = status
-        do throws(HTTPExchangeError) {
+        do {
             try self.exchange.start(OutgoingResponse(status, headers: headers), length: length)
             try self.exchange.finish()
         } catch {

@@ -60,9 +60,7 @@ final class CompressedBody {
         }
         while true {
             let bytes: [UInt8]
-            do throws(CompressionError) {
-                bytes = try self.decoder.read(upTo: min(limit, Self.stepBytes))
-            } catch {
+            do { bytes = try self.decoder.read(upTo: min(limit, Self.stepBytes)) } catch {
                 throw Refusal(
                     .invalidArgument, "The body isn't valid \(self.coding.rawValue): \(error)")
             }

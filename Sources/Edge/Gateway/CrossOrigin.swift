@@ -62,6 +62,8 @@ extension CrossOriginRule {
             && request.headers.allSatisfy { header in
                 self.requestHeaders.contains { pattern in
                     Self.matches(header, pattern, &budget) {
+                        // The request's names are in lower case already, so only the pattern is
+                        // folded.
                         $0 == ((0x41...0x5a).contains($1) ? $1 | 0x20 : $1)
                     }
                 }
@@ -75,6 +77,8 @@ extension CrossOriginRule {
         by isEqual: (_ ofText: UInt8, _ ofPattern: UInt8) -> Bool
     ) -> Bool {
         let (text, pattern) = (text.utf8, pattern.utf8)
+        // The length check also keeps the parts before and after the `*` from overlapping: without
+        // it, `ab*ba` would match `aba`.
         guard budget.spend(Self.patternSteps), pattern.count <= text.count + 1,
             budget.spend(pattern.count)
         else { return false }
@@ -88,6 +92,8 @@ extension CrossOriginRule {
 
     /// Adds the headers that let the origin read the response.
     package func addAllowHeaders(for request: CrossOriginRequest, to headers: inout HeaderBlock) {
+        // A rule for every origin must not allow credentials. Repeating the origin with them would
+        // let any site read responses as the browser's user.
         if self.origins.contains(where: { $0.utf8.elementsEqual("*".utf8) }) {
             headers.addChecked("Access-Control-Allow-Origin", "*")
         } else {
@@ -188,6 +194,8 @@ package struct CrossOriginGate: Sendable {
         }
         let rules = await self.buckets.crossOriginRules(of: bucket)
         guard let rule = rules.first(allowing: request) else {
+            // Without a rule, the request is still served, but gets no CORS headers, so the browser
+            // withholds the response. That doesn't stop a write, which relies on the preflight.
             guard isPreflight || requiresRule else { return false }
             throw Refusal.noCORSRule(
                 rules.isEmpty

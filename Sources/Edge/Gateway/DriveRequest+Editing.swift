@@ -12,11 +12,17 @@ extension DriveRequest {
     /// The bytes, their Base64, the response, and its compressed form.
     private static var memoryPerOpenedByte: Int { 5 }
 
-    /// Returns a file's current bytes and state.
+    /// Returns a file's current bytes and state. A state that can't be read is dropped.
     ///
     /// - Throws: `DriveRefusal.forbidden` unless the subject is an editor, or `Denial.quarantined`
     ///   if virus scanning withholds the bytes. The state has the same text, so it is withheld too.
     package func openText(at path: ItemPath, in name: BucketName) async throws -> OpenedTextDocument
+    {
+        try await self.openText(at: path, in: name, mayDropState: true)
+    }
+
+    private func openText(at path: ItemPath, in name: BucketName, mayDropState: Bool) async throws
+        -> OpenedTextDocument
     {
         let edited = try await self.findEdited(at: path, in: name)
         try edited.file.scan?.requireReadable()
@@ -28,25 +34,49 @@ extension DriveRequest {
         let size = Int(object.head.size + (edited.state?.head.size ?? 0))
         try await exchange.memory.reserve(
             forDocumentOf: 0, growth: 0, bufferBytes: Self.memoryPerOpenedByte * size)
-        func base64(_ object: FoundObject) async throws -> String {
+        func read(_ object: FoundObject) async throws -> [UInt8] {
             let reader = try await drive.read(object, on: exchange.loop)
-            let bytes = try await reader.collect(0..<object.head.size)
-            return await self.drives.environment.blocking(.compute) { Base64.encode(bytes) }
+            return try await reader.collect(0..<object.head.size)
         }
+        func base64(_ bytes: [UInt8]) async -> String {
+            await self.drives.environment.blocking(.compute) { Base64.encode(bytes) }
+        }
+        let content = try await read(object)
         var state: String?
-        do {
-            if let stored = edited.state { state = try await base64(stored) }
-        } catch AccessError.unreadable(_, isPermanent: true) {
-            // Editors then begin a new epoch from the text. A state that may return must fail the
-            // request instead, or editors of one version would alternate between two epochs.
-            // Known bug: ops/reference/known-bugs.md#unreadable-editing-state
+        if let stored = edited.state {
+            do {
+                state = await base64(try await read(stored))
+            } catch AccessError.unreadable where mayDropState {
+                try await self.dropState(of: edited.file.item, in: name, keeping: content)
+                // A request must not wait for a pool of which it holds a part.
+                exchange.memory.release(.document)
+                exchange.memory.release(.buffers)
+                return try await self.openText(at: path, in: name, mayDropState: false)
+            }
         }
         return OpenedTextDocument(
             etag: "\"\(edited.file.item.etag)\"", versionID: object.head.version.description,
-            content: try await base64(object), encoding: EncodingDocument(of: text), state: state,
+            content: await base64(content), encoding: EncodingDocument(of: text), state: state,
             saveIds: edited.saveIDs.map { id in
                 Hex.encode((0..<8).map { UInt8(truncatingIfNeeded: id >> (56 - 8 * $0)) })
             }, scanned: edited.file.scan != nil)
+    }
+
+    /// Saves a file's own bytes without a state, so that all editors begin a new epoch from them.
+    ///
+    /// Nobody can tell whether an unreadable state will return, and another edge may have it in
+    /// its cache. If it were only left out of a response, editors of one version would alternate
+    /// between two epochs, and insert their unsaved text twice.
+    private func dropState(of item: Item, in name: BucketName, keeping bytes: [UInt8]) async throws
+    {
+        let id = self.drives.environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+        let save = TextSave(
+            path: ItemPath(from: item.number), base: item.change, id: id, keepsVersion: false)
+        do {
+            _ = try await self.drive(name).save(bytes, state: [], save, on: self.exchange.loop)
+        } catch DriveRefusal.changed {
+            // Another editor has dropped or replaced the state meanwhile.
+        }
     }
 
     /// Saves the request's body: a file's bytes, followed by its state.
@@ -56,7 +86,8 @@ extension DriveRequest {
         at path: ItemPath, in name: BucketName, parameter: (String) -> String?
     ) async throws -> SavedTextDocument {
         // Nothing is stored for someone whom the drive would refuse.
-        let item = try await self.findEdited(at: path, in: name).file.item
+        let edited = try await self.findEdited(at: path, in: name)
+        let item = edited.file.item
         guard case .tags(let tags)? = Conditions(self.exchange.head.headers)?.match, tags.count == 1
         else { throw Refusal.invalid("If-Match", "A save needs exactly one ETag in If-Match") }
         guard let id = parameter("save_id").flatMap({ Hex.decode($0) }), id.count == 8 else {
@@ -85,6 +116,10 @@ extension DriveRequest {
         guard let size = parameter("size").flatMap({ Int($0) }), (0...body.count).contains(size)
         else { throw Refusal.invalid("size", "size must say how much of the body is the file") }
         guard size <= limit, body.count - size <= limit else { throw Refusal.tooLargeToEdit }
+        // An editor that has lost a race costs no command. A repeated save gets its receipt.
+        if edited.file.object != nil, item.change != save.base, !edited.saveIDs.contains(save.id) {
+            throw DriveRefusal.changed
+        }
         try await self.exchange.memory.reserve(forDocumentOf: body.count, growth: 0)
         let saved = try await self.drive(name).save(
             Array(body[..<size]), state: Array(body[size...]), save, on: self.exchange.loop)

@@ -62,7 +62,7 @@ package final class FormFiles: BodySource {
     private func nextEvent() async throws -> MultipartDecoder.Event {
         while true {
             let event: MultipartDecoder.Event
-            do throws(MultipartError) { event = try self.decoder.next() } catch {
+            do { event = try self.decoder.next() } catch {
                 if error == .noFile { return .ended }
                 throw BodyError.malformed("the form is malformed")
             }

@@ -6,7 +6,7 @@ extension HeaderBlock {
     /// Non-ASCII text is encoded as ASCII. An invalid value is dropped, because it could inject
     /// other headers.
     package mutating func addChecked(_ name: String, _ value: String) {
-        do throws(HeaderError) { try self.add(name, HeaderText.ascii(value)) } catch {
+        do { try self.add(name, HeaderText.ascii(value)) } catch {
             // The header is dropped.
         }
     }

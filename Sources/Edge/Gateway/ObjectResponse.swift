@@ -7,6 +7,11 @@ import Primitives
 import Wire
 
 /// Serves GET and HEAD of an object for all APIs, including conditional and range requests.
+///
+/// The value holds an API's choices about a response, apart from the request. So a lease can carry
+/// it to a cache node, which evaluates each later request's conditions and ranges with the same
+/// code. All checks come before the first byte: afterwards, a failure can only break the
+/// connection.
 @Wire package struct ObjectResponse: WireMessage {
     /// Headers that replace the stored ones, with lowercased names: S3's `response-…` parameters.
     @Limit(16) package var overrides: [ObjectHeader] = []
@@ -143,6 +148,8 @@ import Wire
     }
 
     /// Sends a whole object, compressed unless its first bytes look random.
+    ///
+    /// Random bytes don't shrink, so compressing them would only cost time.
     private func sample(
         _ reader: ObjectReader, _ etag: ObjectETag, _ pending: PendingResponse,
         _ exchange: APIExchange, _ use: LeaseUse?
@@ -254,6 +261,8 @@ import Wire
         let plan = try ReadPlan(
             exchange.head.method, exchange.head.headers, head, etag: etag, ranges: self.ranges,
             part: part?.range, changed: self.changed)
+        // Uploaded HTML must not run with the web app's origin, where it could act as the user. A
+        // bucket's own host is another origin, so it needs no restriction.
         let policy = exchange.bucketPrefix.isEmpty ? self.policy : .unrestricted
         let type = policy.contentType(for: self.contentType(of: head), request: exchange.head)
         func addSandbox(for type: String) {
@@ -293,6 +302,7 @@ import Wire
         let download = PlannedDownload(body, etag: head.etag.text, sizeBytes: head.size)
         if let refusal = await exchange.admitDownload?(download) { throw refusal }
         addSandbox(for: bodyType)
+        // With a coding, `sample` adds the ETag, once it knows whether it compresses.
         if coding == nil { headers.add(etag: head.etag) }
         self.describe(
             head, isWhole: plan == .whole && part == nil, in: &headers, contentType: bodyType)

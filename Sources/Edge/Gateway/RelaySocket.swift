@@ -62,6 +62,12 @@ package final class RelaySocket {
         try await gateway.admitListener(exchange)
         try await drives.requireEditing(file, by: request.subject, deadline: request.deadline)
         try await drives.objects.metadata.require(.thirdRelease, deadline: request.deadline)
+        if member.user == nil {
+            // The drive must know before any user's browser can get, and save, the visitor's text.
+            let visit = AdmitVisitor(
+                to: ItemPath(from: file.number), in: file.drive, by: try request.subject)
+            _ = try await drives.change(visit, deadline: request.deadline)
+        }
         let watch = drives.watchers.makeWatch()
         try await Self.follow(file, with: watch, for: request, since: exchange.began)
         var isPushing = false

@@ -143,8 +143,7 @@ package struct NextcloudAPI: EdgeAPI {
         // Except for transfers, desktop clients ignore the body and show this header.
         if head.method != .put, head.method != .get {
             exchange.extendHeaders { headers in
-                do throws(HeaderError) { try headers.add("OC-ErrorString", problem.message) } catch
-                {
+                do { try headers.add("OC-ErrorString", problem.message) } catch {
                     // The message quotes a name with control characters. The body still has it.
                 }
             }

@@ -18,7 +18,7 @@ extension AccessError: CustomStringConvertible {
         case .diskFull(let reason): "out of disk space: \(reason)"
         case .quotaExceeded: "quota exceeded"
         case .itemQuotaExceeded(let message): message
-        case .unreadable(let reason, _): "unreadable: \(reason)"
+        case .unreadable(let reason): "unreadable: \(reason)"
         case .overloaded: "timed out waiting for a shared resource"
         case .outcomeUnknown(let reason): "outcome unknown: \(reason)"
         case .broken(let reason): "internal error: \(reason)"

@@ -32,9 +32,8 @@ package enum AccessError: Error, Equatable, Sendable {
     case quotaExceeded
     /// Like `quotaExceeded`, but for a limit derived from the quota. The text tells the user which.
     case itemQuotaExceeded(String)
-    /// No copy of a chunk is readable at the moment. The data may still exist, unless
-    /// `isPermanent` says that every copy was found to be missing or corrupt.
-    case unreadable(String, isPermanent: Bool = false)
+    /// No copy of a chunk is readable at the moment. The data may still exist.
+    case unreadable(String)
     /// The tenant's turn at a shared resource didn't come in time. Nothing was committed.
     case overloaded
     /// The feature needs this cluster version, which the operator has not confirmed yet.

@@ -117,7 +117,7 @@ package struct S3API: EdgeAPI {
     }
 
     private func request(
-        _ exchange: APIExchange, of sender: Authorized<Requester>?, signed: Requester? = nil
+        _ exchange: APIExchange, of sender: Authorized<S3Signer>?, signed: S3Signer? = nil
     ) throws -> S3Request {
         let principal = sender?.holder.principal
         let drives = sender?.drives ?? self.gateway.anonymous(exchange).drives
@@ -135,7 +135,7 @@ package struct S3API: EdgeAPI {
             directory: self.gateway.users.directory, region: self.region)
     }
 
-    private func authorize(_ exchange: APIExchange) async throws -> Authorized<Requester> {
+    private func authorize(_ exchange: APIExchange) async throws -> Authorized<S3Signer> {
         if let user = try await self.gateway.authorizeBearer(of: exchange) { return user }
         return try await self.gateway.authorizeSignature(
             of: exchange, allowingSigV2Header: self.acceptsSigV2Headers)

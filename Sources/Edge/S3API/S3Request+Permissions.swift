@@ -5,6 +5,10 @@ import ObjectAccess
 import Primitives
 
 /// Translates S3's headers and parameters for `BucketAuthorizer`.
+///
+/// A policy's conditions are tested against the values collected here, so each must be the one that
+/// the operation will really use. For example, if a listing is allowed only with the prefix
+/// `home/anna/`, the prefix comes from the parsed `ListSelection` that is then run.
 extension S3Request {
     /// The permission for the target. It throws 403 if there is none yet.
     var granted: Permission {
@@ -42,12 +46,15 @@ extension S3Request {
             action, key, version: key == nil ? nil : try self.query.version())
         request.requested = controls
         request.uploadStep = step
+        // An upload that sets tags, an ACL or a lock needs the permission to set them afterwards
+        // too. Otherwise `s3:PutObject` alone would suffice to publish an object.
         var others = step == .start ? controls.actions : []
         if action == .getObjectAttributes { others.append(.getObject) }
         if self.bypassesGovernance, action == .putObjectRetention {
             others.append(.bypassGovernanceRetention)
         }
-        // A header counts only for the operations that act on it.
+        // A header counts only for the operations that act on it. Otherwise a client could meet a
+        // policy's condition by sending a header that has no effect.
         if action == .listBucket { request.values[.prefix] = "" }
         if action == .putObject || action == .deleteObject {
             request.precondition = try ObjectPrecondition(headers)
@@ -96,6 +103,7 @@ extension S3Request {
         } catch AccessError.noSuchKey, AccessError.isDeleteMarker {
             var list = AccessRequest(.listBucket)
             list.values[.prefix] = key.description
+            // Without the permission to list, this throws 403, which hides that the key is missing.
             try await self.require(list, in: name, self.headers)
             throw Refusal(.noSuchKey)
         }
@@ -117,6 +125,7 @@ extension S3Request {
         let bucket = try self.granted.bucket
         var bypasses = deletions.map { _ in false }
         guard self.bypassesGovernance, bucket.settings.objectLock != nil else { return bypasses }
+        // Retention protects versions. A deletion without a version ID only adds a delete marker.
         let places = deletions.indices.filter {
             deletions[$0].isGranted && deletions[$0].request.version != nil
         }
@@ -142,6 +151,7 @@ extension S3Request {
     /// Returns the current settings of the target's bucket.
     func settings() async throws -> BucketSettings {
         let bucket = try await self.bucket(self.granted.bucket.name).read()
+        // The name may have passed to another owner since the request was authorized.
         guard try bucket.owner == self.owner else { throw try self.granted.denied(by: .otherOwner) }
         return bucket.settings
     }

@@ -14,7 +14,7 @@ import Signing
     /// The sender, or `nil` if the request is anonymous.
     let principal: Principal?
     /// What the signature says about the body, or `nil` for a form or an anonymous request.
-    let signature: Requester?
+    let signature: S3Signer?
     let stores: ObjectStores
     let authorizer: BucketAuthorizer
     let directory: UserDirectory

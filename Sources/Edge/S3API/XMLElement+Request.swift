@@ -10,7 +10,7 @@ extension XMLElement {
     package static func read(
         request body: [UInt8], elementLimit: Int = XMLElement.defaultElements
     ) throws -> XMLElement {
-        do throws(Failure) { return try Self.read(body, elementLimit: elementLimit) } catch {
+        do { return try Self.read(body, elementLimit: elementLimit) } catch {
             if error == .excessiveText { throw S3Refusal(.malformedXML, "Invalid XML: \(error)") }
             throw S3Refusal(.malformedXML)
         }

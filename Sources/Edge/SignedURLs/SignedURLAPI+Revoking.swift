@@ -66,7 +66,7 @@ extension SignedURLAPI {
 
     /// Returns the bucket of a path. Throws unless the requester may revoke its URLs.
     private func ownBucket(
-        of path: SignedURLPath, _ requester: Authorized<Requester>, _ exchange: APIExchange
+        of path: SignedURLPath, _ requester: Authorized<S3Signer>, _ exchange: APIExchange
     ) async throws -> BucketName {
         let bucket = try Self.bucket(of: path)
         try await self.gateway.buckets.authorize(

@@ -14,9 +14,7 @@ struct Signer: Sendable {
     /// Returns `nil` for the cluster's own keys, and for a key that this release can't use.
     init?(_ key: URLKey) {
         guard let grant = key.grant else { return nil }
-        do throws(SignerKeyError) {
-            self.publicKey = try SignerPublicKey(bytes: key.publicKey)
-        } catch {
+        do { self.publicKey = try SignerPublicKey(bytes: key.publicKey) } catch {
             return nil
         }
         self.grant = grant

@@ -178,9 +178,7 @@ package struct DAVRequest: DriveRequest {
         guard !bytes.isEmpty else { return nil }
         try await self.exchange.memory.reserve(
             forDocumentOf: bytes.count, growth: RequestMemory.xmlGrowth)
-        do throws(XMLElement.Failure) {
-            return try XMLElement.read(bytes, elementLimit: Self.elementLimit)
-        } catch {
+        do { return try XMLElement.read(bytes, elementLimit: Self.elementLimit) } catch {
             throw DAVProblem.malformed("The request body is not well-formed XML: \(error)")
         }
     }

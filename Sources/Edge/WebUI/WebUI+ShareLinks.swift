@@ -14,6 +14,10 @@ import Primitives
 ///
 /// A request through a link acts as the link's creator, restricted to the shared item and its
 /// descendants.
+///
+/// Anybody who has the URL gets here, so two more rules apply. A refused lookup becomes a plain
+/// 404, which reveals nothing about the creator's permissions. And a link with a download limit
+/// offers nothing that shows content without being counted: see `hasPreviews`.
 extension WebUI {
     private static let childrenPerPage = 1_000
     /// After this long without a signature for a redirect, the edge sends the file itself.
@@ -30,6 +34,7 @@ extension WebUI {
         case (.get, .editor) where request["text"] == "",
             (.put, .editor) where request["text"] == "":
             try await self.editText(opened)
+        // This comes before the general `GET`: a file request never shows the folder's items.
         case (.get, .uploader), (.head, .uploader):
             try await self.checkAcceptsUploads(opened)
             await Self.respond(self.uploadPage(of: opened).fileRequest(at: request.root), exchange)
@@ -54,6 +59,7 @@ extension WebUI {
     private static let fileNotFound = Refusal(
         .noSuchKey, "This file isn't in the shared folder. It may have been moved or deleted")
 
+    /// Runs `work`, and replaces any `DriveRefusal` with one that doesn't reveal the reason.
     func hidingRefusals<Value>(
         as refusal: Refusal = Self.linkNotFound, _ work: () async throws -> Value
     ) async throws -> Value {
@@ -93,7 +99,8 @@ extension WebUI {
             exchange.denial = .link(.itemDeleted)
             throw Self.linkNotFound
         }
-        // The file's page explains it. Nothing else may begin, or count as a download.
+        // If the virus scanner withholds the file, only its page is served, which explains that.
+        // Any other request fails here, before it can send content or count as a download.
         if request.action != nil || request["detect"] != nil
             || (request.client != .browser && request.client != .robot)
         {
@@ -238,9 +245,12 @@ extension WebUI {
         await Self.respond(body, exchange, embedding: page.cacheOrigin)
     }
 
-    /// Returns the visitor's download origin, if the link's page should name it. That learns the
-    /// link, so that must allow no uploads. It couldn't cache a link with a download limit, and
-    /// wouldn't get the cookie for a password.
+    /// Returns the origin of the visitor's cache node, if the link's page should load files from
+    /// it.
+    ///
+    /// Only a public link qualifies. The node learns the link's secret, so the link must allow no
+    /// uploads. The node also couldn't cache a link with a download limit, and wouldn't get the
+    /// cookie for a password.
     private func cacheOrigin(for link: ShareLink, _ exchange: APIExchange) -> String? {
         guard link.isPublic,
             let origin = exchange.downloadOrigin(

@@ -109,30 +109,26 @@ extension WebUI {
             let size = document?["size"]?.integer(as: UInt64.self), size <= FileUploads.maxBytes
         else { throw Refusal(.invalidRequest, "Send the file's name and size as JSON") }
         let path = try Self.path(of: name, opened)
-        var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: FileUploads.partBytes(for: size))
+        var plan = FileUpload.Plan(sizeBytes: size, partBytes: FileUploads.partBytes(for: size))
         plan.resumeKey = resumeKey
         plan.details.sender = Self.sender(named: document?["sender"]?.text)
         plan.details.modifiedNanoseconds = Self.modificationTime(document?["modified_at"]?.text)
-        if try await opened.drives.objects.metadata.hasReached(
-            .secondRelease, deadline: opened.deadline)
-        {
-            let network = ClientNetwork(opened.exchange.clientAddress)
-            let route = Array(TenantContext.current.tenant.path.dropFirst().dropLast())
-            plan.divisions = (route + [network.site, network.text]).map { StableHash.of($0.utf8) }
-        }
+        let network = ClientNetwork(opened.exchange.clientAddress)
+        let route = Array(TenantContext.current.tenant.path.dropFirst().dropLast())
+        plan.divisions = (route + [network.site, network.text]).map { StableHash.of($0.utf8) }
         let upload: FileUpload
         do {
             upload = try await FileUploads(opened.drives).open(
                 plan, to: path, in: opened.link.item.drive, by: opened.subject,
                 createsParents: false, deadline: opened.deadline)
         } catch { throw Self.refusalForVisitor(error) }
-        let missing = (1...plan.chunkCount).filter {
+        let missing = (1...plan.partCount).filter {
             PartNumber($0).map { !upload.received.contains($0) } ?? false
         }
         // If an edge failed after the last part, sending that again completes the upload.
-        let wanted = missing.isEmpty ? [plan.chunkCount] : missing
+        let wanted = missing.isEmpty ? [plan.partCount] : missing
         return [
-            "id": .text("\(upload.id)"), "chunk_size": .integer(plan.chunkBytes),
+            "id": .text("\(upload.id)"), "chunk_size": .integer(plan.partBytes),
             "missing": .array(wanted.map { .integer($0) }),
         ]
     }

@@ -48,10 +48,10 @@ package enum BackupError: Error, Equatable, Sendable {
         if case .damaged = self { true } else if case .notFound = self { true } else { false }
     }
 
-    static func mapping<Value>(
-        _ work: () async throws(ClusterError) -> Value
-    ) async throws(BackupError) -> Value {
-        do throws(ClusterError) { return try await work() } catch { throw .cluster(error) }
+    static func mapping<Value>(_ work: () async throws -> Value) async throws -> Value {
+        do {
+            return try await work()
+        } catch let error as ClusterError { throw BackupError.cluster(error) }
     }
 }
 

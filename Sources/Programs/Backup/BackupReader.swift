@@ -30,7 +30,7 @@ package final class BackupReader: RowSource, Sendable {
     }
 
     /// Returns whether the repository has a chunk, without reading it.
-    package func has(_ name: ChunkName, checksum: UInt32) async throws(BackupError) -> Bool {
+    package func has(_ name: ChunkName, checksum: UInt32) async throws -> Bool {
         try await self.blobs.missing(among: [BlobID(name, checksum: checksum)]).isEmpty
     }
 
@@ -38,34 +38,32 @@ package final class BackupReader: RowSource, Sendable {
     /// An unreadable page is visited as a failure, so that the caller can continue after it.
     ///
     /// - Throws: The error of `visit`.
-    package func scan<Failure: Error>(
+    package func scan(
         _ family: Family, of group: BackupRecord.Group, checksDigests: Bool = false,
-        _ visit: (Result<[KeyValue], BackupError>) async throws(Failure) -> Void
-    ) async throws(Failure) {
+        _ visit: (Result<[KeyValue], any Error>) async throws -> Void
+    ) async throws {
         let pages: [BackupPage]
-        do throws(BackupError) { pages = try await self.blobs.pages(of: group, in: family) } catch {
+        do { pages = try await self.blobs.pages(of: group, in: family) } catch {
             return try await visit(.failure(error))
         }
         for page in pages {
-            var result: Result<[KeyValue], BackupError>
-            do throws(BackupError) { result = .success(try await self.blobs.rows(of: page)) } catch
-            {
+            var result: Result<[KeyValue], any Error>
+            do { result = .success(try await self.blobs.rows(of: page)) } catch {
                 result = .failure(error)
             }
             if checksDigests, case .success(let rows) = result {
                 let whole = Listed(RowChange.between([], and: rows)).encoded
                 if BlobID(hashing: whole, key: self.blobs.repository.key) != page.digest {
                     result = .failure(
-                        .damaged("the layers of \(page.digest) don't add up to its rows"))
+                        BackupError.damaged("the layers of \(page.digest) don't add up to its rows")
+                    )
                 }
             }
             try await visit(result)
         }
     }
 
-    func page(
-        _ keys: KeyRange, in family: Family, of id: GroupID
-    ) async throws(BackupError) -> [KeyValue] {
+    func page(_ keys: KeyRange, in family: Family, of id: GroupID) async throws -> [KeyValue] {
         var list = self.lists.withLock { $0[id]?[family] }
         if list == nil, let group = self.backup.groups.first(where: { $0.id == id }) {
             list = try await self.blobs.pages(of: group, in: family)
@@ -78,7 +76,7 @@ package final class BackupReader: RowSource, Sendable {
         return []
     }
 
-    private func cachedRows(of page: BackupPage) async throws(BackupError) -> [KeyValue] {
+    private func cachedRows(of page: BackupPage) async throws -> [KeyValue] {
         if let known = self.cache.withLock({ $0.first { $0.digest == page.digest } }) {
             return known.rows
         }
@@ -88,10 +86,10 @@ package final class BackupReader: RowSource, Sendable {
     }
 
     /// Returns a chunk as the stores had it. The backup has the chunks whose rows are `referenced`.
-    package func chunk(_ name: ChunkName, checksum: UInt32) async throws(BackupError) -> ChunkBlob {
+    package func chunk(_ name: ChunkName, checksum: UInt32) async throws -> ChunkBlob {
         let chunk: ChunkBlob = try await self.blobs.read(BlobID(name, checksum: checksum))
         guard chunk.frames.checksum == checksum else {
-            throw .damaged("chunk \(name) doesn't match its checksum")
+            throw BackupError.damaged("chunk \(name) doesn't match its checksum")
         }
         return chunk
     }

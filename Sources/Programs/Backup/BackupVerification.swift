@@ -38,7 +38,7 @@ package struct BackupVerification: Sendable {
     package init(
         of reader: BackupReader, against status: BackupStatus? = nil,
         report: @escaping @Sendable (String) -> Void = { _ in }
-    ) async throws(BackupError) {
+    ) async throws {
         self.reader = reader
         self.progress = ProgressReporter(reader.blobs.repository.environment, to: report)
         try await self.verifyFiles(status)
@@ -55,25 +55,24 @@ package struct BackupVerification: Sendable {
     }
 
     /// Finds the damage that a second copy hides from readers, and a missing newest backup.
-    private mutating func verifyFiles(_ status: BackupStatus?) async throws(BackupError) {
+    private mutating func verifyFiles(_ status: BackupStatus?) async throws {
         let (blobs, repository) = (self.reader.blobs, self.reader.blobs.repository)
         if let problem = try await repository.checkNewest(against: status) {
             try self.note(.damaged(problem))
         }
         var corrupt = try await repository.checkKeys()
         corrupt += try await repository.checkBackup(self.reader.backup.name)
-        try await blobs.forEachPack { pack throws(BackupError) in
+        try await blobs.forEachPack { pack in
             guard try await blobs.header(of: pack).files(of: pack).count > 1 else { return }
             self.progress.report("verifying \(pack)")
-            do throws(BackupError) { corrupt += try await blobs.inspect(pack).corrupt } catch {
+            do { corrupt += try await blobs.inspect(pack).corrupt } catch BackupError.notFound {
                 // A prune may have just deleted it.
-                guard case .notFound = error else { throw error }
             }
         }
         for path in corrupt { try self.note(.damaged("\(path) is corrupt")) }
     }
 
-    private mutating func note(_ error: BackupError) throws(BackupError) {
+    private mutating func note(_ error: BackupError) throws {
         guard error.isDamage else { throw error }
         self.problemCount += 1
         guard self.problems.count < Self.maxProblems else { return }
@@ -81,22 +80,20 @@ package struct BackupVerification: Sendable {
         self.problems.append("\(error)")
     }
 
-    private mutating func verify(
-        _ family: Family, of group: BackupRecord.Group
-    ) async throws(BackupError) {
+    private mutating func verify(_ family: Family, of group: BackupRecord.Group) async throws {
         let reader = self.reader
-        try await reader.scan(family, of: group, checksDigests: true) { page throws(BackupError) in
-            do throws(BackupError) {
+        try await reader.scan(family, of: group, checksDigests: true) { page in
+            do {
                 let rows = try page.get()
                 self.rowCount += rows.count
                 if family == CatalogFamilies.rows { try self.openBuckets(in: rows) }
                 if family == CatalogFamilies.manifests { try await self.verify(rows, of: group) }
-            } catch { try self.note(error) }
+            } catch let error as BackupError { try self.note(error) }
             self.progress.report("verified \(self.rowCount) rows and \(self.chunkCount) chunks")
         }
     }
 
-    private mutating func openBuckets(in rows: [KeyValue]) throws(BackupError) {
+    private mutating func openBuckets(in rows: [KeyValue]) throws {
         for row in rows where BackupRows.buckets.contains(row.key) {
             do {
                 let bucket = try Bucket(decoding: row.value)
@@ -115,10 +112,10 @@ package struct BackupVerification: Sendable {
 
     private mutating func verify(
         _ manifests: [KeyValue], of group: BackupRecord.Group
-    ) async throws(BackupError) {
+    ) async throws {
         var references: [Reference] = []
         for row in manifests {
-            do throws(FormatError) {
+            do {
                 let (name, id) = try BackupRows.manifest(ofKey: row.key)
                 guard group.owns(name.slot) else { continue }
                 let key = self.buckets[name].flatMap {
@@ -128,14 +125,15 @@ package struct BackupVerification: Sendable {
                 where self.chunks.insert(chunk.name).inserted {
                     references.append(Reference(chunk: chunk, bucket: name, key: key))
                 }
-            } catch { throw .damaged("manifest \(Hex.encode(row.key)): \(error)") }
+            } catch { throw BackupError.damaged("manifest \(Hex.encode(row.key)): \(error)") }
         }
         let reader = self.reader
         for batch in references.batches(of: Self.concurrentChunks) {
-            let results = await batch.concurrentResults { reference throws(BackupError) in
+            let results = await batch.concurrentResults { reference in
                 try await Self.verify(reference, in: reader)
             }
             for case (let reference, .failure(let error)) in zip(batch, results) {
+                guard let error = error as? BackupError else { throw error }
                 try self.note(error)
                 self.damagedChunks.insert(reference.chunk.name)
             }
@@ -144,9 +142,7 @@ package struct BackupVerification: Sendable {
         }
     }
 
-    private static func verify(
-        _ reference: Reference, in reader: BackupReader
-    ) async throws(BackupError) {
+    private static func verify(_ reference: Reference, in reader: BackupReader) async throws {
         let name = reference.chunk.name
         let chunk = try await reader.chunk(name, checksum: reference.chunk.checksum)
         guard let key = reference.key else { return }
@@ -157,7 +153,8 @@ package struct BackupVerification: Sendable {
                 && decryptor?.layout.frameCount == chunk.frames.count
         }
         guard isAuthentic else {
-            throw .damaged("chunk \(name) of \(reference.bucket) was corrupt when it was copied")
+            throw BackupError.damaged(
+                "chunk \(name) of \(reference.bucket) was corrupt when it was copied")
         }
     }
 }

@@ -32,7 +32,7 @@ extension EventLoop {
     /// Sleeps before a retry.
     ///
     /// - Throws: `BackupError.cancelled` if the task is cancelled.
-    func pause(for span: Duration) async throws(BackupError) {
-        do { try await self.sleep(for: span) } catch { throw .cancelled }
+    func pause(for span: Duration) async throws {
+        do { try await self.sleep(for: span) } catch { throw BackupError.cancelled }
     }
 }

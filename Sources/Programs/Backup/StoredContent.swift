@@ -16,8 +16,8 @@ package struct StoredContent: Sendable {
     /// - Throws: The error of `rows`.
     package static func read(
         _ id: ManifestID, isNested: Bool = false,
-        rows: (ManifestID) async throws(BackupError) -> [ManifestRow]
-    ) async throws(BackupError) -> StoredContent {
+        rows: (ManifestID) async throws -> [ManifestRow]
+    ) async throws -> StoredContent {
         var content = StoredContent()
         for row in try await rows(id) {
             guard row.follow(&content.root) else { continue }
@@ -34,16 +34,16 @@ package struct StoredContent: Sendable {
     ///
     /// - Returns: The plaintext of an inline file, or no bytes for a file in `chunks`.
     /// - Throws: `.damaged` if the manifest is incomplete or not authentic.
-    package func open(sizeBytes: UInt64, key: SymmetricKey) throws(BackupError) -> [UInt8] {
+    package func open(sizeBytes: UInt64, key: SymmetricKey) throws -> [UInt8] {
         if case .inline(let name, let sealed) = self.root, sizeBytes > 0 {
             let codec = FrameCodec(chunk: name, bucketKey: key)
             guard let plain = codec.openWhole(sealed, plainBytes: Int(clamping: sizeBytes)) else {
-                throw .damaged("its content fails authentication")
+                throw BackupError.damaged("its content fails authentication")
             }
             return plain
         }
         guard self.chunks.reduce(0, { $0 + UInt64($1.plainLength) }) == sizeBytes else {
-            throw .damaged("its manifest is missing or corrupt")
+            throw BackupError.damaged("its manifest is missing or corrupt")
         }
         return []
     }

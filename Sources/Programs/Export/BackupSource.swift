@@ -21,10 +21,10 @@ final class BackupSource: ExportSource {
     init(
         _ reader: BackupReader, scratch target: ExportTarget, in environment: any Environment,
         report: @escaping FileExport.Report
-    ) async throws(ExportError) {
+    ) async throws {
         let ids = reader.backup.groups.map(\.id)
-        let stores = try await environment.blocking(.disk) { () throws(ExportError) in
-            try ids.map { id throws(ExportError) in
+        let stores = try await environment.blocking(.disk) {
+            try ids.map { id in
                 try target.scratchStore("group-\(id)", families: CatalogFamilies.all)
             }
         }
@@ -41,26 +41,25 @@ final class BackupSource: ExportSource {
     private func load(
         _ family: Family, of group: BackupRecord.Group, into store: any OrderedStore,
         _ environment: any Environment
-    ) async throws(ExportError) {
-        try await self.reader.scan(family, of: group) { page throws(ExportError) in
+    ) async throws {
+        try await self.reader.scan(family, of: group) { page in
             self.report(.reading("the rows of group \(group.id)"))
             var batch = WriteBatch()
-            do throws(BackupError) {
+            do {
                 for row in try page.get() { batch.put(family, row.key, row.value) }
                 self.consecutiveFailures.store(0, ordering: .relaxed)
             } catch { try self.skip("some rows of group \(group.id)", after: error) }
             guard !batch.isEmpty else { return }
-            do throws(StoreError) {
-                try await environment.blocking(.disk) { [batch] () throws(StoreError) in
-                    try store.write(batch, .unlogged)
+            do {
+                try await environment.blocking(.disk) { [batch] in try store.write(batch, .unlogged)
                 }
-            } catch { throw .scratch(error) }
+            } catch let error as StoreError { throw ExportError.scratch(error) }
         }
     }
 
-    func copy(_ number: Int, of chunk: ChunkReference) async throws(ExportError) -> StoredCopy? {
+    func copy(_ number: Int, of chunk: ChunkReference) async throws -> StoredCopy? {
         guard number == 0 else { return nil }
-        do throws(BackupError) {
+        do {
             let sealed = try await self.reader.chunk(chunk.name, checksum: chunk.checksum)
             self.consecutiveFailures.store(0, ordering: .relaxed)
             return StoredCopy(chunk.name, frames: sealed.frames, body: sealed.bytes)
@@ -70,11 +69,11 @@ final class BackupSource: ExportSource {
         }
     }
 
-    private func skip(_ what: String, after error: BackupError) throws(ExportError) {
-        if case .storage = error,
+    private func skip(_ what: String, after error: any Error) throws {
+        if case BackupError.storage = error,
             self.consecutiveFailures.add(1, ordering: .relaxed).newValue >= Self.maxFailures
         {
-            throw .backup(error)
+            throw error
         }
         self.report(.unreadable(what, reason: "\(error)"))
     }

@@ -17,21 +17,21 @@ package enum ExportOrigin: Sendable {
     package func export(
         to directory: String, only names: [String] = [], in environment: any Environment,
         stores: any StoreFactory, report: @escaping FileExport.Report
-    ) async throws(ExportError) {
-        let target = try await environment.blocking(.disk) { () throws(ExportError) in
+    ) async throws {
+        let target = try await environment.blocking(.disk) {
             try ExportTarget(directory, stores: stores, in: environment)
         }
-        var failure: ExportError?
-        do throws(ExportError) {
+        var failure: (any Error)?
+        do {
             let source = try await self.open(target, environment, report)
             try await FileExport(
                 source: source, target: target, environment: environment, report: report,
                 masterKeys: self.masterKeys
             ).run(only: names)
         } catch { failure = error }
-        do throws(FileError) {
-            try await environment.blocking(.disk) { () throws(FileError) in try target.close() }
-        } catch { failure = failure ?? .file(error) }
+        do {
+            try await environment.blocking(.disk) { try target.close() }
+        } catch { failure = failure ?? error }
         if let failure { throw failure }
     }
 
@@ -45,10 +45,10 @@ package enum ExportOrigin: Sendable {
     private func open(
         _ target: ExportTarget, _ environment: any Environment,
         _ report: @escaping FileExport.Report
-    ) async throws(ExportError) -> any ExportSource {
+    ) async throws -> any ExportSource {
         switch self {
         case .nodes(let directories, _, let setAside, let open):
-            try await environment.blocking(.disk) { () throws(ExportError) in
+            try await environment.blocking(.disk) {
                 try StoppedNodes(
                     directories, setAside: setAside, open: open, scratch: target, in: environment,
                     report: report)

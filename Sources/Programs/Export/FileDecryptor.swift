@@ -16,21 +16,18 @@ import Primitives
     /// Writes a version's content, leaving holes where it is unreadable.
     ///
     /// - Returns: What is missing, or `nil` if the file is complete.
-    func write(_ head: ObjectHead, to file: any File) async throws(ExportError) -> String? {
+    func write(_ head: ObjectHead, to file: any File) async throws -> String? {
         guard head.size > 0 else { return nil }
         let content: StoredContent
         let inline: [UInt8]
-        do throws(BackupError) {
+        do {
             content = try await StoredContent.read(head.manifest) { id in
                 await self.export.environment.blocking(.disk) { self.rows(of: id) }
             }
             inline = try content.open(sizeBytes: head.size, key: self.key)
-        } catch {
-            if case .damaged(let reason) = error { return reason }
-            throw .backup(error)
-        }
+        } catch BackupError.damaged(let reason) { return reason }
         if !inline.isEmpty {
-            try await self.export.onTarget { () throws(FileError) in try file.write(inline, at: 0) }
+            try await self.export.onTarget { try file.write(inline, at: 0) }
             self.export.report(.wrote(bytes: inline.count))
         }
         var offset: UInt64 = 0
@@ -60,16 +57,16 @@ import Primitives
     /// Writes the authentic frames of a chunk, and returns their size.
     private func write(
         _ chunk: ChunkReference, to file: any File, at offset: UInt64
-    ) async throws(ExportError) -> Int {
+    ) async throws -> Int {
         guard var decryptor = ChunkDecryptor(chunk, key: self.key) else { return 0 }
         var number = 0
         while decryptor.missingBytes > 0,
             let copy = try await self.export.source.copy(number, of: chunk)
         {
             number += 1
-            decryptor = try await self.export.onTarget { [decryptor] () throws(FileError) in
+            decryptor = try await self.export.onTarget { [decryptor] in
                 var next = decryptor
-                try next.add(copy) { plain, start throws(FileError) in
+                try next.add(copy) { plain, start in
                     try file.write(plain, at: offset + UInt64(start))
                 }
                 return next

@@ -23,7 +23,7 @@ protocol ExportSource: Sendable {
     ///
     /// - Parameter number: Which copy to read, counting from 0.
     /// - Returns: `nil` if there are no more copies.
-    func copy(_ number: Int, of chunk: ChunkReference) async throws(ExportError) -> StoredCopy?
+    func copy(_ number: Int, of chunk: ChunkReference) async throws -> StoredCopy?
 }
 
 /// What an export reports while it runs. Paths are relative to the target.
@@ -50,10 +50,8 @@ package enum ExportError: Error, Equatable, Sendable, CustomStringConvertible {
     case noMetadata
     case notSetAside(name: String, found: [String])
     case noSpace(neededBytes: UInt64, freeBytes: UInt64)
-    case file(FileError)
     /// The temporary store in the target has failed.
     case scratch(StoreError)
-    case backup(BackupError)
 
     package var description: String {
         switch self {
@@ -74,9 +72,7 @@ package enum ExportError: Error, Equatable, Sendable, CustomStringConvertible {
         case .noSpace(let needed, let free):
             "the files need \(needed / 1_000_000 + 1) MB, but only \(free / 1_000_000) MB are "
                 + "free; use a larger disk, or export some drives and buckets with --only"
-        case .file(let error): "\(error)"
         case .scratch(let error): "cannot use the temporary store: \(error)"
-        case .backup(let error): "\(error)"
         }
     }
 }
@@ -99,7 +95,7 @@ package struct FileExport: Sendable {
     /// Writes the files durably.
     ///
     /// - Parameter names: The drives and buckets to export, or none to export all.
-    func run(only names: [String]) async throws(ExportError) {
+    func run(only names: [String]) async throws {
         let found = await self.environment.blocking(.disk) {
             SurvivingGroups(self.source.groups, report: self.report)
                 .buckets(expectingAllGroups: self.source.expectsAllGroups)
@@ -110,8 +106,10 @@ package struct FileExport: Sendable {
         let chosen = found.filter { names.isEmpty || names.contains($0.bucket.name.text) }
         var needed: UInt64 = 0
         for (bucket, state) in chosen { needed &+= await self.sizeBytes(of: bucket, in: state) }
-        let free = try await self.onTarget { () throws(FileError) in try self.target.freeBytes() }
-        if let free, free < needed { throw .noSpace(neededBytes: needed, freeBytes: free) }
+        let free = try await self.onTarget { try self.target.freeBytes() }
+        if let free, free < needed {
+            throw ExportError.noSpace(neededBytes: needed, freeBytes: free)
+        }
         for (bucket, state) in chosen { try await self.export(bucket, from: state) }
     }
 
@@ -130,7 +128,7 @@ package struct FileExport: Sendable {
         }
     }
 
-    private func export(_ bucket: Bucket, from state: any OrderedReader) async throws(ExportError) {
+    private func export(_ bucket: Bucket, from state: any OrderedReader) async throws {
         var walk = FileWalk(bucket, in: state, report: self.report)
         let key: SymmetricKey
         do { key = try self.masterKeys.key(of: bucket) } catch {
@@ -146,22 +144,18 @@ package struct FileExport: Sendable {
                 return (page, rest)
             }
             try await self.export(page, content)
-            try await self.onTarget { () throws(FileError) in try self.target.sync() }
+            try await self.onTarget { try self.target.sync() }
         }
     }
 
-    private func export(_ page: [FileWalk.Entry], _ content: FileDecryptor)
-        async throws(ExportError)
-    {
-        let failure = await withTaskGroup(of: ExportError?.self) { group -> ExportError? in
+    private func export(_ page: [FileWalk.Entry], _ content: FileDecryptor) async throws {
+        let failure = await withTaskGroup(of: (any Error)?.self) { group -> (any Error)? in
             for (number, entry) in page.enumerated() {
                 if number >= Self.maxConcurrentFiles, let failure = await group.next() ?? nil {
                     return failure
                 }
                 group.addTask {
-                    do throws(ExportError) { try await self.export(entry, number, content) } catch {
-                        return error
-                    }
+                    do { try await self.export(entry, number, content) } catch { return error }
                     return nil
                 }
             }
@@ -174,18 +168,18 @@ package struct FileExport: Sendable {
     /// - Parameter number: Distinguishes the temporary files of a page.
     private func export(
         _ entry: FileWalk.Entry, _ number: Int, _ content: FileDecryptor
-    ) async throws(ExportError) {
+    ) async throws {
         let (target, path) = (self.target, entry.path)
         guard let stored = entry.file else {
-            do throws(ExportError) {
-                try await self.onTarget { () throws(FileError) in try target.createFolders(path) }
+            do {
+                try await self.onTarget { try target.createFolders(path) }
             } catch { self.report(.unreadable(path.text, reason: "cannot create it: \(error)")) }
             return
         }
-        let draft = try await self.onTarget { () throws(FileError) in try target.draft(number) }
+        let draft = try await self.onTarget { try target.draft(number) }
         defer { draft.file.close() }
         let damage = try await content.write(stored.head, to: draft.file)
-        let events = try await self.onTarget { () throws(FileError) -> [ExportEvent] in
+        let events = try await self.onTarget { () throws -> [ExportEvent] in
             guard let damage else {
                 let renamed = try target.place(draft, as: stored, at: path)
                 return [.exported] + (renamed.map { [.renamed(path.text, to: $0.text)] } ?? [])
@@ -199,13 +193,9 @@ package struct FileExport: Sendable {
 
     /// Runs blocking work on the target's files.
     func onTarget<Value: Sendable>(
-        _ work: @escaping @Sendable () throws(FileError) -> Value
-    ) async throws(ExportError) -> Value {
-        do throws(FileError) {
-            return try await self.environment.blocking(.disk, throwing: work)
-        } catch {
-            throw .file(error)
-        }
+        _ work: @escaping @Sendable () throws -> Value
+    ) async throws -> Value {
+        try await self.environment.blocking(.disk, throwing: work)
     }
 }
 

@@ -56,9 +56,7 @@ package struct ReplayedGroup: Sendable {
         while let entry = logs.lazy.compactMap({ $0.entry(at: position.index.next) })
             .first(where: { entry in previous.map(entry.follows) ?? (entry.term >= position.term) })
         {
-            do throws(StoreError) {
-                state.append(try catalog.apply(entry, reading: state).batch)
-            } catch {
+            do { state.append(try catalog.apply(entry, reading: state).batch) } catch {
                 self.shortfall = "entry \(entry.index) cannot be applied: \(error)"
                 break
             }
@@ -70,14 +68,14 @@ package struct ReplayedGroup: Sendable {
 
     /// Returns the last entry of a state, or `nil` if that is unreadable.
     private static func applied(in state: any OrderedReader) -> LogPosition? {
-        do throws(StoreError) {
+        do {
             let applied = try CatalogView(state).applied() ?? .start
             return LogPosition(term: applied.term, index: applied.index)
         } catch { return nil }
     }
 
     private static func isIntact(_ state: any OrderedReader) -> Bool {
-        do throws(StoreError) {
+        do {
             for family in CatalogFamilies.all {
                 let cursor = state.scan(family, .all)
                 while try cursor.next() != nil {}

@@ -30,7 +30,7 @@ package struct RowScan<Row: WireMessage>: Sendable {
     package mutating func next() -> (key: [UInt8], row: Row)? {
         while let start = self.start {
             let pair: KeyValue?
-            do throws(StoreError) { pair = try self.first(from: start) } catch {
+            do { pair = try self.first(from: start) } catch {
                 self.error = "\(error)"
                 self.skips += 1
                 self.start = self.skips < Self.maxSkips ? self.readableKey(after: start) : nil
@@ -38,7 +38,7 @@ package struct RowScan<Row: WireMessage>: Sendable {
             }
             self.start = pair.map { $0.key + [0] }
             guard let pair else { break }
-            do throws(FormatError) { return (pair.key, try Row(decoding: pair.value)) } catch {
+            do { return (pair.key, try Row(decoding: pair.value)) } catch {
                 self.error = "a row is corrupt: \(error)"
             }
         }
@@ -65,7 +65,7 @@ package struct RowScan<Row: WireMessage>: Sendable {
     }
 
     private func isReadable(_ key: [UInt8]) -> Bool {
-        do throws(StoreError) { _ = try self.first(from: key) } catch { return false }
+        do { _ = try self.first(from: key) } catch { return false }
         return true
     }
 }

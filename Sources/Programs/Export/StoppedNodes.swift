@@ -11,6 +11,9 @@ import Primitives
 ///
 /// The stores' indexes may be stale or corrupt, so the chunks are located by reading the header of
 /// every record.
+///
+/// An export may be the last resort after a cluster is lost. So damage doesn't stop it: whatever is
+/// unreadable is reported, and the other nodes' logs, states and copies are used instead.
 package struct StoppedNodes: ExportSource {
     /// Opens a store without changing it. See `RocksStoreFactory.openDamaged`.
     package typealias Opener =
@@ -37,7 +40,7 @@ package struct StoppedNodes: ExportSource {
     init(
         _ directories: [String], setAside: String?, open: Opener, scratch target: ExportTarget,
         in environment: any Environment, report: @escaping FileExport.Report
-    ) throws(ExportError) {
+    ) throws {
         self.environment = environment
         self.report = report
         self.expectsAllGroups = setAside == nil
@@ -48,38 +51,35 @@ package struct StoppedNodes: ExportSource {
         } else {
             self.replay(directories.map { $0 + "/meta" }, open)
         }
-        guard !self.groups.isEmpty else { throw .noMetadata }
+        guard !self.groups.isEmpty else { throw ExportError.noMetadata }
         for disk in self.disks(of: directories) { try self.locateChunks(in: disk) }
     }
 
-    private mutating func check(_ directories: [String]) throws(ExportError) {
+    private mutating func check(_ directories: [String]) throws {
         let files = self.environment.files
         var first: (directory: String, cluster: String)?
         for directory in directories {
-            let names: [String]
-            var (marker, isLocked): ([UInt8], Bool) = ([], false)
-            do throws(FileError) {
-                names = try files.list(directory)
-                if names.contains("node") { marker = try files.contents(of: directory + "/node") }
-                if try files.status(directory + "/index/lock") != nil {
-                    let lock = try files.open(directory + "/index/lock", .read)
-                    self.locks.append(lock)
-                    isLocked = try !lock.tryLock()
-                }
-            } catch { throw .file(error) }
-            guard ["meta", "chunks", "disks", "segments"].contains(where: names.contains) else {
-                throw .noNode(directory: directory)
+            let names = try files.list(directory)
+            let marker = names.contains("node") ? try files.contents(of: directory + "/node") : []
+            var isLocked = false
+            if try files.status(directory + "/index/lock") != nil {
+                let lock = try files.open(directory + "/index/lock", .read)
+                self.locks.append(lock)
+                isLocked = try !lock.tryLock()
             }
-            if isLocked { throw .inUse(directory: directory) }
+            guard ["meta", "chunks", "disks", "segments"].contains(where: names.contains) else {
+                throw ExportError.noNode(directory: directory)
+            }
+            if isLocked { throw ExportError.inUse(directory: directory) }
             // The marker reads "cluster ID node ID format N".
             guard let cluster = marker.text.splitBytes(separator: " ").dropFirst().first else {
                 continue
             }
             guard marker.text.hasSuffix(DirectoryFormat.suffix) else {
-                throw .unknownFormat(directory: directory)
+                throw ExportError.unknownFormat(directory: directory)
             }
             if let first, first.cluster != cluster {
-                throw .differentClusters(first.directory, directory)
+                throw ExportError.differentClusters(first.directory, directory)
             }
             first = (directory, String(cluster))
         }
@@ -97,9 +97,11 @@ package struct StoppedNodes: ExportSource {
             for name in self.list(directory + "/state") {
                 guard let (group, generation) = GroupState.parse(name: name) else { continue }
                 let path = "\(directory)/state/\(name)"
+                // Note the group even if no state of it can be used, so that it isn't silently
+                // missing.
                 states[group, default: []] += []
                 guard log?.mayUse(generation, of: group) ?? true else { continue }
-                do throws(StoreError) {
+                do {
                     states[group, default: []].append(try open(path, GroupState.options, true))
                 } catch { self.report(.unreadable(path, reason: "\(error)")) }
             }
@@ -114,28 +116,29 @@ package struct StoppedNodes: ExportSource {
         }
     }
 
-    /// The logs belong to the majority's history by now, so none of their entries is applied.
+    /// Opens a state that a replica has set aside. The logs belong to the majority's history by
+    /// now, so none of their entries is applied to it.
     private mutating func read(
         setAside name: String, in directories: [String], _ open: Opener
-    ) throws(ExportError) {
+    ) throws {
         let parents = directories.map { "\($0)/meta/\(SetAsideReplicas.directoryName)" }
         guard let group = SetAsideReplicas.group(of: name),
             let parent = parents.first(where: { self.list($0).contains(name) })
-        else { throw .notSetAside(name: name, found: parents.flatMap(self.list)) }
-        do throws(StoreError) {
+        else { throw ExportError.notSetAside(name: name, found: parents.flatMap(self.list)) }
+        do {
             self.groups[group] = try open("\(parent)/\(name)", GroupState.options, true)
         } catch { self.report(.unreadable("\(parent)/\(name)", reason: "\(error)")) }
     }
 
-    /// Tries without skipping first. Damage at the end of a log takes the record of that end with
-    /// it, so the replay couldn't notice it.
+    /// Opens a Raft log, and skips damage only after a first attempt has reported it. Damage at the
+    /// end of a log takes the record of that end with it, so the replay couldn't notice the loss.
     private func openLog(_ path: String, _ open: Opener) -> RaftLogTables? {
         guard !self.list(path).isEmpty else {
             self.report(.unreadable(path, reason: "the Raft log is missing"))
             return nil
         }
         for skipsDamage in [false, true] {
-            do throws(StoreError) {
+            do {
                 return RaftLogTables(store: try open(path, RaftLogTables.options, skipsDamage))
             } catch {
                 self.report(.unreadable((skipsDamage ? "" : "part of ") + path, reason: "\(error)"))
@@ -146,8 +149,8 @@ package struct StoppedNodes: ExportSource {
 
     /// Returns the names in a directory, or none if it is missing or unreadable.
     private func list(_ directory: String) -> [String] {
-        do throws(FileError) { return try self.environment.files.list(directory) } catch {
-            if case .notFound = error { return [] }
+        do { return try self.environment.files.list(directory) } catch {
+            if case FileError.notFound = error { return [] }
             self.report(.unreadable(directory, reason: "\(error)"))
             return []
         }
@@ -173,25 +176,25 @@ package struct StoppedNodes: ExportSource {
         return paths
     }
 
-    private mutating func locateChunks(in directory: String) throws(ExportError) {
+    private mutating func locateChunks(in directory: String) throws {
         let store = StoppedStore(directory, self.environment.files)
         let segments: [UInt64]
-        do throws(FileError) { segments = try store.segments() } catch {
-            if case .notFound = error { return }
+        do { segments = try store.segments() } catch {
+            if case FileError.notFound = error { return }
             return self.report(.unreadable(directory, reason: "\(error)"))
         }
         for (position, segment) in segments.enumerated() {
             self.report(.reading("segment \(position + 1) of \(segments.count) in \(directory)"))
             var batch = WriteBatch()
-            do throws(FileError) {
+            do {
                 for (name, offset) in try store.chunks(in: segment) {
                     let place = [name.low, UInt64(self.chunkStores.count), segment, offset]
                     batch.put(Self.family, Self.key(name.whole, place), [])
                 }
             } catch { self.report(.unreadable("a segment", reason: "\(error)")) }
             guard !batch.isEmpty else { continue }
-            do throws(StoreError) { try self.locations.write(batch, .unlogged) } catch {
-                throw .scratch(error)
+            do { try self.locations.write(batch, .unlogged) } catch {
+                throw ExportError.scratch(error)
             }
         }
         self.chunkStores.append(store)
@@ -203,21 +206,22 @@ package struct StoppedNodes: ExportSource {
         return writer.bytes
     }
 
-    func copy(_ number: Int, of chunk: ChunkReference) async throws(ExportError) -> StoredCopy? {
-        try await self.environment.blocking(.disk) { () throws(ExportError) in
+    func copy(_ number: Int, of chunk: ChunkReference) async throws -> StoredCopy? {
+        try await self.environment.blocking(.disk) {
             let prefix = Self.key(chunk.name)
             var pair: KeyValue?
             do throws(StoreError) {
                 let cursor = self.locations.scan(Self.family, KeyRange(prefix: prefix))
                 for _ in 0...number { pair = try cursor.next() }
-            } catch { throw .scratch(error) }
+            } catch { throw ExportError.scratch(error) }
             guard let pair else { return nil }
             let place = stride(from: prefix.count, to: pair.key.count, by: 8).map { start in
                 pair.key[start..<start + 8].reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
             }
-            // The file is reported if no other copy makes up for this one.
+            // An unreadable copy is returned as empty, since `nil` would mean that no more follow.
+            // The file is reported only if no other copy makes up for this one.
             let empty = StoredCopy(chunk.name, frames: [], body: [])
-            do throws(FileError) {
+            do {
                 return try self.chunkStores[Int(place[1])].copy(at: place[3], in: place[2]) ?? empty
             } catch {
                 return empty

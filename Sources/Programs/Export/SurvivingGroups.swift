@@ -33,7 +33,7 @@ struct SurvivingGroups {
         var (expected, owned) = (SlotTally(.all), SlotTally())
         for (id, state) in self.groups {
             let view = CatalogView(state)
-            do throws(StoreError) {
+            do {
                 if let last = try view.applied() {
                     self.report(.reached(id, last.index, last.time))
                 }
@@ -54,7 +54,7 @@ struct SurvivingGroups {
         var latest: (group: GroupID, rank: (Epoch, Int))?
         for (id, state) in self.groups {
             let rank: (Epoch, Int)
-            do throws(StoreError) {
+            do {
                 switch try CatalogView(state).ownership(of: slot) {
                 case .owned(let epoch, _): rank = (epoch, 1)
                 case .released(let epoch, _): rank = (epoch, 0)

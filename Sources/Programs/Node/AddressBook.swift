@@ -68,7 +68,7 @@ struct AddressBook: Sendable {
             own.address != address || own.bootID != bootID
         {
             let deadline = self.environment.now + cluster.settings.callTimeout
-            do throws(ClusterError) {
+            do {
                 let outcome = try await cluster.submitIdempotent(
                     SetNodeAddress(address, of: node, bootID: bootID), deadline: deadline)
                 guard outcome == .nodeAddressSet else {

@@ -49,7 +49,7 @@ struct AdminAPI: HTTPResponder {
         let (method, path) = (
             request.head.method, String(repairing: request.head.path)
         )
-        do throws(HTTPExchangeError) {
+        do {
             if let advice = self.reasonToRefuse(request, at: path) {
                 return try await exchange.respond(
                     OutgoingResponse(.forbidden), body: Array(advice.utf8))
@@ -168,7 +168,7 @@ struct AdminAPI: HTTPResponder {
         _ exchange: HTTPExchange, _ type: String, _ text: String
     ) async throws(HTTPExchangeError) {
         var response = OutgoingResponse(.ok)
-        do throws(HeaderError) {
+        do {
             try response.headers.add("Content-Type", type)
             try response.headers.add("Cache-Control", "no-store")
         } catch { brokenInvariant("constant headers are valid: \(error)") }

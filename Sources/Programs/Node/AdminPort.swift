@@ -54,7 +54,7 @@ package final class AdminPort: Sendable {
         let started = HTTPServer(
             environment, loops: [environment.loopRoles.admin], settings: settings,
             responder: self.responder)
-        do throws(StreamError) { _ = try await started.start(on: address) } catch {
+        do { _ = try await started.start(on: address) } catch {
             throw NodeError.cannotListen(option: "--admin-listen", error)
         }
         self.server.withLock { $0 = started }

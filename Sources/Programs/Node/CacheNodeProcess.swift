@@ -53,7 +53,7 @@ package final class CacheNodeProcess: Sendable {
             },
             registry: registry, meter: startup.meter, logger: logger)
         await startup.maintainCertificates(cluster: nil, meta: nil)
-        do throws(StreamError) {
+        do {
             try await node.start(http: configuration.edge, https: configuration.https)
         } catch { throw NodeError.cannotListen(option: "--http-listen or --https-listen", error) }
         startup.loop.spawn { await site.renew() }

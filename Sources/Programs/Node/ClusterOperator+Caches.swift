@@ -13,18 +13,15 @@ extension ClusterOperator {
     ///   cluster's version is too old for a setting.
     package func changeCacheSite(
         of node: NodeID, _ change: (inout CacheSite) -> Void
-    ) async throws(OperatorError) -> CacheSite {
+    ) async throws -> CacheSite {
         let nodes = try await self.nodes()
         var record = try Self.find(node, in: nodes)
         guard var site = record.cacheSite else {
-            throw .refused("node \(node) is not a cache node; see `holdfast node list`")
+            throw OperatorError.refused(
+                "node \(node) is not a cache node; see `holdfast node list`")
         }
         let url = site.url
         change(&site)
-        let version = self.cluster.versions?.current ?? .first
-        if site.location != nil || site.attractsUsers, version < .secondRelease {
-            throw .refused("--location and --signed-in need `holdfast upgrade confirm` first")
-        }
         if site.url != url { try OperatorAuthority.checkHasOwnHost(site, among: nodes) }
         record.cacheSite = site
         try await self.set(record.descriptor.state, of: record)

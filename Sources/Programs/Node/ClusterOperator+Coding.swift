@@ -12,17 +12,18 @@ extension ClusterOperator {
     /// Returns the layout that turns erasure coding on, changes it, or for `nil` turns it off.
     ///
     /// - Throws: `OperatorError.refused` if the stores can't hold the result safely.
-    package static func layout(after layout: Layout, coding policy: CodingPolicy?)
-        throws(OperatorError) -> Layout
+    package static func layout(after layout: Layout, coding policy: CodingPolicy?) throws -> Layout
     {
-        if let obstacle = policy?.code.obstacle(on: layout.nodes) { throw .refused(obstacle) }
+        if let obstacle = policy?.code.obstacle(on: layout.nodes) {
+            throw OperatorError.refused(obstacle)
+        }
         do { return try LayoutPlan.layout(after: layout, coding: policy) } catch {
-            throw .refused("\(error)")
+            throw OperatorError.refused("\(error)")
         }
     }
 
     /// Estimates the size of all chunks, and of those that are large enough for a policy.
-    package func chunkSizes(for policy: CodingPolicy) async throws(OperatorError) -> ChunkSizes {
+    package func chunkSizes(for policy: CodingPolicy) async throws -> ChunkSizes {
         var (sizes, calls) = (ChunkSizes(), 0)
         for group in self.cluster.dataGroups {
             sizes.next = SlotRange.all.first
@@ -42,7 +43,7 @@ extension ClusterOperator {
 
     /// Returns why the stores, or all but one, don't suffice for the erasure code, if they don't.
     package func codingObstacle(without node: NodeID? = nil, ignoringZones: Bool = false)
-        async throws(OperatorError) -> String?
+        async throws -> String?
     {
         let layout = try await self.currentLayout()
         // The layout may not have followed the records yet, but only it knows the silent stores.
@@ -62,7 +63,7 @@ extension ClusterOperator {
     ///   - codedBytes: The size of the chunks to be coded, or `nil` for those that are coded now.
     package func spaceObstacle(
         in layout: Layout, without node: NodeID? = nil, codedBytes: UInt64? = nil
-    ) async throws(OperatorError) -> String? {
+    ) async throws -> String? {
         let cluster = self.cluster
         let stores = cluster.nodes.filter { $0.roles.contains(.store) && !$0.isRemoved }
         let deadline = self.environment.now + cluster.settings.attemptTimeout
@@ -87,9 +88,8 @@ extension ClusterOperator {
         let records = cluster.nodes.map { $0.id == node ? $0.with(.draining) : $0 }
         var next = layout
         if let nodes = LayoutPlan.nodes(after: layout, for: records, diskBytes: sizes, silent: []) {
-            do throws(LayoutError) { next = try LayoutPlan.layout(after: layout, for: nodes) } catch
-            {
-                throw .refused("cannot compute a layout for these nodes: \(error)")
+            do { next = try LayoutPlan.layout(after: layout, for: nodes) } catch {
+                throw OperatorError.refused("cannot compute a layout for these nodes: \(error)")
             }
         }
         // The stores' figures lack missing copies, and the sample lacks deleted files.

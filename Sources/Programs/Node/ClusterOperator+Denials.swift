@@ -15,13 +15,13 @@ extension ClusterOperator {
     ///   the edges that didn't answer, which may have more.
     package func denials(
         of request: String?
-    ) async throws(OperatorError) -> (records: [DenialRecord], silent: [NodeID]) {
+    ) async throws -> (records: [DenialRecord], silent: [NodeID]) {
         let edges = try await self.nodes().filter { $0.roles.contains(.edge) && !$0.isRemoved }
         var (records, silent) = await self.ask(edges.map(\.id), forDenialsOf: request ?? "")
         if request != nil, let cause = records.lazy.compactMap(\.cause).first {
             let others = edges.map(\.id).filter { !silent.contains($0) }
             let more = await self.ask(others, forDenialsOf: cause)
-            // Each block that the cache node was fetching may have left the same record.
+            // Each slice that the cache node was fetching may have left the same record.
             records += more.records.prefix(1)
             silent += more.silent
         }

@@ -14,12 +14,12 @@ extension ClusterOperator {
 
     /// Returns all URL signing keys, and all access keys that haven't been revoked. Each page of
     /// them has its own deadline.
-    package func keys(skipping: [GroupID] = []) async throws(OperatorError) -> Keys {
+    package func keys(skipping: [GroupID] = []) async throws -> Keys {
         let urlKeys = try await self.urlKeys()
         var keys: [AccessKey] = []
         var after: AccessKeyID?
         repeat {
-            let page = try await self.mappingErrors { () async throws(ClusterError) in
+            let page = try await self.mappingErrors {
                 try await ClusterReport(self.cluster, skipping: skipping, deadline: self.deadline)
                     .accessKeys(after: after)
             }
@@ -31,18 +31,16 @@ extension ClusterOperator {
     }
 
     /// Returns the access key with this ID, unless there is none or it has been revoked.
-    package func unrevokedKey(_ id: String) async throws(OperatorError) -> AccessKey? {
+    package func unrevokedKey(_ id: String) async throws -> AccessKey? {
         try await self.refreshTables()
         guard let key = try await self.accessKey(id) else { return nil }
         return try await self.unrevoked([key], skipping: []).first
     }
 
-    private func unrevoked(_ keys: [AccessKey], skipping: [GroupID]) async throws(OperatorError)
-        -> [AccessKey]
-    {
+    private func unrevoked(_ keys: [AccessKey], skipping: [GroupID]) async throws -> [AccessKey] {
         let owners = keys.compactMap { UserName($0.owner.text) }
             .filter { !UserName.reserved.contains($0.text) }
-        let users = try await self.mappingErrors { () async throws(ClusterError) in
+        let users = try await self.mappingErrors {
             try await ClusterReport(self.cluster, skipping: skipping, deadline: self.deadline)
                 .users(named: Set(owners))
         }
@@ -52,15 +50,15 @@ extension ClusterOperator {
     }
 
     /// Returns all URL signing keys.
-    package func urlKeys() async throws(OperatorError) -> [URLKey] {
+    package func urlKeys() async throws -> [URLKey] {
         try await self.refreshTables()
         return try await self.read(URLKeysQuery(), in: .system)
     }
 
     /// Looks up an access key in its own group, so that it needs no other.
-    private func accessKey(_ text: String) async throws(OperatorError) -> AccessKey? {
+    private func accessKey(_ text: String) async throws -> AccessKey? {
         guard let id = AccessKeyID(text) else { return nil }
-        return try await self.mappingErrors { () async throws(ClusterError) in
+        return try await self.mappingErrors {
             try await self.cluster.query(AccessKeyQuery(id), deadline: self.deadline).found
         }
     }
@@ -73,28 +71,28 @@ extension ClusterOperator {
     /// - Throws: `OperatorError.refused` if the owner is a deleted user, or the ID is taken.
     package func createAccessKey(
         for owner: OwnerID, id chosen: AccessKeyID? = nil, scope: KeyScope? = nil
-    ) async throws(OperatorError) -> (id: AccessKeyID, secret: String) {
+    ) async throws -> (id: AccessKeyID, secret: String) {
         let name =
             AccessKeyID.operatorPrefix + Hex.encode(self.environment.randomBytes(8)).uppercased()
         guard let id = chosen ?? AccessKeyID(name) else {
             brokenInvariant("\(name) is a valid access key ID")
         }
         let epoch = try await self.undeletedUser(owner)?.keyEpoch ?? 0
-        try await self.mappingErrors { () async throws(ClusterError) in
+        try await self.mappingErrors {
             try await self.cluster.index(deadline: self.deadline)
                 .announce([GlobalEntry(id, in: .accessKeys, of: owner)])
         }
-        let made = try await self.addCredential(.accessKey(id)) {
-            made async throws(OperatorError) in
+        let made = try await self.addCredential(.accessKey(id)) { made in
             let key = AccessKey(
                 id: id, owner: owner, state: .active, wrappedSecret: made.wrapped, epoch: epoch,
                 scope: scope)
             switch try await self.submit(CreateAccessKey(key)) {
             case .accessKeyCreated: return true
             case .wrongMasterKey: return false
-            case .accessKeyTaken: throw .refused("the access key ID \(id) is already in use")
+            case .accessKeyTaken:
+                throw OperatorError.refused("the access key ID \(id) is already in use")
             case .limitReached:
-                throw .refused(
+                throw OperatorError.refused(
                     "the limit of \(CatalogLimits.masterKeys) master keys in use is reached; "
                         + "wait for the rotation to finish")
             }
@@ -103,21 +101,21 @@ extension ClusterOperator {
     }
 
     /// Returns the user, or `nil` if the owner isn't one. Throws if the user was deleted.
-    private func undeletedUser(_ owner: OwnerID) async throws(OperatorError) -> User? {
-        let user = try await self.mappingErrors { () async throws(ClusterError) in
+    private func undeletedUser(_ owner: OwnerID) async throws -> User? {
+        let user = try await self.mappingErrors {
             try await self.cluster.user(owner, deadline: self.deadline)
         }
-        guard user?.isRemoved != true else { throw .refused("user \(owner) was deleted") }
+        guard user?.isRemoved != true else {
+            throw OperatorError.refused("user \(owner) was deleted")
+        }
         return user
     }
 
     /// Disables or enables an access key.
-    package func set(
-        _ state: AccessKeyState, of id: AccessKeyID
-    ) async throws(OperatorError) {
+    package func set(_ state: AccessKeyState, of id: AccessKeyID) async throws {
         switch try await self.submit(SetAccessKeyState(id: id, state: state)) {
         case .accessKeyStateSet: return
-        case .noSuchAccessKey: throw .notFound("access key \(id) not found")
+        case .noSuchAccessKey: throw OperatorError.notFound("access key \(id) not found")
         }
     }
 
@@ -126,11 +124,11 @@ extension ClusterOperator {
     /// Creates the key pair that signs new URLs. Older keys remain valid for verification.
     ///
     /// - Parameter old: Refuses unless this key is the current one.
-    package func rotateURLKey(replacing old: Int? = nil) async throws(OperatorError) -> URLKey {
+    package func rotateURLKey(replacing old: Int? = nil) async throws -> URLKey {
         let keys = try await self.urlKeys()
         let greatest = keys.compactMap { UInt32($0.id) }.max() ?? 0
         if let old, old != Int(greatest) {
-            throw .refused("the current URL signing key is \(greatest), not \(old)")
+            throw OperatorError.refused("the current URL signing key is \(greatest), not \(old)")
         }
         let id = String(greatest + 1)
         func key(_ made: GeneratedCredential) -> URLKey {
@@ -139,7 +137,7 @@ extension ClusterOperator {
                 wrappedPrivateKey: made.wrapped)
         }
         return key(
-            try await self.addCredential(.urlKey(id: id)) { made async throws(OperatorError) in
+            try await self.addCredential(.urlKey(id: id)) { made in
                 try await self.add(key(made), ifTaken: Self.concurrentKey)
             })
     }
@@ -151,16 +149,16 @@ extension ClusterOperator {
     ///   user, or there are too many keys.
     package func addSigner(
         _ publicKey: SignerPublicKey, id: String?, grant: URLKeyGrant
-    ) async throws(OperatorError) -> URLKey {
+    ) async throws -> URLKey {
         _ = try await self.undeletedUser(grant.owner)
         let id = id ?? "K" + Hex.encode(self.environment.randomBytes(7)).uppercased()
         guard Self.isSignerID(id) else {
-            throw .refused(
+            throw OperatorError.refused(
                 "invalid key pair ID '\(id)': expected 3 to 64 characters from A-Z, a-z, 0-9, - "
                     + "and _, including a letter")
         }
         guard try await self.accessKey(id) == nil else {
-            throw .refused("\(id) is already the ID of an access key")
+            throw OperatorError.refused("\(id) is already the ID of an access key")
         }
         let key = URLKey(
             id: id, algorithm: publicKey.kind == .rsa ? .rsa : .ecdsaP256,
@@ -171,15 +169,13 @@ extension ClusterOperator {
     }
 
     /// Stores a key. Returns `false` if the master key that wrapped it is no longer active.
-    private func add(_ key: URLKey, ifTaken error: OperatorError) async throws(OperatorError)
-        -> Bool
-    {
+    private func add(_ key: URLKey, ifTaken error: OperatorError) async throws -> Bool {
         switch try await self.submit(AddURLKey(key)) {
         case .urlKeyAdded: return true
         case .wrongMasterKey: return false
         case .urlKeyTaken: throw error
         case .limitReached:
-            throw .refused(
+            throw OperatorError.refused(
                 "the limit of \(CatalogLimits.urlKeys) URL signing keys is reached; revoke one "
                     + "first")
         }
@@ -211,12 +207,12 @@ extension ClusterOperator {
     ///
     /// - Throws: `.notFound` if there is no such key, or `.refused` if it is the last URL signing
     ///   key.
-    package func revokeKey(_ id: String) async throws(OperatorError) -> Revoked {
+    package func revokeKey(_ id: String) async throws -> Revoked {
         let keys = try await self.urlKeys()
         if let key = keys.first(where: { $0.id == id }) {
             let own = keys.filter { $0.grant == nil }
             guard key.grant != nil || own.count > 1 else {
-                throw .refused(
+                throw OperatorError.refused(
                     "cannot revoke \(id), the only URL signing key; run `holdfast key "
                         + "rotate-links` first")
             }
@@ -224,7 +220,7 @@ extension ClusterOperator {
             return key.grant.map { .signer(owner: $0.owner) } ?? .urlKey
         }
         guard let key = try await self.accessKey(id) else {
-            throw .notFound("key \(id) not found; see `holdfast key list`")
+            throw OperatorError.notFound("key \(id) not found; see `holdfast key list`")
         }
         _ = try await self.submit(DeleteAccessKey(key.id))
         return .accessKey(owner: key.owner)
@@ -240,10 +236,10 @@ extension ClusterOperator {
     /// - Parameter add: Stores the credential, or returns `false` if it must be rewrapped.
     private func addCredential(
         _ credential: NewCredential,
-        _ add: (GeneratedCredential) async throws(OperatorError) -> Bool
-    ) async throws(OperatorError) -> GeneratedCredential {
+        _ add: (GeneratedCredential) async throws -> Bool
+    ) async throws -> GeneratedCredential {
         for _ in 0..<Self.wrappingAttempts {
-            let made = try await self.mappingErrors { () async throws(ClusterError) in
+            let made = try await self.mappingErrors {
                 try await self.cluster.generate(credential, deadline: self.deadline)
             }
             if try await add(made) { return made }
@@ -252,11 +248,9 @@ extension ClusterOperator {
     }
 
     /// Submits an idempotent command and returns its outcome.
-    func submit<C: Command>(
-        _ command: C
-    ) async throws(OperatorError) -> C.Outcome {
+    func submit<C: Command>(_ command: C) async throws -> C.Outcome {
         let deadline = self.deadline
-        return try await self.mappingErrors { () async throws(ClusterError) in
+        return try await self.mappingErrors {
             try await self.cluster.submitIdempotent(command, deadline: deadline)
         }
     }

@@ -14,7 +14,7 @@ extension ClusterOperator {
     /// Describes the current layout: each store's share, the risk of loss, and missing copies.
     ///
     /// - Parameter silent: The groups that are known to be down.
-    package func layout(skipping silent: [GroupID] = []) async throws(OperatorError) -> [String] {
+    package func layout(skipping silent: [GroupID] = []) async throws -> [String] {
         let layout = try await self.currentLayout()
         let (copies, fragments) = (
             layout.table.partitionCounts, layout.coding?.table.partitionCounts
@@ -46,7 +46,7 @@ extension ClusterOperator {
 
     /// Returns the state of replication, with the totals of the groups that aren't `silent`.
     package func replication(in layout: Layout, skipping silent: [GroupID])
-        async throws(OperatorError) -> (state: Replication, count: RepairCount, lines: [String])
+        async throws -> (state: Replication, count: RepairCount, lines: [String])
     {
         let ledgers = try await self.ledgers(skipping: silent)
         let count = ledgers.reduce(into: RepairCount()) { $0 += $1.count }
@@ -56,6 +56,7 @@ extension ClusterOperator {
             return (.unknown, count, [known, unknown].compactMap { $0 })
         }
         if let known { return (count.chunksWithoutCopy > 0 ? .missing : .pending, count, [known]) }
+        // The ledgers count recorded copies, also those on a store that has just gone down.
         guard await HealthMonitor(self.cluster).check().hasFullRedundancy else {
             let doubt = "no copies are pending, but some are unconfirmed; see `holdfast status`"
             return (.unconfirmed, count, [doubt])
@@ -66,7 +67,7 @@ extension ClusterOperator {
     /// Computes the layout for the current nodes, and describes the data that it would move.
     ///
     /// - Returns: `nil` if the current layout is already that layout.
-    package func plannedLayout() async throws(OperatorError) -> (
+    package func plannedLayout() async throws -> (
         next: Layout, movedBytes: UInt64, lines: [String]
     )? {
         let layout = try await self.currentLayout()
@@ -87,10 +88,10 @@ extension ClusterOperator {
         else { return nil }
         let next: Layout
         let change: LayoutChange
-        do throws(LayoutError) {
+        do {
             next = try LayoutPlan.layout(after: layout, for: nodes)
             change = try LayoutChange(from: layout, to: next)
-        } catch { throw .refused("cannot compute a layout for these nodes: \(error)") }
+        } catch { throw OperatorError.refused("cannot compute a layout for these nodes: \(error)") }
         let coded = layout.coding == nil ? 0 : Double(try await self.repairCount().codedDiskBytes)
         let stored = Double(stores.values.reduce(0) { $0 + $1.sealedBytes })
         var bytes = max(0, stored - coded) * change.fractionMoved
@@ -115,9 +116,11 @@ extension ClusterOperator {
         return (next, UInt64(bytes), lines)
     }
 
-    package func currentLayout() async throws(OperatorError) -> Layout {
+    package func currentLayout() async throws -> Layout {
         try await self.refreshTables()
-        guard let layout = self.cluster.layout else { throw .cluster("group 0 has no layout yet") }
+        guard let layout = self.cluster.layout else {
+            throw OperatorError.cluster("group 0 has no layout yet")
+        }
         return layout
     }
 
@@ -135,21 +138,22 @@ extension ClusterOperator {
     // MARK: - Changes
 
     /// Changes the zones or pauses of nodes, all or none. Voters and copies then follow.
-    package func update(_ updates: [NodeID: NodeUpdate]) async throws(OperatorError) {
+    package func update(_ updates: [NodeID: NodeUpdate]) async throws {
         let layout = try await self.currentLayout()
         for (node, update) in updates.sorted(by: { $0.key < $1.key }) {
             _ = try Self.find(node, in: self.cluster.nodes)
             if case .pause = update, layout.descriptor(of: node)?.state != .active {
-                throw .refused("node \(node) has no chunks to keep; see `holdfast layout show`")
+                throw OperatorError.refused(
+                    "node \(node) has no chunks to keep; see `holdfast layout show`")
             }
         }
         guard try await self.proposeToSystem(UpdateNodes(updates)) == .nodesUpdated else {
-            throw .refused("a node was removed concurrently; see `holdfast node list`")
+            throw OperatorError.refused("a node was removed concurrently; see `holdfast node list`")
         }
     }
 
     /// Returns the racks or sites that the operator has named.
-    package func namedZones() async throws(OperatorError) -> [String] {
+    package func namedZones() async throws -> [String] {
         let named = try await self.nodes().filter { $0.isPeer && $0.descriptor.hasNamedZone }
         return Set(named.map(\.descriptor.zone)).sorted()
     }
@@ -161,7 +165,7 @@ extension ClusterOperator {
     /// - Throws: `OperatorError.busy` if the layout was changed concurrently.
     package func apply(
         _ next: Layout, by end: Instant, progress: (String) -> Void
-    ) async throws(OperatorError) -> Bool {
+    ) async throws -> Bool {
         try await self.replace(try await self.currentLayout(), with: next)
         var reported: String?
         while let left = Self.progress(try await self.ledgers(), by: next.version) {
@@ -173,17 +177,22 @@ extension ClusterOperator {
     }
 
     /// Sets a layout that was derived from `before`, unless another has been set since.
-    package func replace(_ before: Layout, with next: Layout) async throws(OperatorError) {
+    package func replace(_ before: Layout, with next: Layout) async throws {
         let result = try await self.proposeToSystem(
             SetLayout(expected: before.version, layout: next))
         guard result == .layoutSet(next.version) else {
-            throw .busy("the layout was changed concurrently; see `holdfast layout show`")
+            throw OperatorError.busy(
+                "the layout was changed concurrently; see `holdfast layout show`")
         }
     }
 
     /// Returns what a drain has yet to move, as a phrase that follows the node's name, or `nil` if
     /// nothing more will move. Only `loss(without:isLost:)` says whether the node may then go.
-    func copiesNeeded(of node: NodeID) async throws(OperatorError) -> String? {
+    ///
+    /// The order matters. A count of zero proves nothing while a chunk can still be added to the
+    /// node. So first the layout must assign it none, then every group must refuse it as a holder,
+    /// and only then are the chunks counted.
+    func copiesNeeded(of node: NodeID) async throws -> String? {
         let layout = try await self.currentLayout()
         let records = self.cluster.nodes
         guard let record = records.first(where: { $0.id == node }), record.roles.contains(.store)
@@ -216,20 +225,22 @@ extension ClusterOperator {
     }
 
     /// Returns the totals of all groups.
-    package func repairCount() async throws(OperatorError) -> RepairCount {
+    package func repairCount() async throws -> RepairCount {
         try await self.ledgers().reduce(into: RepairCount()) { $0 += $1.count }
     }
 
-    package func ledgers(skipping: [GroupID] = []) async throws(OperatorError) -> [RepairLedger] {
+    package func ledgers(skipping: [GroupID] = []) async throws -> [RepairLedger] {
         let groups = self.cluster.dataGroups.filter { !skipping.contains($0) }
         let ledgers = try await self.lookUp(RepairLedgerQuery(), inEach: groups).compactMap { $0 }
-        guard ledgers.count == groups.count else { throw .cluster("a group returned no result") }
+        guard ledgers.count == groups.count else {
+            throw OperatorError.cluster("a group returned no result")
+        }
         return ledgers
     }
 
     /// Returns the ledgers, or `nil` if they may miss rows: nobody scans a slot without an owner,
     /// and one can move to a group that has already answered.
-    private func completeLedgers() async throws(OperatorError) -> [RepairLedger]? {
+    private func completeLedgers() async throws -> [RepairLedger]? {
         let (table, wasRestoring) = (self.cluster.groupTable, self.cluster.isRestoring)
         let ledgers = try await self.ledgers()
         try await self.refreshTables()
@@ -239,12 +250,9 @@ extension ClusterOperator {
 
     /// Returns why a commit could still name a store as a holder, as a phrase that follows its
     /// name, or `nil` if every group has retired it. Only then is a count of its chunks final.
-    private func pendingRetirement(
-        of node: NodeID, in layout: Layout
-    ) async throws(OperatorError) -> String? {
+    private func pendingRetirement(of node: NodeID, in layout: Layout) async throws -> String? {
         guard let state = layout.descriptor(of: node)?.state else { return nil }
         let risk = "may hold chunks of unfinished uploads"
-        guard self.hasHolderRules else { return "\(risk) until `holdfast upgrade confirm`" }
         guard state != .silent else { return "\(risk) until the layout shows it as draining" }
         let group = try await self.firstGroup { $0.layout < layout.version || !$0.isRetired(node) }
         return group.map { "\(risk) until group \($0) has learned of the drain" }
@@ -252,24 +260,19 @@ extension ClusterOperator {
 
     /// Waits until every group has retired the removed stores. Until then, a commit could add a
     /// chunk whose last copy is on the next store to be removed.
-    ///
-    /// It can't wait during an upgrade, which isn't confirmed until the lost nodes are removed.
-    func awaitEarlierRemovals() async throws(OperatorError) {
+    func awaitEarlierRemovals() async throws {
         let layout = try await self.currentLayout()
         let (removed, end) = (HolderRule(layout, nodes: self.cluster.nodes).removed, self.deadline)
-        guard self.hasHolderRules, !removed.isEmpty else { return }
+        guard !removed.isEmpty else { return }
         while let group = try await self.firstGroup(where: { !removed.allSatisfy($0.isRetired) }) {
             guard await self.awaitNextPoll(before: end) else {
-                throw .busy("group \(group) hasn't learned of the last removal yet; try again")
+                throw OperatorError.busy(
+                    "group \(group) hasn't learned of the last removal yet; try again")
             }
         }
     }
 
-    private var hasHolderRules: Bool { self.cluster.isKnownToHaveReached(.secondRelease) }
-
-    private func firstGroup(
-        where isBehind: (HolderRule) -> Bool
-    ) async throws(OperatorError) -> GroupID? {
+    private func firstGroup(where isBehind: (HolderRule) -> Bool) async throws -> GroupID? {
         for group in self.cluster.dataGroups {
             let ledger = try await self.read(RepairLedgerQuery(), in: group)
             if isBehind(ledger.holderRule) { return group }

@@ -46,15 +46,13 @@ extension ClusterOperator {
     /// - Throws: `OperatorError.refused` if the node is still needed, if a node that is said to be
     ///   lost responds, or if it may hold the last copy of any other number of chunks. `.busy`
     ///   if a restore or a slot move keeps its chunks from being counted.
-    package func remove(
-        _ node: NodeID, isLost: Bool, acceptedLoss: Int = 0
-    ) async throws(OperatorError) {
+    package func remove(_ node: NodeID, isLost: Bool, acceptedLoss: Int = 0) async throws {
         // Revoking an edge or a cache node must not wait for groups that know nothing of it.
         let roles = try await self.nodes().first { $0.id == node }?.roles ?? .all
         let skipped = roles.contains(.meta) || roles.contains(.store) ? [] : self.cluster.dataGroups
         let members = try await self.memberships(skipping: skipped)
         guard let member = members.first(where: { $0.record.id == node })
-        else { throw .noSuchNode(node) }
+        else { throw OperatorError.noSuchNode(node) }
         // A repeated command succeeds, as the first one's answer may have been lost.
         if member.record.isRemoved { return }
         // A group that hasn't learned of the last removal still accepts uploads that count on that
@@ -64,7 +62,7 @@ extension ClusterOperator {
             // `isLost` skips the drain and the quorum check, so a mistyped number must not pass.
             guard await !self.cluster.responds(node, by: self.environment.now + Self.probeTimeout)
             else {
-                throw .refused(
+                throw OperatorError.refused(
                     "node \(node) is running, so it isn't lost. Check the number, or run "
                         + "`holdfast node drain` and then remove it without --lost")
             }
@@ -75,7 +73,7 @@ extension ClusterOperator {
         let end = self.deadline
         var found = try await self.loss(without: member.record, isLost: isLost)
         guard found.census.isComplete || !self.cluster.isRestoring else {
-            throw .busy(
+            throw OperatorError.busy(
                 "the chunks on node \(node) can't be counted during a restore; finish `holdfast "
                     + "backup restore` first, and add a store if too few are left for it")
         }
@@ -85,9 +83,9 @@ extension ClusterOperator {
             found = try await self.loss(without: member.record, isLost: isLost)
         }
         // `acceptedLoss` overrides neither a risk to the metadata nor a count that may be too low.
-        if let risk = found.quorumRisk { throw .refused("node \(node) \(risk)") }
+        if let risk = found.quorumRisk { throw OperatorError.refused("node \(node) \(risk)") }
         guard found.census.isComplete else {
-            throw .busy("slots are being moved; run this again when that has finished")
+            throw OperatorError.busy("slots are being moved; run this again when that has finished")
         }
         if let reason = found.chunks.reason, found.census.total != acceptedLoss {
             throw Self.refusal(toLose: found.census, of: node, reason)
@@ -98,22 +96,21 @@ extension ClusterOperator {
     /// Permanently deletes a replica that a node has set aside, which releases its chunks.
     ///
     /// - Returns: `false` if the node has none of that name.
-    package func dismiss(replica name: String, on node: NodeID) async throws(OperatorError) -> Bool
-    {
+    package func dismiss(replica name: String, on node: NodeID) async throws -> Bool {
         guard try Self.find(node, in: try await self.nodes()).roles.contains(.meta) else {
             return false
         }
         let request = PeerRequest(kind: MetaCallKind.dismissReplica, head: Array(name.utf8))
-        do throws(CallError) {
+        do {
             return try await self.cluster.peers.call(node, request, deadline: self.deadline).head
                 == [1]
-        } catch { throw .cluster("node \(node) didn't dismiss the replica: \(error)") }
+        } catch { throw OperatorError.cluster("node \(node) didn't dismiss the replica: \(error)") }
     }
 
     /// Returns why a node can't go although its drain has nothing left to move, or `nil` if it can.
     ///
     /// - Throws: `OperatorError.refused` if waiting won't help, as unreadable chunks can't move.
-    func reasonToKeep(drained record: NodeRecord) async throws(OperatorError) -> String? {
+    func reasonToKeep(drained record: NodeRecord) async throws -> String? {
         let found = try await self.loss(without: record, isLost: false)
         if case .lost(let reason) = found.chunks, found.census.unreadable == found.census.total {
             throw Self.refusal(toLose: found.census, of: record.id, reason)
@@ -132,7 +129,7 @@ extension ClusterOperator {
     }
 
     /// Gathers the nodes' reports and the chunks' rows, and asks `ClusterStatus.loss`.
-    private func loss(without record: NodeRecord, isLost: Bool) async throws(OperatorError) -> (
+    private func loss(without record: NodeRecord, isLost: Bool) async throws -> (
         chunks: Loss.Verdict, quorumRisk: String?, census: ChunkCensus
     ) {
         let status = await HealthMonitor(self.cluster).check()
@@ -157,7 +154,7 @@ extension ClusterOperator {
 
     /// Throws `OperatorError.refused` if the node still has a replica of a group, or copies that
     /// are needed.
-    private func checkIsDrained(_ member: NodeMembership) async throws(OperatorError) {
+    private func checkIsDrained(_ member: NodeMembership) async throws {
         let node = member.record.id
         let groups = (member.votesIn + member.learnsIn).map(\.description)
         let need =
@@ -165,7 +162,7 @@ extension ClusterOperator {
             ? try await self.copiesNeeded(of: node)
             : "votes in group\(groups.count == 1 ? "" : "s") \(groups.joined(separator: ","))"
         if let need {
-            throw .refused(
+            throw OperatorError.refused(
                 "node \(node) \(need); run `holdfast node drain` first, or pass --lost if it is "
                     + "permanently gone")
         }
@@ -173,7 +170,7 @@ extension ClusterOperator {
 
     /// Counts the chunks in use that the other remaining holders might not supply.
     private func census(of node: NodeID, relyingOn reliable: Set<UInt32>)
-        async throws(OperatorError) -> ChunkCensus
+        async throws -> ChunkCensus
     {
         // Rows may still list stores that were removed earlier, so those are discounted too.
         let (table, gone) = (self.cluster.groupTable, self.removedNodes.union([node]))
@@ -213,9 +210,9 @@ extension ClusterOperator {
     }
 
     /// Runs a linearizable query that always has a result.
-    func read<Q: Query>(_ query: Q, in group: GroupID) async throws(OperatorError) -> Q.Answer {
+    func read<Q: Query>(_ query: Q, in group: GroupID) async throws -> Q.Answer {
         guard let answer = try await self.lookUp(query, in: group) else {
-            throw .cluster("group \(group) returned no result")
+            throw OperatorError.cluster("group \(group) returned no result")
         }
         return answer
     }

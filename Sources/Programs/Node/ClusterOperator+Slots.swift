@@ -6,7 +6,7 @@ import Primitives
 /// Shows slot ownership, and moves slots between groups.
 extension ClusterOperator {
     /// Returns a line for each range of slots and for each move in progress.
-    package func slots() async throws(OperatorError) -> [String] {
+    package func slots() async throws -> [String] {
         let table = try await self.groupTable()
         let runs = table.slots.map { run in
             "\(run.slots.first)-\(run.slots.last)  group \(run.group)"
@@ -28,7 +28,7 @@ extension ClusterOperator {
     package func moveSlots(
         from first: Slot, through last: Slot, to group: GroupID, by end: Instant,
         progress: (String) -> Void
-    ) async throws(OperatorError) -> Bool {
+    ) async throws -> Bool {
         let slots = SlotRange(first: first, last: last)
         // A move that waits for a group would hold up splits, backups and removals.
         try await self.refreshTables()
@@ -40,10 +40,11 @@ extension ClusterOperator {
         switch try await self.proposeToSystem(MoveSlots(slots: slots, to: group)) {
         case .slotMoves(let moves): requested = moves
         case .noSuchGroup:
-            throw .notFound("data group \(group) not found; see `holdfast slots show`")
+            throw OperatorError.notFound("data group \(group) not found; see `holdfast slots show`")
         case .moveInProgress:
-            throw .busy("some of these slots are already being moved; try again later")
-        case .limitReached: throw .busy("too many slot moves are in progress; try again later")
+            throw OperatorError.busy("some of these slots are already being moved; try again later")
+        case .limitReached:
+            throw OperatorError.busy("too many slot moves are in progress; try again later")
         }
         var reported: [String] = []
         while true {
@@ -61,7 +62,7 @@ extension ClusterOperator {
     /// Starts a new restore generation in the drives of all slots.
     ///
     /// - Throws: `OperatorError.busy` if drives may have been missed because slots were moving.
-    package func markDrivesRestored() async throws(OperatorError) {
+    package func markDrivesRestored() async throws {
         let (table, time) = (try await self.groupTable(), self.environment.wallClock)
         for run in table.slots {
             var next: BucketName?
@@ -71,22 +72,22 @@ extension ClusterOperator {
             } while next != nil
         }
         guard try await self.groupTable().hasSameOwners(since: table) else {
-            throw .busy("slots are being moved; run this again when that has finished")
+            throw OperatorError.busy("slots are being moved; run this again when that has finished")
         }
         // The groups' snapshots may be from different moments.
         try await self.rebuildIndex()
     }
 
     /// Makes all groups rebuild the global index in the background.
-    package func rebuildIndex() async throws(OperatorError) {
+    package func rebuildIndex() async throws {
         try await self.refreshTables()
         guard self.cluster.isKnownToHaveReached(.thirdRelease) else { return }
-        try await self.mappingErrors { () async throws(ClusterError) in
+        try await self.mappingErrors {
             try await self.cluster.index(deadline: self.deadline).rebuild()
         }
     }
 
-    package func groupTable() async throws(OperatorError) -> GroupTable {
+    package func groupTable() async throws -> GroupTable {
         try await self.read(GroupTableQuery(), in: .system)
     }
 

@@ -6,7 +6,7 @@ import Primitives
 
 extension ClusterOperator {
     /// Returns the URL of the first edge, with HTTPS unless it is on loopback.
-    package func edgeURL() async throws(OperatorError) -> String? {
+    package func edgeURL() async throws -> String? {
         try await self.nodes().lazy.filter(\.isPeer).compactMap {
             $0.edgeURL(prefersHTTPS: SocketAddress($0.address)?.isLoopback != true)
         }.first
@@ -17,7 +17,7 @@ extension ClusterOperator {
     /// - Throws: An `OperatorError` with the message of any `AccountError`.
     package func withAccounts<Value>(
         _ work: (Accounts) async throws -> Value
-    ) async throws(OperatorError) -> Value {
+    ) async throws -> Value {
         try await self.refreshTables()
         do {
             return try await work(
@@ -27,10 +27,13 @@ extension ClusterOperator {
                     deadline: self.deadline))
         } catch {
             if let reason = error as? AccountError, case .noSuchUser = reason {
-                throw .notFound(reason.description)
+                throw OperatorError.notFound(reason.description)
             }
-            if (error as? AccountError) == .masterKeyRotating { throw .busy("\(error)") }
-            throw error is ClusterError ? .cluster("\(error)") : .refused("\(error)")
+            if (error as? AccountError) == .masterKeyRotating {
+                throw OperatorError.busy("\(error)")
+            }
+            if error is ClusterError { throw OperatorError.cluster("\(error)") }
+            throw OperatorError.refused("\(error)")
         }
     }
 }

@@ -45,6 +45,7 @@ package struct ClusterOperator: Sendable {
         var settings = ClusterClientSettings(metaNodes: configuration.peers.keys.sorted())
         if let attemptTimeout { settings.attemptTimeout = attemptTimeout }
         settings.dataGroupTimeout = dataGroupTimeout
+        settings.oldestServedVersion = .oldestServed
         self.cluster = ClusterClient(
             settings, node: OperatorIdentity.node, environment: environment, loop: loop,
             peers: peers)
@@ -64,7 +65,7 @@ package struct ClusterOperator: Sendable {
     package init(
         _ identity: OperatorIdentity, attemptTimeout: Duration? = nil,
         dataGroupTimeout: Duration? = nil, in environment: any Environment
-    ) throws(OperatorError) {
+    ) throws {
         do throws(CertificateError) {
             self.init(
                 identity.configuration,
@@ -73,7 +74,7 @@ package struct ClusterOperator: Sendable {
                     cluster: identity.configuration.cluster, now: { environment.wallClock },
                     isRevoked: { _ in false }),
                 attemptTimeout: attemptTimeout, dataGroupTimeout: dataGroupTimeout, in: environment)
-        } catch { throw .certificate(error) }
+        } catch { throw OperatorError.certificate(error) }
     }
 
     /// Creates an operator inside a meta node, which may read everything but change nothing.
@@ -117,9 +118,7 @@ package struct ClusterOperator: Sendable {
     }
 
     /// Returns all nodes, including removed ones, with their groups.
-    package func memberships(skipping: [GroupID] = []) async throws(OperatorError)
-        -> [NodeMembership]
-    {
+    package func memberships(skipping: [GroupID] = []) async throws -> [NodeMembership] {
         let nodes = try await self.nodes()
         let groups = self.cluster.groupTable?.groups ?? []
         let skipped = groups.filter { skipping.contains($0.id) }
@@ -141,9 +140,9 @@ package struct ClusterOperator: Sendable {
     }
 
     /// Asks all data groups at once, and returns those whose leaders don't answer.
-    package func silentGroups() async throws(OperatorError) -> [GroupID] {
+    package func silentGroups() async throws -> [GroupID] {
         try await self.refreshTables()
-        return try await self.ask(self.cluster.dataGroups) { group async throws(ClusterError) in
+        return try await self.ask(self.cluster.dataGroups) { group in
             try await self.cluster.query(
                 ConfigurationQuery(), in: group, freshness: .linearizable, deadline: self.deadline
             ).found
@@ -153,37 +152,36 @@ package struct ClusterOperator: Sendable {
     /// Calls groups concurrently, so that those that are down cost one timeout together.
     private func ask<Value: Sendable>(
         _ groups: [GroupID],
-        _ call: @escaping @Sendable (GroupID) async throws(ClusterError) -> Value
-    ) async throws(OperatorError) -> (answers: [Value], silent: [GroupID]) {
+        _ call: @escaping @Sendable (GroupID) async throws -> Value
+    ) async throws -> (answers: [Value], silent: [GroupID]) {
         let results = await groups.concurrentResults(call)
         var (answers, silent) = ([Value](), [GroupID]())
         for (group, result) in zip(groups, results) {
             switch result {
             case .success(let answer): answers.append(answer)
-            case .failure(.unavailable): silent.append(group)
-            case .failure(let error): throw .cluster("group \(group): \(error)")
+            case .failure(ClusterError.unavailable): silent.append(group)
+            case .failure(let error): throw OperatorError.cluster("group \(group): \(error)")
             }
         }
         return (answers, silent)
     }
 
     /// Runs a linearizable query in several groups. The error names all that don't answer.
-    func lookUp<Q: Query>(
-        _ query: Q, inEach groups: [GroupID]
-    ) async throws(OperatorError) -> [Q.Answer?] {
-        let (answers, silent) = try await self.ask(groups) {
-            group async throws(ClusterError) -> Q.Answer? in
+    func lookUp<Q: Query>(_ query: Q, inEach groups: [GroupID]) async throws -> [Q.Answer?] {
+        let (answers, silent) = try await self.ask(groups) { group async throws -> Q.Answer? in
             try await self.cluster.query(
                 query, in: group, freshness: .linearizable, deadline: self.deadline
             ).found
         }
-        guard silent.isEmpty else { throw .cluster("no answer from \(silent.phrase)") }
+        guard silent.isEmpty else { throw OperatorError.cluster("no answer from \(silent.phrase)") }
         return answers
     }
 
-    func nodes() async throws(OperatorError) -> [NodeRecord] {
+    func nodes() async throws -> [NodeRecord] {
         try await self.refreshTables()
-        guard !self.cluster.nodes.isEmpty else { throw .cluster("group 0 has no nodes yet") }
+        guard !self.cluster.nodes.isEmpty else {
+            throw OperatorError.cluster("group 0 has no nodes yet")
+        }
         return self.cluster.nodes
     }
 
@@ -193,15 +191,13 @@ package struct ClusterOperator: Sendable {
     }
 
     /// Decodes a group's Raft configuration.
-    private func members(
-        of group: GroupID, from bytes: [UInt8]?
-    ) throws(OperatorError) -> Configuration {
+    private func members(of group: GroupID, from bytes: [UInt8]?) throws -> Configuration {
         guard let bytes else {
             // The group's log has no configuration change yet.
             return Configuration(voters: self.configuration.voters)
         }
-        do throws(FormatError) { return try Configuration(decoding: bytes) } catch {
-            throw .cluster("cannot decode the membership of group \(group): \(error)")
+        do { return try Configuration(decoding: bytes) } catch {
+            throw OperatorError.cluster("cannot decode the membership of group \(group): \(error)")
         }
     }
 
@@ -210,9 +206,7 @@ package struct ClusterOperator: Sendable {
     /// Registers a node without a join token, for simulated nodes that have no certificates.
     ///
     /// - Parameter plan: Builds the record from the new ID and the existing nodes.
-    package func allocate(
-        _ plan: (NodeID, [NodeRecord]) -> NodeRecord
-    ) async throws(OperatorError) -> NodeRecord {
+    package func allocate(_ plan: (NodeID, [NodeRecord]) -> NodeRecord) async throws -> NodeRecord {
         for _ in 0..<Self.allocationAttempts {
             let nodes = try await self.nodes()
             let last = nodes.map(\.id.rawValue).max() ?? 0
@@ -222,22 +216,21 @@ package struct ClusterOperator: Sendable {
             case .nodeIdentityUsed, .nodeRemoved: continue
             }
         }
-        throw .busy("too many nodes are being added concurrently; try again")
+        throw OperatorError.busy("too many nodes are being added concurrently; try again")
     }
 
     /// Adjusts the clock of every group. It is safe to repeat.
-    package func adjustClocks(_ command: AdjustClock) async throws(OperatorError) {
+    package func adjustClocks(_ command: AdjustClock) async throws {
         _ = try await self.nodes()
         let groups = [GroupID.system] + self.cluster.dataGroups
-        let (refusals, silent) = try await self.ask(groups) {
-            group async throws(ClusterError) -> String? in
+        let (refusals, silent) = try await self.ask(groups) { group async throws -> String? in
             let result = try await self.cluster.propose(command, in: group, deadline: self.deadline)
             guard case .failure(let refusal) = result else { return nil }
             return "group \(group): \(refusal)"
         }
-        if let refusal = refusals.compactMap({ $0 }).first { throw .refused(refusal) }
+        if let refusal = refusals.compactMap({ $0 }).first { throw OperatorError.refused(refusal) }
         guard silent.isEmpty else {
-            throw .cluster("no answer from \(silent.phrase), so run this again later")
+            throw OperatorError.cluster("no answer from \(silent.phrase), so run this again later")
         }
     }
 
@@ -245,14 +238,14 @@ package struct ClusterOperator: Sendable {
     ///
     /// - Returns: The cluster's version.
     /// - Throws: `OperatorError.refused` with the nodes that last ran an older release.
-    package func confirmUpgrade() async throws(OperatorError) -> ClusterVersion {
+    package func confirmUpgrade() async throws -> ClusterVersion {
         _ = try await self.nodes()
         let newest = ClusterVersion.supported.upperBound
         switch try await self.proposeToSystem(RaiseClusterVersion(to: newest)) {
         case .clusterVersion(let version): return version
         case .nodesBehind(let nodes):
             let names = nodes.map { "node \($0)" }.joined(separator: ", ")
-            throw .refused(
+            throw OperatorError.refused(
                 "cluster version \(newest) is not supported by \(names); start the new release "
                     + "on every node, or remove those that are lost")
         }
@@ -268,9 +261,7 @@ package struct ClusterOperator: Sendable {
     ///   for zones, but not for stores, and lets the node's set borrow a voter from another.
     /// - Throws: `OperatorError.noSuchNode`, or `.refused` if the node was removed, too few nodes
     ///   would remain, or its chunks don't fit on them.
-    package func beginDrain(
-        of node: NodeID, force: Bool = false
-    ) async throws(OperatorError) {
+    package func beginDrain(of node: NodeID, force: Bool = false) async throws {
         let nodes = try await self.nodes()
         let record = try Self.find(node, in: nodes)
         guard record.descriptor.state != .draining else { return }
@@ -279,9 +270,7 @@ package struct ClusterOperator: Sendable {
         // Drains that begin together each count on the others' nodes. The last one sees them all.
         let current = try await self.nodes()
         guard current.filter({ $0.id != node }) != nodes.filter({ $0.id != node }) else { return }
-        do throws(OperatorError) {
-            try await self.checkDrain(of: record, among: current, force: force)
-        } catch {
+        do { try await self.checkDrain(of: record, among: current, force: force) } catch {
             try await self.undrain(node)
             throw error
         }
@@ -290,16 +279,17 @@ package struct ClusterOperator: Sendable {
     /// Throws unless enough of `nodes` would remain, with enough space.
     private func checkDrain(
         of record: NodeRecord, among nodes: [NodeRecord], force: Bool
-    ) async throws(OperatorError) {
+    ) async throws {
         let node = record.id
         let able = nodes.filter {
             $0.id != node && $0.roles.contains(.meta) && $0.descriptor.state == .active
         }
         guard !record.roles.contains(.meta) || !able.isEmpty else {
-            throw .refused("no other node can replace node \(node) as a voter; add one first")
+            throw OperatorError.refused(
+                "no other node can replace node \(node) as a voter; add one first")
         }
         guard !record.roles.contains(.meta) || able.count >= Self.minVoters || force else {
-            throw .refused(
+            throw OperatorError.refused(
                 "without node \(node), only \(able.count) of the nodes could vote, and one more "
                     + "failure would stop all writes; run `holdfast node add` first, or pass "
                     + "--force")
@@ -308,24 +298,24 @@ package struct ClusterOperator: Sendable {
         if !force, sets.count > 1, case let voters = Set(sets.joined()), voters.contains(node),
             able.allSatisfy({ voters.contains($0.id) })
         {
-            throw .refused(
+            throw OperatorError.refused(
                 "no standby can replace node \(node), so another would hold the metadata of two "
                     + "sets; run `holdfast node add` first, or pass --force")
         }
         let stores = Self.stores(besides: node, in: nodes)
         guard !record.roles.contains(.store) || stores >= Self.minStores || force else {
-            throw .refused(
+            throw OperatorError.refused(
                 "without node \(node), only \(stores) of the nodes would be left to store three "
                     + "copies; run `holdfast node add` first, or pass --force")
         }
         guard record.roles.contains(.store) else { return }
         if let obstacle = try await self.codingObstacle(without: node, ignoringZones: force) {
-            throw .refused(
+            throw OperatorError.refused(
                 "without node \(node), \(obstacle); run `holdfast node add` or "
                     + "`holdfast coding off` first")
         }
         if let obstacle = try await self.spaceObstacle(in: self.currentLayout(), without: node) {
-            throw .refused("without node \(node), \(obstacle)")
+            throw OperatorError.refused("without node \(node), \(obstacle)")
         }
     }
 
@@ -339,7 +329,7 @@ package struct ClusterOperator: Sendable {
     }
 
     /// Cancels a drain. The node votes again in any group that is short of voters.
-    package func undrain(_ node: NodeID) async throws(OperatorError) {
+    package func undrain(_ node: NodeID) async throws {
         let record = try Self.find(node, in: try await self.nodes())
         guard record.descriptor.state != .active else { return }
         try await self.set(.active, of: record)
@@ -353,12 +343,12 @@ package struct ClusterOperator: Sendable {
     ///   chunks are left on the node.
     package func awaitDrain(
         of node: NodeID, by end: Instant, progress: (String) -> Void
-    ) async throws(OperatorError) -> Bool {
+    ) async throws -> Bool {
         var reported = ""
         while true {
             let member = try await self.memberships().first { $0.record.id == node }
             if let member, member.record.descriptor.state == .active {
-                throw .refused("the drain of node \(node) was cancelled")
+                throw OperatorError.refused("the drain of node \(node) was cancelled")
             }
             let groups = (member?.votesIn ?? []) + (member?.learnsIn ?? [])
             var left = groups.map(\.description).joined(separator: ",")
@@ -376,48 +366,46 @@ package struct ClusterOperator: Sendable {
         }
     }
 
-    static func find(
-        _ node: NodeID, in nodes: [NodeRecord]
-    ) throws(OperatorError) -> NodeRecord {
-        guard let record = nodes.first(where: { $0.id == node }) else { throw .noSuchNode(node) }
+    static func find(_ node: NodeID, in nodes: [NodeRecord]) throws -> NodeRecord {
+        guard let record = nodes.first(where: { $0.id == node }) else {
+            throw OperatorError.noSuchNode(node)
+        }
         guard !record.isRemoved else {
-            throw .refused("node \(node) was removed, and its ID can't be reused")
+            throw OperatorError.refused("node \(node) was removed, and its ID can't be reused")
         }
         return record
     }
 
-    func set(_ state: NodeState, of record: NodeRecord) async throws(OperatorError) {
+    func set(_ state: NodeState, of record: NodeRecord) async throws {
         let result = try await self.proposeToSystem(RegisterNode(record.with(state)))
         guard result == .nodeRegistered else {
-            throw .refused("cannot change the state of node \(record.id); see `holdfast node list`")
+            throw OperatorError.refused(
+                "cannot change the state of node \(record.id); see `holdfast node list`")
         }
     }
 
     /// Proposes a command to group 0 and returns its outcome.
-    func proposeToSystem<C: Command>(
-        _ command: C
-    ) async throws(OperatorError) -> C.Outcome {
-        let result = try await self.mappingErrors { () async throws(ClusterError) in
+    func proposeToSystem<C: Command>(_ command: C) async throws -> C.Outcome {
+        let result = try await self.mappingErrors {
             try await self.cluster.propose(command, in: .system, deadline: self.deadline)
         }
         switch result {
         case .success(let outcome): return outcome
-        case .failure(let refusal): throw .refused("group 0 rejected the command: \(refusal)")
+        case .failure(let refusal):
+            throw OperatorError.refused("group 0 rejected the command: \(refusal)")
         }
     }
 
     /// Runs a linearizable query.
-    func lookUp<Q: Query>(_ query: Q, in group: GroupID) async throws(OperatorError) -> Q.Answer? {
-        try await self.mappingErrors { () async throws(ClusterError) in
+    func lookUp<Q: Query>(_ query: Q, in group: GroupID) async throws -> Q.Answer? {
+        try await self.mappingErrors {
             try await self.cluster.query(
                 query, in: group, freshness: .linearizable, deadline: self.deadline)
         }.found
     }
 
-    func refreshTables() async throws(OperatorError) {
-        try await self.mappingErrors { () async throws(ClusterError) in
-            try await self.cluster.refreshTables(by: self.deadline)
-        }
+    func refreshTables() async throws {
+        try await self.mappingErrors { try await self.cluster.refreshTables(by: self.deadline) }
     }
 
     /// Returns `false` if `end` has been reached, or the task is cancelled.
@@ -426,10 +414,10 @@ package struct ClusterOperator: Sendable {
         return (try? await self.environment.loops[0].sleep(for: Self.pollInterval)) != nil
     }
 
-    func mappingErrors<Value>(
-        _ work: () async throws(ClusterError) -> Value
-    ) async throws(OperatorError) -> Value {
-        do throws(ClusterError) { return try await work() } catch { throw .cluster("\(error)") }
+    func mappingErrors<Value>(_ work: () async throws -> Value) async throws -> Value {
+        do { return try await work() } catch let error as ClusterError {
+            throw OperatorError.cluster("\(error)")
+        }
     }
 }
 

@@ -97,7 +97,7 @@ extension DataDirectory {
     /// isn't recorded. Write errors are ignored, because the process exits either way.
     package func recordExit(_ status: Int32, _ reason: String, _ files: any FileSystem) {
         guard status != MetaSettings.diskFullStatus else { return }
-        do throws(FileError) {
+        do {
             let lastRecovery = try self.failureRecord(files)?.lastRecovery
             let state: DiskFailureRecord.State =
                 status == MetaSettings.rolledBackStatus ? .final : .open

@@ -24,7 +24,7 @@ package struct MasterKeyFiles: Sendable {
                 throw MasterKeyFilesError.noIdentity(directory)
             }
             guard let text = try files.textIfExists(path) else { continue }
-            do throws(MasterKeyRing.Failure) {
+            do {
                 held.append(Held(path: path, ring: try MasterKeyRing(text: text)))
             } catch { throw MasterKeyFilesError.unreadable(path, error) }
         }

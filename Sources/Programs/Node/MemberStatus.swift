@@ -177,7 +177,6 @@ final class MemberStatus: AdminSource {
 
     private func report(includingKeys: Bool) async -> NodeReport {
         var report = self.process.report(isReady: self.cluster.isStarted)
-        if !self.cluster.isKnownToHaveReached(.secondRelease) { report.stalledLoop = nil }
         report.activity = self.activity
         let lossy = await self.meta?.lossyPeers ?? []
         report.links = self.peers.reachability.map { node, isReachable in
@@ -194,13 +193,6 @@ final class MemberStatus: AdminSource {
         report.spaceWarningPercent = self.startup.options.disk.warningPercent
         report.isBackupFailing = self.backupState.withLock { $0.hasFailed }
         report.groups = await self.meta?.replicaReports() ?? []
-        if !self.cluster.isKnownToHaveReached(.secondRelease) {
-            for index in report.groups.indices {
-                report.groups[index].repairs?.layout = nil
-                report.groups[index].repairs?.chunksUnplaced = nil
-                report.groups[index].repairs?.copiesMoving = nil
-            }
-        }
         self.addSetAsideReplicas(to: &report)
         report.hasLostChunks =
             self.store?.hasUnreportedLosses == true
@@ -240,8 +232,7 @@ final class MemberStatus: AdminSource {
         }
     }
 
-    private var activity: NodeActivity? {
-        guard self.cluster.isKnownToHaveReached(.secondRelease) else { return nil }
+    private var activity: NodeActivity {
         var activity = NodeActivity()
         if let meta = self.meta {
             activity = meta.dutyReports.activity.withLock { $0 }
@@ -278,9 +269,6 @@ final class MemberStatus: AdminSource {
         var status = await HealthMonitor(self.cluster).check()
         if !self.startup.configuration.roles.contains(.edge) { status.caches = [] }
         await MissingPackages(self.cluster).add(to: &status)
-        if !self.cluster.isKnownToHaveReached(.secondRelease) {
-            status.problems = status.problems.map(\.forFirstRelease)
-        }
         if let slow = NameWatch(startup: self.startup).slowLookups,
             let index = status.problems.firstIndex(where: {
                 $0.check == .nodeDown || $0.check == .linkBroken

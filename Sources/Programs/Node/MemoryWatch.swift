@@ -28,7 +28,7 @@ struct MemoryWatch: Sendable {
         var governor = MemoryGovernor(limitBytes: limit)
         while true {
             do { try await self.loop.sleep(for: governor.period) } catch { return }
-            BlockBufferPool.shared.tick(governor.period)
+            AlignedBufferPool.shared.tick(governor.period)
             // Measuring fails while the process is out of file descriptors.
             guard let resident = environment.residentBytes else { continue }
             self.startup.options.edge.http.pools?.setOverLimit(Int(resident) > limit)

@@ -15,9 +15,7 @@ struct NameWatch: Sendable {
     /// Loads the addresses that the node of an identity directory has saved. Blocks.
     static func restore(from directory: String, in environment: any Environment) {
         let text: String?
-        do throws(FileError) {
-            text = try environment.files.textIfExists(Self.path(directory))
-        } catch {
+        do { text = try environment.files.textIfExists(Self.path(directory)) } catch {
             // The name server still knows them.
             return
         }

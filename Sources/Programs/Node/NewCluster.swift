@@ -129,7 +129,7 @@ package struct NewCluster: Sendable {
             accessKey?.id ?? AccessKeyID.operatorPrefix + Hex.encode(randomness(8)).uppercased()
         self.secret = accessKey?.secret ?? Base64.encodeForURL(randomness(30))
         let issuer: CertificateAuthority
-        do throws(CertificateError) {
+        do {
             self.authority = try CertificateAuthority.create(cluster: cluster, now: now)
             issuer = try self.authority.createIntermediate(now: now)
         } catch { throw .certificate(error) }
@@ -155,7 +155,7 @@ package struct NewCluster: Sendable {
                 roles: isMeta ? .all : [.store, .edge], peer: plan.peer, edge: plan.edge,
                 https: plan.https, admin: plan.admin, peers: peers, voters: voters,
                 groups: Self.groups(dataGroups: dataGroups))
-            do throws(CertificateError) {
+            do {
                 identities.append(
                     NodeIdentity(
                         configuration: configuration,
@@ -223,7 +223,7 @@ package struct NewCluster: Sendable {
         let descriptors = nodes.map { NodeDescriptor(id: $0.node, zone: $0.zone) }
         let voters = Self.voters(of: nodes)
         let layout: Layout
-        do throws(LayoutError) {
+        do {
             layout = try LayoutBuilder.build(
                 version: LayoutVersion(1), nodes: descriptors, partitionBits: partitionBits)
         } catch { throw .layout(error) }

@@ -9,6 +9,7 @@
 // `ClusterOperator` administers a running one. The caller supplies the `Environment` and the
 // stores, so the simulator runs this code unchanged.
 
+import Catalog
 import ChunkStore
 import ClusterClient
 import EdgeNode
@@ -59,8 +60,9 @@ package final class Node: Sendable {
             identity, options, security: security, in: environment, stores: stores, mail: mail)
         let versions = VersionGuard(startup: startup)
         let saved = try await versions.checkSavedVersion()
-        let node = try await Node(startup, admin: admin)
+        let node = try await Node(startup, admin: admin, savedVersion: saved)
         node.loop.spawn { await versions.follow(node.cluster, from: saved) }
+        node.loop.spawn { await versions.awaitUpgrade(node.cluster, node.meta) }
         node.loop.spawn { await node.joinCluster() }
         var uploads = [node.access.counters.writes.bytesPut]
         if let store = node.store { uploads.append(store.counters.bytesStored) }
@@ -71,7 +73,9 @@ package final class Node: Sendable {
         return node
     }
 
-    private init(_ startup: NodeStartup, admin: AdminPort) async throws {
+    private init(_ startup: NodeStartup, admin: AdminPort, savedVersion: ClusterVersion?)
+        async throws
+    {
         let recoveries = startup.registry.counter(
             "holdfast_disk_failure_recoveries_total",
             help: "Automatic recoveries from a disk failure at startup.")
@@ -80,7 +84,7 @@ package final class Node: Sendable {
 
         let router = PeerRouter(startup.configuration, registry: startup.registry)
         let peers = startup.makePeerConnections(router)
-        let cluster = startup.makeClusterClient(peers)
+        let cluster = startup.makeClusterClient(peers, savedVersion: savedVersion)
         let access = ObjectAccess(
             startup.options.access, environment: startup.environment, cluster: cluster,
             registry: startup.registry, logger: startup.logger)
@@ -128,7 +132,7 @@ package final class Node: Sendable {
     }
 
     private func joinCluster() async {
-        do throws(ClusterError) {
+        do {
             try await self.cluster.start()
             self.logger.info("joined the cluster")
         } catch {

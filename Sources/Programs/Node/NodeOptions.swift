@@ -191,33 +191,33 @@ package struct NodeOptions: Sendable {
     /// Applies every setting of `NodeSetting.all` that `sources` has a value for.
     ///
     /// - Throws: `SettingsError` if a value is malformed, out of range or conflicts with another.
-    package mutating func read(_ sources: SettingSources) throws(SettingsError) {
+    package mutating func read(_ sources: SettingSources) throws {
         for setting in NodeSetting.all { try setting.read(sources, &self) }
         if !self.founding.peers.isEmpty { self.placement.replacesNodes = true }
         if let destination = self.backups.destination {
-            do throws(BackupError) {
+            do {
                 let location = try RepositoryLocation(destination, variables: sources.variables)
                 try location.requireOutside(
                     [self.dataDirectory, self.identityDirectory] + self.disks)
                 self.backups.location = location
-            } catch { throw .conflict("--backup-to: \(error)") }
+            } catch { throw SettingsError.conflict("--backup-to: \(error)") }
         }
         guard self.memoryBytes >= MemoryShares.minBytes else {
-            throw .conflict(
+            throw SettingsError.conflict(
                 "--memory is \(self.memoryBytes >> 20)M, but must be at least "
                     + "\(MemoryShares.minBytes >> 20)M")
         }
 
         let minReserve = self.disk.minReserveBytes
         guard self.reserveBytes >= minReserve else {
-            throw .conflict(
+            throw SettingsError.conflict(
                 "--reserve-mib is \(self.reserveBytes >> 20), but must be at least "
                     + "\((minReserve + (1 << 20) - 1) >> 20): --ballast-mib plus 1.25 times "
                     + "--low-space-mib")
         }
         // Otherwise the chunks of an upload in progress could be deleted as orphans.
         guard self.maintenance.orphanGrace > self.access.uploadLifetime else {
-            throw .conflict("--orphan-grace must be longer than --upload-lifetime")
+            throw SettingsError.conflict("--orphan-grace must be longer than --upload-lifetime")
         }
     }
 }

@@ -22,7 +22,7 @@ package struct NodeSetting: Sendable {
     /// Formats the setting's current value as it would be written on the command line.
     package let format: @Sendable (NodeOptions) -> String
     /// Stores the setting's value in the options, if one of the sources has it.
-    let read: @Sendable (SettingSources, inout NodeOptions) throws(SettingsError) -> Void
+    let read: @Sendable (SettingSources, inout NodeOptions) throws -> Void
     /// Whether it is a `SecretSetting`, which has no option.
     private(set) var isSecret = false
     /// The roles of which a node needs one for the setting to have an effect, or `nil` for any.
@@ -43,14 +43,14 @@ package struct NodeSetting: Sendable {
     private init<Value>(
         _ name: String, _ placeholder: String, _ range: String, _ path: Path<Value>, _ help: String,
         format: @escaping @Sendable (Value) -> String,
-        parse: @escaping @Sendable (SettingSources) throws(SettingsError) -> Value?
+        parse: @escaping @Sendable (SettingSources) throws -> Value?
     ) {
         self.name = name
         self.placeholder = placeholder
         self.range = range
         self.help = help
         self.format = { format($0[keyPath: path]) }
-        self.read = { sources, options throws(SettingsError) in
+        self.read = { sources, options in
             if let value = try parse(sources) { options[keyPath: path] = value }
         }
     }
@@ -68,12 +68,13 @@ package struct NodeSetting: Sendable {
     ) {
         self.init(
             name, placeholder, range, path, help, format: format,
-            parse: { sources throws(SettingsError) -> Value? in
+            parse: { sources throws -> Value? in
                 guard let found = sources.find(name), !unset.contains(found.value) else {
                     return nil
                 }
                 if let value = convert(found.value) { return value }
-                throw .malformed(found.origin, value: found.value, expected: expected ?? range)
+                throw SettingsError.malformed(
+                    found.origin, value: found.value, expected: expected ?? range)
             })
     }
 
@@ -102,7 +103,7 @@ package struct NodeSetting: Sendable {
     ) -> Self {
         Self(
             name, "N", "\(range.lowerBound) to \(range.upperBound)", path, help, format: { "\($0)" }
-        ) { sources throws(SettingsError) in try sources.number(name, in: range).map { Value($0) } }
+        ) { sources in try sources.number(name, in: range).map { Value($0) } }
     }
 
     /// A count that the node chooses if it is `nil`.
@@ -112,7 +113,7 @@ package struct NodeSetting: Sendable {
         Self(
             name, "N", "\(range.lowerBound) to \(range.upperBound)", path, help,
             format: { $0.map { "\($0)" } ?? "auto" }
-        ) { sources throws(SettingsError) -> Int?? in
+        ) { sources throws -> Int?? in
             guard let found = sources.find(name), found.value != "auto" else { return .none }
             return .some(try sources.number(name, in: range))
         }
@@ -125,15 +126,13 @@ package struct NodeSetting: Sendable {
         Self(
             name, "MIB", "\(range.lowerBound) to \(range.upperBound)", path, help,
             format: { "\($0 >> 20)" }
-        ) { sources throws(SettingsError) in
-            try sources.size(name, mebibytes: range).map { Value($0 >> 20) << 20 }
-        }
+        ) { sources in try sources.size(name, mebibytes: range).map { Value($0 >> 20) << 20 } }
     }
 
     /// A size with a unit, for what may be too large to state in MiB.
     static func size(_ name: String, _ path: Path<Int>, _ help: String) -> Self {
-        Self(name, "SIZE", Self.sizeRange, path, help, format: Self.sizeText) {
-            sources throws(SettingsError) in try Self.readSize(name, from: sources)
+        Self(name, "SIZE", Self.sizeRange, path, help, format: Self.sizeText) { sources in
+            try Self.readSize(name, from: sources)
         }
     }
 
@@ -141,7 +140,7 @@ package struct NodeSetting: Sendable {
         Self(
             name, "SIZE", Self.sizeRange, path, help,
             format: { (bytes: Int?) in bytes.map(Self.sizeText) ?? "auto" }
-        ) { sources throws(SettingsError) -> Int?? in
+        ) { sources throws -> Int?? in
             guard let found = sources.find(name), found.value != "auto" else { return .none }
             return .some(try Self.readSize(name, from: sources))
         }
@@ -155,14 +154,15 @@ package struct NodeSetting: Sendable {
         return "\(bytes >> shift)\(unit)"
     }
 
-    private static func readSize(
-        _ name: String, from sources: SettingSources
-    ) throws(SettingsError) -> Int? {
+    private static func readSize(_ name: String, from sources: SettingSources) throws -> Int? {
         guard let found = sources.find(name) else { return nil }
         if found.value == "0" { return 0 }
         guard let bytes = SizeText.parse(found.value), Int(found.value) == nil,
             (1 << 20..<1 << 62).contains(bytes)
-        else { throw .malformed(found.origin, value: found.value, expected: Self.sizeRange) }
+        else {
+            throw SettingsError.malformed(
+                found.origin, value: found.value, expected: Self.sizeRange)
+        }
         return Int(bytes >> 20) << 20
     }
 
@@ -192,14 +192,12 @@ package struct NodeSetting: Sendable {
         Self(
             name, "DURATION", DurationText.format(range), path, help,
             format: { DurationText.format($0.components.seconds) }
-        ) { sources throws(SettingsError) in
-            try sources.seconds(name, in: range).map { Duration.seconds($0) }
-        }
+        ) { sources in try sources.seconds(name, in: range).map { Duration.seconds($0) } }
     }
 
     static func toggle(_ name: String, _ path: Path<Bool>, _ help: String) -> Self {
-        Self(name, "MODE", "on or off", path, help, format: { $0 ? "on" : "off" }) {
-            sources throws(SettingsError) in try sources.isOn(name)
+        Self(name, "MODE", "on or off", path, help, format: { $0 ? "on" : "off" }) { sources in
+            try sources.isOn(name)
         }
     }
 
@@ -209,7 +207,7 @@ package struct NodeSetting: Sendable {
         var setting = Self(
             name, "", range, path, help,
             format: { (secret: SecretSetting?) in secret == nil ? "none" : "set" }
-        ) { sources throws(SettingsError) -> SecretSetting?? in
+        ) { sources throws -> SecretSetting?? in
             guard let secret = try sources.secret(name) else { return .none }
             return .some(secret)
         }
@@ -229,12 +227,11 @@ package struct NodeSetting: Sendable {
         Self(
             name, "NAME,…", "host names", path, help,
             format: { $0.isEmpty ? "none" : $0.joined(separator: ",") }
-        ) {
-            sources throws(SettingsError) in
+        ) { sources in
             guard let found = sources.find(name) else { return nil }
             let hosts = SettingSources.list(found.value).map { $0.lowercased() }
             for host in hosts where !Self.isHostName(host) {
-                throw .malformed(
+                throw SettingsError.malformed(
                     found.origin, value: host, expected: "a host name such as s3.example.com")
             }
             return hosts
@@ -245,11 +242,12 @@ package struct NodeSetting: Sendable {
         Self(
             name, "DIR,…", "absolute paths", path, help,
             format: { $0.isEmpty ? "none" : $0.joined(separator: ",") }
-        ) { sources throws(SettingsError) in
+        ) { sources in
             guard let found = sources.find(name), found.value != "none" else { return nil }
             let paths = SettingSources.list(found.value).map { String($0.withoutTrailingSlash) }
             for path in paths where !path.hasBytePrefix("/") {
-                throw .malformed(found.origin, value: path, expected: "an absolute path")
+                throw SettingsError.malformed(
+                    found.origin, value: path, expected: "an absolute path")
             }
             return paths
         }
@@ -344,11 +342,11 @@ package struct NodeSetting: Sendable {
         Self(
             name, "CIDR,…", "addresses or networks", path, help,
             format: { $0.isEmpty ? "none" : $0.map(\.description).joined(separator: ",") }
-        ) { sources throws(SettingsError) in
+        ) { sources in
             guard let found = sources.find(name), found.value != "none" else { return nil }
-            return try SettingSources.list(found.value).map { text throws(SettingsError) in
+            return try SettingSources.list(found.value).map { text in
                 guard let network = IPNetwork(text) else {
-                    throw .malformed(
+                    throw SettingsError.malformed(
                         found.origin, value: text,
                         expected: "an IP address, or a network such as 10.0.0.0/8 or fd00::/8")
                 }

@@ -43,7 +43,7 @@ package struct NodeSettingGroup: Sendable {
 
     private static let clusterVersions = ClosedRange(
         uncheckedBounds: (
-            Int(ClusterVersion.supported.lowerBound.rawValue),
+            Int(ClusterVersion.oldestServed.rawValue),
             Int(ClusterVersion.supported.upperBound.rawValue)
         ))
 

@@ -164,7 +164,7 @@ package struct NodeSetup: Sendable {
     func createCluster(_ id: ClusterID? = nil, founders: [EmptyPeer] = []) async throws {
         let initial = try await InitialValues(self.options.initial, in: self.environment)
         let cluster: NewCluster
-        do throws(NewCluster.Failure) {
+        do {
             cluster = try NewCluster(
                 id: id, nodes: self.plans(of: founders),
                 dataGroups: self.options.founding.dataGroups,

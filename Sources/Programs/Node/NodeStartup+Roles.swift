@@ -135,7 +135,7 @@ extension NodeStartup {
                     meter: self.meter, next: $0)
             },
             registry: self.registry, meter: self.meter, logger: self.logger.component("edge"))
-        do throws(StreamError) {
+        do {
             try await edge.start(http: self.configuration.edge, https: self.configuration.https)
         } catch {
             throw NodeError.cannotListen(

@@ -123,10 +123,14 @@ struct NodeStartup: Sendable {
         return peers
     }
 
-    func makeClusterClient(_ peers: PeerConnections) -> ClusterClient {
+    func makeClusterClient(_ peers: PeerConnections, savedVersion: ClusterVersion?) -> ClusterClient
+    {
         let contacts = self.security.known.contacts(besides: self.configuration)
         var settings = ClusterClientSettings(metaNodes: contacts)
         settings.supportedVersions = self.options.supportedVersions
+        // The simulator's stand-in for an older release serves at that release's version.
+        settings.oldestServedVersion = min(.oldestServed, self.options.supportedVersions.upperBound)
+        settings.savedVersion = savedVersion
         return ClusterClient(
             settings, node: self.configuration.node,
             environment: self.environment, loop: self.loop, peers: peers, registry: self.registry)
@@ -134,16 +138,14 @@ struct NodeStartup: Sendable {
 
     /// Listens for peers, and keeps their addresses up to date as the membership changes.
     func connect(_ peers: PeerConnections, _ cluster: ClusterClient) throws {
-        do throws(StreamError) { try peers.listen(on: self.configuration.peer) } catch {
+        do { try peers.listen(on: self.configuration.peer) } catch {
             throw NodeError.cannotListen(option: "--peer-listen", error)
         }
         peers.setAddresses(
             self.security.known.addresses(besides: self.configuration),
             routes: self.configuration.routes)
         self.loop.spawn { await TwinGuard(startup: self).watch(peers) }
-        peers.useBulkFormats { [weak cluster] in
-            cluster?.versions?.current ?? .first >= .secondRelease
-        }
+        peers.useBulkFormats(true)
         let book = self.makeAddressBook(peers: peers)
         if self.configuration.fork != nil {
             self.loop.spawn { await book.findCopies(among: self.options.listedPeers) }

@@ -53,20 +53,18 @@ package struct OperatorIdentity: Sendable {
     /// Blocks.
     ///
     /// - Throws: `OperatorError.notACluster`, `.unreadable` or `.certificate`.
-    package init(
-        clusterDirectory: String, now: Timestamp, _ files: any FileSystem
-    ) throws(OperatorError) {
+    package init(clusterDirectory: String, now: Timestamp, _ files: any FileSystem) throws {
         // A copy's directory has the original cluster's addresses and authority.
         guard try !Self.exists(clusterDirectory + "/" + NodeIdentity.File.nameConflict, files)
         else {
-            throw .refused(
+            throw OperatorError.refused(
                 "the node in \(clusterDirectory) may be a copy, and hasn't started; see its log. "
                     + "Commands here would change the original cluster, so run them on another node"
             )
         }
         let configurations = try Self.configurations(in: clusterDirectory, files)
         guard var configuration = configurations.first else {
-            throw .notACluster(directory: clusterDirectory)
+            throw OperatorError.notACluster(directory: clusterDirectory)
         }
         // The initial nodes may all be gone, and later ones appear only in later configurations.
         for other in configurations { configuration.peers[other.node] = other.address }
@@ -74,7 +72,7 @@ package struct OperatorIdentity: Sendable {
         configuration.routes = [:]
         let known = KnownNodes()
         do { try known.read(from: clusterDirectory, files) } catch {
-            throw .refused("\(error)")
+            throw OperatorError.refused("\(error)")
         }
         configuration.peers.merge(known.addresses) { $1 }
         // A machine often can't reach itself by its public name.
@@ -91,7 +89,7 @@ package struct OperatorIdentity: Sendable {
     package init(
         identityDirectory: String, authorityDirectory: String, now: Timestamp,
         _ files: any FileSystem
-    ) throws(OperatorError) {
+    ) throws {
         try self.init(
             try Self.configuration(in: identityDirectory, files),
             authorityDirectory: authorityDirectory, now: now, files)
@@ -100,7 +98,7 @@ package struct OperatorIdentity: Sendable {
     private init(
         _ configuration: NodeConfiguration, authorityDirectory: String, now: Timestamp,
         _ files: any FileSystem
-    ) throws(OperatorError) {
+    ) throws {
         self.configuration = configuration
         let issued = try Self.issue(authorityDirectory, now: now, files)
         self.authority = issued.root
@@ -124,7 +122,7 @@ package struct OperatorIdentity: Sendable {
             identity: own, authority: root.certificatePEM, cluster: cluster,
             now: { environment.wallClock }, isRevoked: { _ in false })
         let answer: Credentials
-        do throws(EnrollmentError) {
+        do {
             answer = try await EnrollmentExchange.send(
                 .describe, to: nil, at: address, security, environment)
         } catch {
@@ -142,7 +140,7 @@ package struct OperatorIdentity: Sendable {
 
     /// Loads the IP addresses that the nodes in a directory have saved. Blocks.
     package static func restoreAddresses(from directory: String, in environment: any Environment) {
-        do throws(OperatorError) {
+        do {
             for identity in try Self.identityDirectories(in: directory, environment.files) {
                 NameWatch.restore(from: identity, in: environment)
             }
@@ -172,18 +170,18 @@ package struct OperatorIdentity: Sendable {
 
     private static func issue(
         _ directory: String, now: Timestamp, _ files: any FileSystem
-    ) throws(OperatorError) -> (root: CertifiedKey, own: CertifiedKey, cluster: ClusterID) {
+    ) throws -> (root: CertifiedKey, own: CertifiedKey, cluster: ClusterID) {
         guard try Self.exists(directory + "/ca.key", files) else {
-            throw .noRootKey(path: directory + "/ca.key")
+            throw OperatorError.noRootKey(path: directory + "/ca.key")
         }
         let root = CertifiedKey(
             certificatePEM: try Self.text(directory + "/ca.pem", files),
             keyPEM: try Self.text(directory + "/ca.key", files))
-        do throws(CertificateError) {
+        do {
             let authority = try CertificateAuthority(root)
             let own = try authority.issue(node: Self.node, roles: [], now: now)
             return (root, own, authority.cluster)
-        } catch { throw .certificate(error) }
+        } catch { throw OperatorError.certificate(error) }
     }
 
     /// Returns the identity directories in a cluster directory, sorted by node ID, or `directory`
@@ -192,17 +190,17 @@ package struct OperatorIdentity: Sendable {
     /// - Throws: `.refused` if the node has no cluster yet, or `.unreadable` if a read fails.
     package static func identityDirectories(
         in directory: String, _ files: any FileSystem
-    ) throws(OperatorError) -> [String] {
+    ) throws -> [String] {
         for name in [NodeIdentity.File.running, NodeIdentity.File.configuration]
         where try Self.exists(directory + "/" + name, files) {
             return [directory]
         }
         if try Self.exists(directory + "/" + NodeIdentity.File.pendingKey, files) {
-            throw .refused(
+            throw OperatorError.refused(
                 "this node has no cluster yet. Its log, and /readyz on its admin port, say what "
                     + "it is waiting for")
         }
-        do throws(FileError) {
+        do {
             let prefix = "node-"
             let numbers = try files.list(directory).compactMap { name in
                 name.hasPrefix(prefix) ? UInt32(name.dropFirst(prefix.count)) : nil
@@ -214,14 +212,14 @@ package struct OperatorIdentity: Sendable {
                 if try files.exists(configuration) { found.append(identity) }
             }
             return found
-        } catch { throw .unreadable(path: directory, "\(error)") }
+        } catch { throw OperatorError.unreadable(path: directory, "\(error)") }
     }
 
     /// Returns the configurations in a cluster directory, except those of cache nodes, sorted by
     /// node ID. Blocks.
     static func configurations(
         in directory: String, _ files: any FileSystem
-    ) throws(OperatorError) -> [NodeConfiguration] {
+    ) throws -> [NodeConfiguration] {
         var found: [NodeConfiguration] = []
         for identity in try Self.identityDirectories(in: directory, files) {
             found.append(try Self.configuration(in: identity, files))
@@ -249,11 +247,9 @@ package struct OperatorIdentity: Sendable {
     /// Returns the cluster of the nodes in a directory. Blocks.
     ///
     /// - Throws: `OperatorError` if there are none, or a file can't be read.
-    package static func cluster(
-        in directory: String, _ files: any FileSystem
-    ) throws(OperatorError) -> ClusterID {
+    package static func cluster(in directory: String, _ files: any FileSystem) throws -> ClusterID {
         guard let identity = try Self.identityDirectories(in: directory, files).first else {
-            throw .notACluster(directory: directory)
+            throw OperatorError.notACluster(directory: directory)
         }
         return try Self.configuration(in: identity, files).cluster
     }
@@ -263,7 +259,7 @@ package struct OperatorIdentity: Sendable {
     /// - Throws: `OperatorError` if there are none, or a file can't be read.
     package static func adminAddresses(
         in directory: String, _ files: any FileSystem
-    ) throws(OperatorError) -> [SocketAddress] {
+    ) throws -> [SocketAddress] {
         var addresses: [SocketAddress] = []
         for identity in try Self.identityDirectories(in: directory, files) {
             let configuration = try Self.configuration(in: identity, files)
@@ -272,35 +268,33 @@ package struct OperatorIdentity: Sendable {
             }
             addresses.append(configuration.admin.local)
         }
-        guard !addresses.isEmpty else { throw .notACluster(directory: directory) }
+        guard !addresses.isEmpty else { throw OperatorError.notACluster(directory: directory) }
         return addresses
     }
 
-    private static func exists(_ path: String, _ files: any FileSystem) throws(OperatorError)
-        -> Bool
-    {
-        do throws(FileError) { return try files.exists(path) } catch {
-            throw .unreadable(path: path, "\(error)")
+    private static func exists(_ path: String, _ files: any FileSystem) throws -> Bool {
+        do { return try files.exists(path) } catch {
+            throw OperatorError.unreadable(path: path, "\(error)")
         }
     }
 
     /// Returns a node's configuration as of its last start.
     private static func configuration(
         in identityDirectory: String, _ files: any FileSystem
-    ) throws(OperatorError) -> NodeConfiguration {
+    ) throws -> NodeConfiguration {
         var path = identityDirectory + "/" + NodeIdentity.File.running
         if try !Self.exists(path, files) {
             path = identityDirectory + "/" + NodeIdentity.File.configuration
         }
         let written = try Self.text(path, files)
-        do throws(NodeConfiguration.Failure) { return try NodeConfiguration(text: written) } catch {
-            throw .unreadable(path: path, "\(error)")
+        do { return try NodeConfiguration(text: written) } catch {
+            throw OperatorError.unreadable(path: path, "\(error)")
         }
     }
 
-    static func text(_ path: String, _ files: any FileSystem) throws(OperatorError) -> String {
-        do throws(FileError) {
+    static func text(_ path: String, _ files: any FileSystem) throws -> String {
+        do {
             return try files.text(of: path)
-        } catch { throw .unreadable(path: path, "\(error)") }
+        } catch { throw OperatorError.unreadable(path: path, "\(error)") }
     }
 }

@@ -27,6 +27,11 @@ final class PeerRouter: PeerResponder {
 
     /// This code is part of the wire protocol and must not change.
     private static let noSuchRole: UInt16 = 0x0001
+    /// The calls for which a leader composes commands itself, in this release's formats. It must
+    /// not do that for an edge of a release that can't read them.
+    private static let composingKinds: [UInt16] = [
+        MetaCallKind.signIn, MetaCallKind.signOn, MetaCallKind.userCommand,
+    ]
 
     private let roles = Mutex(Roles())
     private let configuration: NodeConfiguration
@@ -75,6 +80,11 @@ final class PeerRouter: PeerResponder {
                 return await issuer.answer(request)
             }
         case 1:
+            if Self.composingKinds.contains(request.kind),
+                self.roles.withLock({ $0.cluster })?.isWaitingForUpgrade == true
+            {
+                return .refused(code: Self.noSuchRole, message: ClusterClient.upgradeAdvice)
+            }
             guard let meta = self.roles.withLock({ $0.meta }) else { break }
             return await meta.answer(request, from: caller)
         case 2:

@@ -58,7 +58,7 @@ struct ReplacementWatch: Sendable {
     /// Returns why the node wasn't removed, or `nil` if it was.
     private func remove(_ node: UInt32, on meta: MetaNode) async -> String? {
         let admin = ClusterOperator(self.startup, readingThrough: self.cluster)
-        do throws(OperatorError) {
+        do {
             try await admin.awaitEarlierRemovals()
             let record = try ClusterOperator.find(NodeID(node), in: self.cluster.nodes)
             if let reason = try await admin.reasonToKeep(drained: record) { return reason }

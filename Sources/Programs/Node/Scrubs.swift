@@ -44,10 +44,10 @@ package struct Scrubs: Sendable {
 
     /// - Parameter node: The only store to scrub, or `nil` for all.
     /// - Throws: `OperatorError` if `node` isn't a store, or the cluster doesn't respond.
-    package init(of cluster: ClusterOperator, node: NodeID?) async throws(OperatorError) {
+    package init(of cluster: ClusterOperator, node: NodeID?) async throws {
         let nodes = try await cluster.nodes()
         if let node, try !ClusterOperator.find(node, in: nodes).roles.contains(.store) {
-            throw .refused("node \(node) stores no chunks")
+            throw OperatorError.refused("node \(node) stores no chunks")
         }
         self.cluster = cluster
         self.stores =

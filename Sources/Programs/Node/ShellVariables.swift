@@ -98,16 +98,16 @@ package struct ShellVariables: Equatable, Sendable {
     /// - Throws: `OperatorError` if an identity can't be read or the file can't be updated.
     package static func update(
         clusterDirectory directory: String, without removed: Set<NodeID>, _ files: any FileSystem
-    ) throws(OperatorError) {
+    ) throws {
         let path = Self.path(in: directory)
         let identities = try OperatorIdentity.configurations(in: directory, files)
         let listeners = identities.filter { !removed.contains($0.node) }.map { Listeners($0) }
         guard !listeners.isEmpty else { return }
-        do throws(FileError) {
+        do {
             guard let text = try files.textIfExists(path) else { return }
             let changed = Self.replacingAddresses(in: text, by: listeners)
             if changed != text { try files.replace(path, with: Array(changed.utf8)) }
-        } catch { throw .unreadable(path: path, "\(error)") }
+        } catch { throw OperatorError.unreadable(path: path, "\(error)") }
     }
 
     /// Quotes text as one word for a POSIX shell.

@@ -33,9 +33,11 @@ package struct ClientSettings: Sendable {
     ///   file can't be read.
     package init(
         _ options: ParsedOptions, variables: [String: String], files: any FileSystem
-    ) throws(SettingsError) {
+    ) throws {
         let sources = try Self.sources(options, variables: variables, files: files)
-        guard sources.find("key") ?? sources.find("token") != nil else { throw .notSignedIn }
+        guard sources.find("key") ?? sources.find("token") != nil else {
+            throw SettingsError.notSignedIn
+        }
         var checked = FileClientOptions(
             edges: try Self.edges(sources), try Self.credentials(sources, files))
         checked.jobs = try sources.number("jobs", in: FileClientOptions.jobsRange)
@@ -48,7 +50,7 @@ package struct ClientSettings: Sendable {
         checked.stateDirectory = Self.stateDirectory(variables)
         checked.http.proxies = Self.proxies(variables)
         self.options = checked
-        self.authorities = try sources.find("ca").map { found throws(SettingsError) in
+        self.authorities = try sources.find("ca").map { found in
             String(repairing: try Self.contents(found, files))
         }
     }
@@ -61,13 +63,13 @@ package struct ClientSettings: Sendable {
     /// Returns the access key if one is set, otherwise the session saved by `holdfast login`.
     private static func credentials(
         _ sources: SettingSources, _ files: any FileSystem
-    ) throws(SettingsError) -> FileClientOptions.Credentials {
+    ) throws -> FileClientOptions.Credentials {
         if sources.find("key") == nil, let token = sources.find("token") {
             return .session(Redacted(token.value))
         }
         let key = try sources.require("key").value
         guard !key.isEmpty, key.utf8.allSatisfy({ (0x21...0x7e) ~= $0 }) else {
-            throw .malformed("key", value: key, expected: "an access key ID")
+            throw SettingsError.malformed("key", value: key, expected: "an access key ID")
         }
         return .accessKey(key, secret: try Self.secret(sources, files))
     }
@@ -107,13 +109,13 @@ package struct ClientSettings: Sendable {
     /// - Throws: `SettingsError` if they are missing or malformed.
     package static func adminAddresses(
         _ options: ParsedOptions, variables: [String: String], files: any FileSystem
-    ) throws(SettingsError) -> [SocketAddress] {
+    ) throws -> [SocketAddress] {
         let sources = try Self.sources(options, variables: variables, files: files)
         let found = try sources.require("admin")
         var addresses: [SocketAddress] = []
         for item in SettingSources.list(found.value) {
             guard let address = EdgeAddress(item), !address.isSecure else {
-                throw .malformed(found.origin, value: item, expected: "host:port")
+                throw SettingsError.malformed(found.origin, value: item, expected: "host:port")
             }
             addresses.append(address.address)
         }
@@ -123,7 +125,7 @@ package struct ClientSettings: Sendable {
     /// Returns where settings come from, after reading the settings file. Blocks.
     package static func sources(
         _ options: ParsedOptions, variables: [String: String], files: any FileSystem
-    ) throws(SettingsError) -> SettingSources {
+    ) throws -> SettingSources {
         let withoutFile = SettingSources(options: options, variables: variables)
         let found: SettingSources.Found
         if let config = withoutFile.find("config") {
@@ -136,31 +138,31 @@ package struct ClientSettings: Sendable {
             return withoutFile
         }
         let bytes = try Self.contents(found, files)
-        do throws(SettingsFile.Failure) {
+        do {
             let file = try SettingsFile(bytes, path: found.value, known: Self.fileNames)
             return SettingSources(options: options, variables: variables, file: file)
         } catch {
-            throw .file(error, path: found.value)
+            throw SettingsError.file(error, path: found.value)
         }
     }
 
     private static func exists(_ path: String, _ files: any FileSystem) -> Bool {
-        do throws(FileError) { return try files.status(path) != nil } catch { return false }
+        do { return try files.status(path) != nil } catch { return false }
     }
 
-    private static func edges(_ sources: SettingSources) throws(SettingsError) -> [EdgeAddress] {
+    private static func edges(_ sources: SettingSources) throws -> [EdgeAddress] {
         let found = try sources.require("edges")
         var edges: [EdgeAddress] = []
         for item in SettingSources.list(found.value) {
             guard let edge = EdgeAddress(item) else {
-                throw .malformed(
+                throw SettingsError.malformed(
                     found.origin, value: item,
                     expected: "http://host:port, https://host:port or host:port")
             }
             if !edges.contains(edge) { edges.append(edge) }
         }
         guard edges.count <= FileClientOptions.maxEdges else {
-            throw .malformed(
+            throw SettingsError.malformed(
                 found.origin, value: "\(edges.count) edges",
                 expected: "at most \(FileClientOptions.maxEdges) edges")
         }
@@ -169,7 +171,7 @@ package struct ClientSettings: Sendable {
 
     private static func secret(
         _ sources: SettingSources, _ files: any FileSystem
-    ) throws(SettingsError) -> Redacted<String> {
+    ) throws -> Redacted<String> {
         let secret = sources.find("secret")
         if let file = sources.find("secret-file"), file.strength >= secret?.strength ?? .file {
             let text = String(repairing: try Self.contents(file, files))
@@ -180,7 +182,7 @@ package struct ClientSettings: Sendable {
             return Redacted(line)
         }
         guard let secret else {
-            throw .missing(
+            throw SettingsError.missing(
                 "secret", option: false, variable: SettingSources.variable(for: "secret"))
         }
         return Redacted(secret.value)
@@ -188,11 +190,9 @@ package struct ClientSettings: Sendable {
 
     private static func contents(
         _ found: SettingSources.Found, _ files: any FileSystem
-    ) throws(SettingsError) -> [UInt8] {
-        do throws(FileError) {
-            return try files.contents(of: found.value, limit: Self.sideFileLimitBytes)
-        } catch {
-            throw .unreadable(found.origin, path: found.value)
+    ) throws -> [UInt8] {
+        do { return try files.contents(of: found.value, limit: Self.sideFileLimitBytes) } catch {
+            throw SettingsError.unreadable(found.origin, path: found.value)
         }
     }
 }

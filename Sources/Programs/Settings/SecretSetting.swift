@@ -26,21 +26,20 @@ package struct SecretSetting: Equatable, Sendable {
     /// Returns the value, without a file's final line breaks. Blocks.
     ///
     /// - Throws: `SettingsError` if the file is unreadable, empty or not UTF-8.
-    package func read(_ files: any FileSystem) throws(SettingsError) -> String {
+    package func read(_ files: any FileSystem) throws -> String {
         guard self.isFile else { return self.text.secret }
         var bytes: [UInt8]
-        do throws(FileError) {
-            bytes = try files.contents(of: self.text.secret, limit: Self.maxFileBytes)
-        } catch {
+        do { bytes = try files.contents(of: self.text.secret, limit: Self.maxFileBytes) } catch {
             // The description begins with the path, which by mistake may be the secret itself.
             let reason = error.description.utf8.dropFirst("\(self.text.secret): ".utf8.count)
-            throw .invalid(
+            throw SettingsError.invalid(
                 self.origin,
                 expected: "the path of a readable file (\(String(checking: Array(reason)) ?? ""))")
         }
         while let last = bytes.last, "\r\n".utf8.contains(last) { bytes.removeLast() }
         guard !bytes.isEmpty, let value = String(checking: bytes) else {
-            throw .invalid(self.origin, expected: "a file with UTF-8 text that isn't empty")
+            throw SettingsError.invalid(
+                self.origin, expected: "a file with UTF-8 text that isn't empty")
         }
         return value
     }
@@ -50,14 +49,14 @@ extension SettingSources {
     /// Returns a secret setting, or `nil` if it is unset. Its file needn't exist until it is read.
     ///
     /// - Throws: `SettingsError.conflict` if both of its variables are set.
-    package func secret(_ name: String) throws(SettingsError) -> SecretSetting? {
+    package func secret(_ name: String) throws -> SecretSetting? {
         let variable = Self.variable(for: name)
         let found: [SecretSetting] = [variable, variable + "_FILE"].compactMap { origin in
             guard let text = self.variables[origin], !text.isEmpty else { return nil }
             return SecretSetting(text, origin: origin, isFile: origin != variable)
         }
         guard found.count < 2 else {
-            throw .conflict("set only one of \(variable) and \(variable)_FILE")
+            throw SettingsError.conflict("set only one of \(variable) and \(variable)_FILE")
         }
         return found.first
     }

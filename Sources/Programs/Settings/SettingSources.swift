@@ -57,9 +57,9 @@ package struct SettingSources: Sendable {
     /// Returns a setting.
     ///
     /// - Throws: `SettingsError.missing` if no source has it.
-    package func require(_ name: String) throws(SettingsError) -> Found {
+    package func require(_ name: String) throws -> Found {
         guard let found = self.find(name) else {
-            throw .missing(
+            throw SettingsError.missing(
                 name, option: self.options.declares(name), variable: Self.variable(for: name))
         }
         return found
@@ -68,9 +68,7 @@ package struct SettingSources: Sendable {
     /// Returns an integer setting, or `nil` if it is unset.
     ///
     /// - Throws: `SettingsError.malformed` unless the value is an integer in `range`.
-    package func number(
-        _ name: String, in range: ClosedRange<Int>
-    ) throws(SettingsError) -> Int? {
+    package func number(_ name: String, in range: ClosedRange<Int>) throws -> Int? {
         guard let found = self.find(name) else { return nil }
         guard let number = Int(found.value), range.contains(number) else {
             throw found.malformed(
@@ -82,7 +80,7 @@ package struct SettingSources: Sendable {
     /// Returns a Boolean setting, or `nil` if it is unset.
     ///
     /// - Throws: `SettingsError.malformed` unless the value is `on` or `off`.
-    package func isOn(_ name: String) throws(SettingsError) -> Bool? {
+    package func isOn(_ name: String) throws -> Bool? {
         guard let found = self.find(name) else { return nil }
         switch found.value {
         case "on": return true
@@ -94,9 +92,7 @@ package struct SettingSources: Sendable {
     /// Returns a duration such as `90s`, `15m`, `1h` or `7d` in seconds, or `nil` if it is unset.
     ///
     /// - Throws: `SettingsError.malformed` unless the value is a duration in `range`.
-    package func seconds(
-        _ name: String, in range: ClosedRange<Int64>
-    ) throws(SettingsError) -> Int64? {
+    package func seconds(_ name: String, in range: ClosedRange<Int64>) throws -> Int64? {
         guard let found = self.find(name) else { return nil }
         guard let seconds = DurationText.parse(found.value) else {
             throw found.malformed(expected: "a duration such as 90s, 15m, 1h or 7d")
@@ -110,9 +106,7 @@ package struct SettingSources: Sendable {
     /// Returns a size in bytes, or `nil` if it is unset. A number without a unit is in MiB.
     ///
     /// - Throws: `SettingsError.malformed` unless the size is in `range`.
-    package func size(
-        _ name: String, mebibytes range: ClosedRange<Int>
-    ) throws(SettingsError) -> UInt64? {
+    package func size(_ name: String, mebibytes range: ClosedRange<Int>) throws -> UInt64? {
         guard let found = self.find(name), Int(found.value) == nil else {
             return try self.number(name, in: range).map { UInt64($0) << 20 }
         }
@@ -127,7 +121,7 @@ package struct SettingSources: Sendable {
     /// `off`.
     ///
     /// - Throws: `SettingsError.malformed` if it is malformed or below `minimum`.
-    package func rate(_ name: String, atLeast minimum: UInt64) throws(SettingsError) -> UInt64? {
+    package func rate(_ name: String, atLeast minimum: UInt64) throws -> UInt64? {
         guard let found = self.find(name), found.value != "off" else { return nil }
         guard let rate = SizeText.parse(found.value), rate >= minimum else {
             throw found.malformed(

@@ -110,7 +110,7 @@ enum CacheCommand {
         let (client, nodes) = try await call.options.admin(in: call.environment)
         var status = ExitStatus.success
         for address in nodes {
-            do throws(NodeStatusError) {
+            do {
                 try await client.purgeCache(at: address)
                 Results.write(
                     "purged the cache of \(address)", json: ["admin": address.description])

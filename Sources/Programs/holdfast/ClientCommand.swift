@@ -32,9 +32,7 @@ enum ClientCommand {
     static func filter(_ options: ParsedOptions) throws -> PathFilter {
         var rules: [PathFilter.Rule] = []
         for (name, value) in options.repeated {
-            do throws(PathFilter.PatternError) {
-                rules.append(try PathFilter.Rule(value, includes: name == "include"))
-            } catch {
+            do { rules.append(try PathFilter.Rule(value, includes: name == "include")) } catch {
                 throw CommandError.usage(
                     "--\(name) '\(value)': \(error.rawValue) (see holdfast help patterns)")
             }
@@ -104,12 +102,11 @@ enum ClientCommand {
     /// - Returns: The exit status of the first failure, or success.
     /// - Throws: An error that would affect all operands.
     static func forEach<Operand>(
-        _ operands: some Sequence<Operand>, _ work: (Operand) async throws(FileClientError) -> Void
-    ) async throws(FileClientError) -> Int32 {
+        _ operands: some Sequence<Operand>, _ work: (Operand) async throws -> Void
+    ) async throws -> Int32 {
         var status: Int32?
         for operand in operands {
-            do throws(FileClientError) { try await work(operand) } catch {
-                guard !error.isFatal else { throw error }
+            do { try await work(operand) } catch let error as FileClientError where !error.isFatal {
                 ErrorLine.write(error.description)
                 status = status ?? ExitStatus.of(error)
             }
@@ -120,14 +117,11 @@ enum ClientCommand {
     /// Returns what exists at a local path, following symbolic links.
     static func kind(
         ofLocal path: String, _ environment: RealEnvironment
-    ) async throws(FileClientError) -> CopyTarget.Kind {
-        let files = environment.files
-        do throws(FileError) {
-            let status = try await environment.blocking(.disk) { () throws(FileError) in
-                try files.status(path)
-            }
+    ) async throws -> CopyTarget.Kind {
+        do {
+            let status = try await environment.withFiles { try $0.status(path) }
             return status.map { $0.isDirectory ? .folder : .file } ?? .missing
-        } catch { throw .file(error) }
+        } catch let error as FileError { throw FileClientError.file(error) }
     }
 
     /// - Parameter authorities: The trusted CA certificates in PEM, or `nil` for the system's.
@@ -135,7 +129,7 @@ enum ClientCommand {
         _ edges: [EdgeAddress], authorities: String?
     ) throws -> (any ChannelSecurity)? {
         guard edges.contains(where: \.isSecure) else { return nil }
-        do throws(CertificateError) {
+        do {
             return try TLSChannelSecurity.https(
                 trust: authorities.map { .authorities($0) } ?? .system)
         } catch {

@@ -71,8 +71,7 @@ enum CopyCommand {
                 drives, to: destination, sourceCount: sources.count, removing: removing,
                 isFiltered: !filter.choosesAll)
             var accepted = 0
-            status = try await ClientCommand.forEach(zip(options.operands, sources)) {
-                source async throws(FileClientError) in
+            status = try await ClientCommand.forEach(zip(options.operands, sources)) { source in
                 let item = try await DriveOperand(source.1, typedAs: source.0, drives)
                 if let plan = try await copy.run(item) { plans.append(plan) }
                 accepted += 1
@@ -89,9 +88,8 @@ enum CopyCommand {
         let progress = TransferProgress(searches: plans.count, failedSources: failed)
         let display = ProgressDisplay(verb, progress, isQuiet: options.flag("quiet"), environment)
         try await ClientCommand.runTransfer(client, environment, display) {
-            let copied = try await ClientCommand.forEach(plans) {
-                plan async throws(FileClientError) in
-                try await progress.countingSource { () async throws(FileClientError) in
+            let copied = try await ClientCommand.forEach(plans) { plan in
+                try await progress.countingSource {
                     try await client.copy(
                         plan, removing: removing, filter: filter, progress: progress,
                         report: display.report)

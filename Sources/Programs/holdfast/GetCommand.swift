@@ -56,10 +56,9 @@ enum GetCommand {
             try await ClientCommand.runTransfer(client, environment, display) {
                 let kind = try await ClientCommand.kind(ofLocal: destination, environment)
                 let target = try CopyTarget(destination, kind, sourceCount: paths.count)
-                status = try await ClientCommand.forEach(zip(sources, paths)) {
-                    source async throws(FileClientError) in
+                status = try await ClientCommand.forEach(zip(sources, paths)) { source in
                     let (text, path) = source
-                    try await progress.countingSource { () async throws(FileClientError) in
+                    try await progress.countingSource {
                         guard let drives = client.drives, path.home != .bucket else {
                             return try await client.get(
                                 path, into: destination, options: wanted, progress: progress,

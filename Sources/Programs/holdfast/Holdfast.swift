@@ -40,7 +40,7 @@ enum Holdfast {
                 usage: "unknown command '\(name)'" + Self.advice(for: name, besides: ["help"]))
         }
         let options: ParsedOptions
-        do throws(OptionError) { options = try command.parser.parse(Array(words)) } catch {
+        do { options = try command.parser.parse(Array(words)) } catch {
             guard error != .helpRequested else { Self.exit(help: command.help) }
             Results.begin(isJSON: command.isForOperators && words.contains("--json"))
             Self.exit(usage: "\(name): \(error)", seeAlso: "holdfast \(name) --help")

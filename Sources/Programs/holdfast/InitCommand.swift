@@ -109,7 +109,7 @@ struct InitCommand {
         let password = passwords.generatePassword()
         let record = try await passwords.record(of: password)
         let cluster: NewCluster
-        do throws(NewCluster.Failure) {
+        do {
             cluster = try NewCluster(
                 nodes: self.plans, dataGroups: self.dataGroups, now: environment.wallClock,
                 password: record, randomness: environment.randomBytes)

@@ -13,6 +13,8 @@ struct Invocation: Sendable {
     let operands: [String]
     let options: ParsedOptions
     let environment: RealEnvironment
+    /// The client, if the command has needed it to choose a form.
+    var client: FileClient?
 
     /// Parses the values of options.
     var settings: SettingSources { SettingSources(options: self.options) }
@@ -25,9 +27,16 @@ struct Invocation: Sendable {
         return NodeID(id)
     }
 
+    /// Returns a client with the credential of the options, the environment or the settings file.
+    func fileClient() async throws -> FileClient {
+        if let client = self.client { return client }
+        return try await ClientCommand.client(self.options, self.environment)
+    }
+
     /// Returns the drive client of the signed-in user.
     func drives() async throws -> DriveClient {
-        try await ClientCommand.drives(self.options, self.environment, for: self.command)
+        if let drives = self.client?.drives { return drives }
+        return try await ClientCommand.drives(self.options, self.environment, for: self.command)
     }
 
     /// Loads the identity of the operator of the cluster of `--dir`.

@@ -240,7 +240,7 @@ enum KeyCommand {
         in file: String, _ call: Invocation
     ) async throws -> SignerPublicKey {
         let text = String(repairing: try await call.contents(of: file))
-        do throws(SignerKeyError) { return try SignerPublicKey(pem: text) } catch {
+        do { return try SignerPublicKey(pem: text) } catch {
             let advice = "; extract the public key with openssl pkey -in \(file) -pubout"
             throw OperatorError.unreadable(
                 path: file, "\(error)\(error == .isPrivate ? advice : "")")

@@ -34,11 +34,8 @@ enum LinkCommand {
     private static let verbs: [Verb] = [
         Verb(
             "[create]", "BUCKET/KEY [OPTIONS]",
-            also: "[N] [--json] "
-                + VerbSyntax.synopsis(
-                    flags: SignedURLArguments.flags + ShareLinkCommand.ownFlags,
-                    values: SignedURLArguments.values + ShareLinkCommand.ownOptions)
-        ) { try ExitStatus.check(await Self.create($0)) },
+            also: "[N] " + (Self.bucketForms + ShareLinkCommand.forms).optionalOptions,
+            run: Self.create),
         Verb("show", "URL [--json]", help: "show a link's policy and whether it is valid") {
             try ExitStatus.check(
                 await Self.show(Self.url($0.operands[0]), $0.options, $0.environment))
@@ -49,21 +46,47 @@ enum LinkCommand {
             run: Self.revoke),
     ]
 
-    static func create(_ call: Invocation) async throws -> Int32 {
-        let (options, environment) = (call.options, call.environment)
-        let client = try await ClientCommand.client(options, environment)
-        if let drives = client.drives {
-            return try await ShareLinkCommand(call.operands, options).run(
-                drives, options, environment)
+    private static let terms =
+        "[--expires TIME] [--starts DURATION] [--method LIST] [--prefix] [--network CIDR] "
+        + "[--current] [--max-mib N] [--count N]"
+
+    private static let bucketForms: [Verb] = [
+        Verb("", "BUCKET/KEY \(Self.terms)") { call in
+            let count = try call.options.value("count").map(SignedURLArguments.count)
+            try await Self.sign(ClientCommand.path(call.operands[0]), count: count, call)
+        },
+        Verb("", "KEY N --list --bucket BUCKET \(Self.terms)") { call in
+            let bucket = call.options.value("bucket") ?? ""
+            let path = try ClientCommand.path("\(bucket)/\(call.operands[0])")
+            try await Self.sign(path, count: SignedURLArguments.count(call.operands[1]), call)
+        },
+    ]
+
+    /// The credential decides which forms apply: a session links to drives, and a key to buckets.
+    private static func create(_ call: Invocation) async throws {
+        var call = call
+        call.client = try await call.fileClient()
+        let hasSession = call.client?.drives != nil
+        let forms = hasSession ? ShareLinkCommand.forms : Self.bucketForms
+        let others = hasSession ? Self.bucketForms : ShareLinkCommand.forms
+        let use =
+            hasSession
+            ? "buckets, which require an access key"
+            : "drives; run holdfast login and unset HOLDFAST_KEY"
+        for name in others.flatMap(\.syntax.options).map(\.name)
+        where call.options.isGiven(name) && !forms.contains(where: { $0.syntax.accepts(name) }) {
+            throw CommandError.usage("option '--\(name)' is only for links to \(use)")
         }
-        for name in ShareLinkCommand.ownOptions + ShareLinkCommand.ownFlags
-        where options.isGiven(name) {
-            throw CommandError.usage(
-                "option '--\(name)' is only for links to drives; run holdfast login and unset "
-                    + "HOLDFAST_KEY")
+        try await forms.run(call)
+    }
+
+    /// Prints a signed URL, or `count` numbered ones.
+    private static func sign(_ path: RemotePath, count: Int?, _ call: Invocation) async throws {
+        let wanted = try SignedURLArguments.read(call, for: path)
+        guard !path.key.isEmpty || wanted.scope == .prefix || count != nil else {
+            throw CommandError.usage("\(path) is a bucket; pass --prefix to link to all of it")
         }
-        if options.flag("json") { throw CommandError.option("json", requires: "show") }
-        let (wanted, count) = try SignedURLArguments.read(call)
+        let client = try await call.fileClient()
         let urls =
             if let count {
                 try await client.signedURLs.create(wanted, count: count)
@@ -73,15 +96,15 @@ enum LinkCommand {
         if count == nil, wanted.scope == .exact, wanted.methods == ["GET"] {
             try await Self.checkTarget(of: urls[0], wanted.path, client)
         }
-        let isList = options.flag("list")
+        let isList = call.options.flag("list")
         let lines = urls.map { (isList ? $0.target : $0.url) + "\n" }
-        return ExitStatus.writing(lines.joined())
+        try ExitStatus.check(ExitStatus.writing(lines.joined()))
     }
 
     /// Warns if a new link doesn't lead to an object.
     private static func checkTarget(
         of link: IssuedURL, _ path: RemotePath, _ client: FileClient
-    ) async throws(FileClientError) {
+    ) async throws {
         guard try await client.objects.metadata(path) != nil else {
             // Linking to a future object is allowed, but a typo is more likely.
             return ErrorLine.note("\(path) doesn't exist yet; the link will work once it does")
@@ -101,7 +124,7 @@ enum LinkCommand {
     /// Parses the URL operand of `show` or `revoke`.
     static func url(_ text: String) throws -> GivenURL {
         if let signed = CloudFrontURL(text) { return .signed(signed) }
-        do throws(ParsedSignedURL.Failure) { return .own(try ParsedSignedURL(text)) } catch {
+        do { return .own(try ParsedSignedURL(text)) } catch {
             guard text.contains("/s/") else { throw CommandError.usage("\(error)") }
             throw CommandError.usage(
                 "this is a link to a drive; use holdfast link PATH --list to find it, and "
@@ -210,14 +233,10 @@ enum SignedURLArguments {
     private static let defaultExpirySeconds: Int64 = 3600
     private static let methods = ["GET", "HEAD", "PUT", "DELETE"]
     private static let bodyMebibytesRange = 1...4_194_304
-    /// The options of `create`.
-    static let flags = ["list", "prefix", "current"]
-    static let values = ["expires", "starts", "method", "network", "max-mib", "count", "bucket"]
 
-    /// Returns the options, and the number of links if more than one was requested.
-    static func read(_ call: Invocation) throws -> (SignedURLOptions, Int?) {
+    /// Returns the terms of a link to `path`.
+    static func read(_ call: Invocation, for path: RemotePath) throws -> SignedURLOptions {
         let (options, now) = (call.options, call.environment.wallClock)
-        let (path, count) = try Self.target(call.operands, options)
         var wanted = SignedURLOptions(path, expiresInSeconds: Self.defaultExpirySeconds)
         let sources = SettingSources(options: options)
         if let seconds = try options.lifetime(in: SignedURLOptions.expiresRange, from: now) {
@@ -238,37 +257,10 @@ enum SignedURLArguments {
         wanted.network = options.value("network")
         wanted.isForCurrentVersion = options.flag("current")
         if options.flag("prefix") { wanted.scope = .prefix }
-        guard !wanted.path.key.isEmpty || wanted.scope == .prefix || count != nil else {
-            throw CommandError.usage(
-                "\(wanted.path) is a bucket; pass --prefix to link to all of it")
-        }
-        return (wanted, count)
+        return wanted
     }
 
-    private static func target(
-        _ words: [String], _ options: ParsedOptions
-    ) throws -> (RemotePath, Int?) {
-        guard options.flag("list") else {
-            guard words.count == 1, let word = words.first else {
-                throw CommandError.usage("unexpected argument '\(options.operands.last ?? "")'")
-            }
-            guard !options.isGiven("bucket") else {
-                throw CommandError.option("bucket", requires: "--list")
-            }
-            let count = try options.value("count").map(Self.count)
-            return (try ClientCommand.path(word), count)
-        }
-        guard words.count == 2, let prefix = words.first, let number = words.last else {
-            throw CommandError.usage("option '--list' requires PREFIX and COUNT")
-        }
-        guard let bucket = options.value("bucket") else {
-            throw CommandError.usage("option '--list' requires --bucket")
-        }
-        let path = try ClientCommand.path("\(bucket)/\(prefix)")
-        return (path, try Self.count(number))
-    }
-
-    private static func count(_ text: String) throws -> Int {
+    static func count(_ text: String) throws -> Int {
         guard let count = Int(text), (1...SignedURLOptions.maxURLs).contains(count) else {
             throw CommandError.usage(
                 "invalid count '\(text)': expected an integer from 1 to "

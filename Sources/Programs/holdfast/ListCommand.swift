@@ -44,8 +44,7 @@ enum ListCommand {
             }
             let paths = try await ClientCommand.paths(texts, client)
             var isWritten = true
-            let status = try await ClientCommand.forEach(zip(texts, paths)) {
-                operand async throws(FileClientError) in
+            let status = try await ClientCommand.forEach(zip(texts, paths)) { operand in
                 guard isWritten else { return }
                 isWritten = try await list.show(
                     operand.1, typedAs: operand.0, hasHeading: texts.count > 1, client)
@@ -64,11 +63,12 @@ struct ObjectList {
     private static let sizeColumns = 14
 
     /// Lists the buckets, drives and shared items.
-    func showRoot(_ client: FileClient) async throws(FileClientError) -> Bool {
+    func showRoot(_ client: FileClient) async throws -> Bool {
         var buckets: [ListedBucket] = []
-        do throws(FileClientError) { buckets = try await client.objects.buckets() } catch {
+        do { buckets = try await client.objects.buckets() } catch {
             // A session for files only has a drive, but can't list buckets.
-            guard case .refused(let refusal, _) = error, refusal.code == "AccessDenied",
+            guard case FileClientError.refused(let refusal, _) = error,
+                refusal.code == "AccessDenied",
                 let own = try await client.drives?.names().first
             else { throw error }
             buckets = [ListedBucket(name: own, created: "")]
@@ -111,7 +111,7 @@ struct ObjectList {
     /// Lists one operand.
     func show(
         _ path: RemotePath, typedAs text: String, hasHeading: Bool, _ client: FileClient
-    ) async throws(FileClientError) -> Bool {
+    ) async throws -> Bool {
         guard let drives = client.drives, path.home != .bucket else {
             var list = self
             list.isLong = true
@@ -142,7 +142,7 @@ struct ObjectList {
     /// Lists the keys that start with `path.key`. Except in JSON, they are shown without `prefix`.
     private func showKeys(
         _ path: RemotePath, omitting prefix: String, _ client: FileClient
-    ) async throws(FileClientError) -> Bool {
+    ) async throws -> Bool {
         var (isFirst, isWritten) = (true, true)
         try await client.store(of: path).list(path, isDeep: self.isRecursive) {
             (page) throws(FileClientError) in

@@ -8,8 +8,7 @@ enum LocksCommand {
     static let subcommand = Subcommand(
         name: "locks", summary: StatCommand.subcommand.summary,
         help: """
-            Usage: holdfast locks PATH [--json]
-                   holdfast locks PATH --break
+            \(Self.verbs.usage(of: "locks"))
 
             List the locks on a file or folder in a drive, and on everything in it: expiry
             (UTC), user and path. Office applications lock the files that they open over
@@ -23,15 +22,11 @@ enum LocksCommand {
             Connection options: holdfast help connection
 
             """,
-        parser: ClientCommand.parser(
-            flags: ["json", "break"], operands: 1...1, operandName: "PATH"),
-        run: { options, environment in
-            guard !options.flag("break") || !options.flag("json") else {
-                throw CommandError.usage("option '--json' cannot be used with '--break'")
-            }
-            let drives = try await ClientCommand.drives(options, environment, for: "locks")
-            return try await Self.run(options, drives)
-        })
+        verbs: Self.verbs, shared: ClientSettings.optionNames, isForOperators: false)
+
+    private static let verbs: [Verb] = [
+        Verb("", "PATH [--json]", run: Self.run), Verb("", "PATH --break", run: Self.run),
+    ]
 
     private struct Line: Encodable {
         let id: String
@@ -40,9 +35,10 @@ enum LocksCommand {
         let expires: String
     }
 
-    private static func run(_ options: ParsedOptions, _ drives: DriveClient) async throws -> Int32 {
+    private static func run(_ call: Invocation) async throws {
+        let (options, drives) = (call.options, try await call.drives())
         var lines: [Line] = []
-        for lock in try await drives.locks(of: drives.file(named: options.operands[0])) {
+        for lock in try await drives.locks(of: drives.file(named: call.operands[0])) {
             let path = try await drives.existing(lock.fileID).path
             if options.flag("break") {
                 // Report each at once, because a later one may be refused.
@@ -53,11 +49,10 @@ enum LocksCommand {
                 Line(id: lock.id, path: path, user: lock.lockedBy, expires: lock.expiresAt))
         }
         guard options.flag("break") else {
-            return ListedRows.write(lines, options, json: \.self) {
+            return try call.list(lines, json: \.self) {
                 [ListTime.text($0.expires), $0.user, $0.path]
             }
         }
         if lines.isEmpty { ErrorLine.note("nothing is locked") }
-        return ExitStatus.success
     }
 }

@@ -122,11 +122,13 @@ enum LoginCommand {
             throw CommandError.failed("the sign-in has expired; run holdfast login again")
         }
         let password = try await Self.password(options, environment)
-        func attempt(code: String?) async throws(FileClientError) -> SignIn.Session {
+        func attempt(code: String?) async throws -> SignIn.Session {
             try await signIn.session(
                 for: username, password: password, code: code, label: "command line")
         }
-        do throws(FileClientError) { return try await attempt(code: options.value("code")) } catch {
+        do {
+            return try await attempt(code: options.value("code"))
+        } catch let error as FileClientError {
             guard !options.isGiven("code"), SignIn.asksForCode(error),
                 let typed = await Self.ask("code: ", isSecret: true, environment)
             else { throw error }

@@ -34,14 +34,14 @@ enum MakeFolderCommand {
             } else {
                 paths = try await ClientCommand.paths(options.operands, client)
             }
-            return try await ClientCommand.forEach(paths) { path async throws(FileClientError) in
+            return try await ClientCommand.forEach(paths) { path in
                 try await Self.create(path, withParents: options.flag("parents"), client)
             }
         })
 
     private static func create(
         _ path: RemotePath, withParents: Bool, _ client: FileClient
-    ) async throws(FileClientError) {
+    ) async throws {
         let (store, folder) = (client.store(of: path), path.with(key: path.folderPrefix))
         guard let drives = client.drives, path.home != .bucket else {
             try await store.prepare(path)
@@ -55,16 +55,18 @@ enum MakeFolderCommand {
         }
         if !withParents {
             guard try await drives.kind(of: path) == .missing else {
-                throw .file(.exists(path: path.description))
+                throw FileClientError.file(.exists(path: path.description))
             }
             let parent = path.with(
                 key: path.key.splitBytes(separator: "/").dropLast().joined(separator: "/"))
             guard try await drives.kind(of: parent) != .missing else {
-                throw .noSuchFile(path: parent.description)
+                throw FileClientError.noSuchFile(path: parent.description)
             }
         }
         try await store.createFolder(folder)
         // Creating is idempotent, so it doesn't report a file that is in the way.
-        guard try await drives.kind(of: path) == .folder else { throw .notAFolder("\(path)") }
+        guard try await drives.kind(of: path) == .folder else {
+            throw FileClientError.notAFolder("\(path)")
+        }
     }
 }

@@ -218,7 +218,7 @@ enum NodeCommand {
         let directory = try call.options.clusterDirectory()
         try await call.environment.withFiles { files in
             try ShellVariables.update(clusterDirectory: directory, without: removed, files)
-            do throws(FileError) {
+            do {
                 let path = ShellVariables.path(in: directory)
                 if try files.exists(path) {
                     try ProgramEnvironment.giveToDirectoryOwner(path)
@@ -226,7 +226,7 @@ enum NodeCommand {
             } catch { throw OperatorError.unreadable(path: directory, "\(error)") }
             for node in removed {
                 let path = "\(directory)/node-\(node)"
-                do throws(FileError) {
+                do {
                     guard try files.exists(path), try files.status(path + "/removed") == nil
                     else { continue }
                     try files.replace(path + "/removed", with: [])

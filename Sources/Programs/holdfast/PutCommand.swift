@@ -72,7 +72,7 @@ enum PutCommand {
     private static func goInto(
         _ destination: RemotePath, _ sources: [String], _ drives: DriveClient,
         _ display: ProgressDisplay, _ environment: RealEnvironment
-    ) async throws(FileClientError) -> Bool {
+    ) async throws -> Bool {
         let target = try CopyTarget(
             destination.description, try await drives.kind(of: destination),
             sourceCount: sources.count)

@@ -75,15 +75,14 @@ enum RemoveCommand {
             throw CommandError.usage("refusing to remove '\(text)'")
         }
         var removed = 0
-        let status = try await ClientCommand.forEach(operands) {
-            operand async throws(FileClientError) in
-            do throws(FileClientError) {
+        let status = try await ClientCommand.forEach(operands) { operand in
+            do {
                 let item = try await DriveOperand(operand.1, typedAs: operand.0, drives)
                 guard !item.file.isFolder || options.flag("recursive") else {
-                    throw .isFolder(item.path)
+                    throw FileClientError.isFolder(item.path)
                 }
                 try await drives.delete(item.file)
-            } catch .noSuchFile where options.flag("force") {}
+            } catch FileClientError.noSuchFile where options.flag("force") {}
             removed += 1
         }
         return (status, operands.count - removed)

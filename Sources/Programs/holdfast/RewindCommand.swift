@@ -10,8 +10,7 @@ enum RewindCommand {
     static let subcommand = Subcommand(
         name: "rewind", summary: TrashCommand.subcommand.summary,
         help: """
-            Usage: holdfast rewind [PATH]
-                   holdfast rewind [PATH] --to TIME [--yes]
+            \(Self.verbs.usage(of: "rewind"))
 
             Return a folder, or your whole drive, to a time whose versions are kept. Deleted
             files come back, moves, renames and edits are reversed, and newer files go to
@@ -30,36 +29,31 @@ enum RewindCommand {
             Connection options: holdfast help connection
 
             """,
-        parser: ClientCommand.parser(
-            flags: ["yes"], values: ["to"], operands: 0...1, operandName: "PATH"),
-        run: { options, environment in
-            let time = try options.pastTime("to", now: environment.wallClock).map {
-                ISOTime.text($0)
-            }
-            if time == nil, options.flag("yes") {
-                throw CommandError.option("yes", requires: "--to")
-            }
-            if let time, let text = options.value("to"), text != time {
-                ErrorLine.note("'\(text)' is \(time)")
-            }
-            let drives = try await ClientCommand.drives(options, environment, for: "rewind")
-            let folder = try await drives.file(named: options.operands.first ?? ".")
-            let client = RewindClient(folder, drives)
-            if let time, options.flag("yes") {
-                let isChanged = try await client.rewind(to: time) {
-                    ErrorLine.note("to undo: holdfast rewind \(folder.id) --to \($0) --yes")
-                }
-                let path = TransferText.printable(folder.path)
-                OutputLine.write(isChanged ? "rewound \(path) to \(time)" : "nothing to rewind")
-            } else if let time {
-                try await RewindCommand.preview(client, to: time)
-            } else {
-                try await RewindCommand.listActivity(client)
-            }
-            return ExitStatus.success
-        })
+        verbs: Self.verbs, shared: ClientSettings.optionNames, isForOperators: false)
 
-    private static func listActivity(_ client: RewindClient) async throws(FileClientError) {
+    private static let verbs: [Verb] = [
+        Verb("", "[PATH]", run: Self.run), Verb("", "[PATH] --to TIME [--yes]", run: Self.run),
+    ]
+
+    private static func run(_ call: Invocation) async throws {
+        let (options, now) = (call.options, call.environment.wallClock)
+        let time = try options.pastTime("to", now: now).map { ISOTime.text($0) }
+        if let time, let text = options.value("to"), text != time {
+            ErrorLine.note("'\(text)' is \(time)")
+        }
+        let drives = try await call.drives()
+        let folder = try await drives.file(named: call.operands.first ?? ".")
+        let client = RewindClient(folder, drives)
+        guard let time else { return try await Self.listActivity(client) }
+        guard options.flag("yes") else { return try await Self.preview(client, to: time) }
+        let isChanged = try await client.rewind(to: time) {
+            ErrorLine.note("to undo: holdfast rewind \(folder.id) --to \($0) --yes")
+        }
+        let path = TransferText.printable(folder.path)
+        OutputLine.write(isChanged ? "rewound \(path) to \(time)" : "nothing to rewind")
+    }
+
+    private static func listActivity(_ client: RewindClient) async throws {
         let rows = try await client.activity().activity.map { burst in
             let first = (ISOTime.nanoseconds(of: burst.firstAt) ?? 0) / 1_000_000
             let actions = burst.actions.map { action -> String in
@@ -79,9 +73,7 @@ enum RewindCommand {
         "older_version": "gets an earlier version",
     ]
 
-    private static func preview(
-        _ client: RewindClient, to time: String
-    ) async throws(FileClientError) {
+    private static func preview(_ client: RewindClient, to time: String) async throws {
         let plan = try await client.preview(to: time)
         let rows = plan.changes.map { change -> [String] in
             let (now, then) = (change.path ?? "", change.pastPath ?? change.path ?? "")

@@ -135,8 +135,7 @@ struct ServerCommand {
         _ identity: NodeIdentity, admin: AdminPort, in environment: RealEnvironment
     ) async throws -> Stop {
         let security: NodeSecurity
-        do throws(CertificateError) { security = try NodeSecurity(identity, in: environment) } catch
-        {
+        do { security = try NodeSecurity(identity, in: environment) } catch {
             throw NodeError.identity(path: self.options.identityDirectory, reason: "\(error)")
         }
         var options = self.options

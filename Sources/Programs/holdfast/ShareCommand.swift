@@ -4,7 +4,7 @@ import IORuntime
 import Primitives
 import Settings
 
-struct ShareCommand {
+enum ShareCommand {
     static let subcommand = Subcommand(
         name: "share", summary: LinkCommand.subcommand.summary,
         help: """
@@ -32,14 +32,31 @@ struct ShareCommand {
             Connection options: holdfast help connection
 
             """,
-        parser: ClientCommand.parser(
-            flags: ["with-me", "by-me", "json"], values: ["with", "role", "expires"],
-            operands: 0...2, operandName: "PATH"),
-        run: { options, environment in
-            let command = try ShareCommand(options, now: environment.wallClock)
-            let drives = try await ClientCommand.drives(options, environment, for: "share")
-            return try await command.run(drives)
-        })
+        verbs: Self.verbs, shared: ClientSettings.optionNames, isForOperators: false)
+
+    private static let verbs: [Verb] = [
+        Verb("", "PATH [--json]") { call in
+            let drives = try await call.drives()
+            let file = try await drives.file(named: call.operands[0])
+            try Self.list(Self.rows(of: await drives.accessList(of: file), to: file), call)
+        },
+        Verb("", "PATH NAME [--role ROLE] [--expires TIME] [--json]") { call in
+            // These aren't verbs, because a file may have such a name: `share accept` lists access.
+            guard ["accept", "decline"].contains(call.operands[0]) else {
+                return try await Self.share(with: call.operands[1], call)
+            }
+            try await Self.answer(call.operands[1], isAccepted: call.operands[0] == "accept", call)
+        },
+        Verb("", "PATH --with NAME [--role ROLE] [--expires TIME]") { call in
+            try await Self.share(with: call.options.value("with") ?? "", call)
+        },
+        Verb("", "--with-me [--json]") { call in
+            try Self.list(await call.drives().sharedWithMe().map { Self.row(of: $0) }, call)
+        },
+        Verb("", "--by-me [--json]") { call in
+            try Self.list(await call.drives().sharedByMe().map { Self.row(of: $0) }, call)
+        },
+    ]
 
     static let unshare = Subcommand(
         name: "unshare", summary: LinkCommand.subcommand.summary,
@@ -59,9 +76,10 @@ struct ShareCommand {
             let file = try await drives.file(named: options.operands[0])
             let user = options.operands[1]
             guard let other = try await drives.unshare(file, from: user).first else {
-                return Self.say(
+                try OutputLine.report(
                     "\(user) has no role of their own on \(file.path); to see who has access: "
                         + "holdfast share \(ClientCommand.operand(file.path, id: file.id))")
+                return ExitStatus.success
             }
             let folder = ClientCommand.operand(other.through.path, id: other.through.id)
             throw CommandError.failed(
@@ -69,58 +87,20 @@ struct ShareCommand {
                     + "\(other.through.path): holdfast unshare \(folder) \(user)")
         })
 
-    private enum Action {
-        case withMe
-        case byMe
-        case show(String)
-        case share(String, with: String, ShareRole, expires: Timestamp??)
-        case answer(String, isAccepted: Bool)
+    private static func share(with user: String, _ call: Invocation) async throws {
+        if call.options.flag("json") { throw CommandError.option("json", requires: "a listing") }
+        let role = try Self.role(call.options, default: .viewer)
+        let expires = try Self.expiry(call.options, now: call.environment.wallClock)
+        let drives = try await call.drives()
+        let file = try await drives.file(named: call.operands[0])
+        try await drives.share(file, with: user, as: role, expires: expires)
+        // The recipient may not see the folders above the item, so their path differs.
+        try OutputLine.report(
+            "\(user) now has the \(role) role on \(file.path), and finds it with "
+                + "holdfast share --with-me")
     }
-
-    private let action: Action
-    private let options: ParsedOptions
 
     private static let expiresSecondsRange: ClosedRange<Int64> = 1...(3_650 * 86_400)
-
-    init(_ options: ParsedOptions, now: Timestamp) throws {
-        self.options = options
-        let given = ["with", "with-me", "by-me"].filter { options.isGiven($0) }
-        guard given.count < 2 else {
-            throw CommandError.usage(
-                "options '--\(given[0])' and '--\(given[1])' cannot be used together")
-        }
-        let second = options.operands.dropFirst().first
-        if let second, !given.isEmpty {
-            throw CommandError.usage("unexpected argument '\(second)'")
-        }
-        let isAnswer = second != nil && ["accept", "decline"].contains(options.operands[0])
-        let user = isAnswer ? nil : second ?? options.value("with")
-        for option in ["role", "expires"] where options.isGiven(option) && user == nil {
-            throw CommandError.option(option, requires: "a user or team")
-        }
-        if isAnswer, let second {
-            self.action = .answer(second, isAccepted: options.operands[0] == "accept")
-            return
-        }
-        if let list = given.first, list.hasSuffix("-me") {
-            guard options.operands.isEmpty else {
-                throw CommandError.usage("--\(list) takes no PATH")
-            }
-            self.action = list == "by-me" ? .byMe : .withMe
-            return
-        }
-        guard let path = options.operands.first else {
-            throw CommandError.usage("missing argument PATH; or pass --with-me or --by-me")
-        }
-        if let user {
-            if options.flag("json") { throw CommandError.option("json", requires: "a listing") }
-            self.action = .share(
-                path, with: user, try Self.role(options, default: .viewer),
-                expires: try Self.expiry(options, now: now))
-        } else {
-            self.action = .show(path)
-        }
-    }
 
     private static func expiry(_ options: ParsedOptions, now: Timestamp) throws -> Timestamp?? {
         guard options.value("expires") != "never" else { return .some(nil) }
@@ -140,55 +120,31 @@ struct ShareCommand {
         return role
     }
 
-    func run(_ drives: DriveClient) async throws -> Int32 {
-        switch self.action {
-        case .withMe: return self.write(try await drives.sharedWithMe())
-        case .byMe:
-            let grants = try await drives.sharedByMe()
-            return self.write(rows: grants.map { Self.row(of: $0) })
-        case .show(let path):
-            let file = try await drives.file(named: path)
-            return self.write(try await drives.accessList(of: file), of: file)
-        case .share(let path, let user, let role, let expires):
-            let file = try await drives.file(named: path)
-            try await drives.share(file, with: user, as: role, expires: expires)
-            // The recipient may not see the folders above the item, so their path differs.
-            return Self.say(
-                "\(user) now has the \(role) role on \(file.path), and finds it with "
-                    + "holdfast share --with-me")
-        case .answer(let name, let isAccepted):
-            return try await Self.answer(name, isAccepted: isAccepted, drives)
+    private static func answer(_ name: String, isAccepted: Bool, _ call: Invocation) async throws {
+        if let option = ["role", "expires"].first(where: call.options.isGiven) {
+            throw CommandError.option(option, requires: "a user or team")
         }
-    }
-
-    private static func answer(
-        _ name: String, isAccepted: Bool, _ drives: DriveClient
-    ) async throws(FileClientError) -> Int32 {
+        let drives = try await call.drives()
         let files = try await drives.sharedWithMe().map(\.file).filter {
             [$0.id, "/\($0.id)", $0.path, "/\($0.path)", $0.name, "\($0.name)/"].contains(name)
         }
         guard let file = files.first, files.allSatisfy({ $0.id == file.id }) else {
-            ErrorLine.write(
+            throw CommandError.failed(
                 (files.isEmpty ? "no share is named" : "several shares are named")
                     + " '\(name)'; holdfast share --with-me lists their IDs")
-            return ExitStatus.failure
         }
         try await drives.answerShare(of: file.id, isAccepted: isAccepted)
-        return Self.say(
+        try OutputLine.report(
             isAccepted
                 ? "accepted '\(file.name)'; your path to it is /\(file.path)"
                 : "declined '\(file.name)'")
-    }
-
-    private static func say(_ text: String) -> Int32 {
-        ExitStatus.writing(TransferText.printable(text) + "\n")
     }
 
     // MARK: - Lists
 
     private typealias Row = (json: JSONLine.Object, cells: [String])
 
-    private func write(_ access: AccessListDocument, of file: FileDocument) -> Int32 {
+    private static func rows(of access: AccessListDocument, to file: FileDocument) -> [Row] {
         let owner: JSONLine.Object = ["user": access.owner, "role": "owner"]
         var rows: [Row] = [(json: owner, cells: [access.owner, "owner"])]
         rows += access.grants.map { Self.row(of: $0) }
@@ -200,7 +156,7 @@ struct ShareCommand {
             ErrorLine.note(
                 "your role is \(access.role); there may be shares or links that you can't see")
         }
-        return self.write(rows: rows)
+        return rows
     }
 
     private static func row(of grant: GrantDocument) -> Row {
@@ -227,25 +183,22 @@ struct ShareCommand {
         }
     }
 
-    private func write(rows: [Row]) -> Int32 {
-        ListedRows.write(rows, self.options, json: \.json, cells: \.cells)
+    private static func list(_ rows: [Row], _ call: Invocation) throws {
+        try call.list(rows, json: \.json, cells: \.cells)
     }
 
-    private func write(_ shares: [ShareDocument]) -> Int32 {
-        let rows = shares.map { share -> Row in
-            let (file, role) = (share.file, share.file[.role] ?? "")
-            let json: JSONLine.Object = [
-                "id": file.id, "path": file.path, "name": file.name, "isFolder": file.isFolder,
-                "role": role, "shared": share.sharedAt, "sharedBy": share.sharedBy,
-                "team": share.team, "state": share.state,
-            ]
-            var name = file.name + (file.isFolder ? "/" : "")
-            if let team = share.team { name += " (with \(team))" }
-            if share.state != "accepted" { name += " (\(share.state))" }
-            // Without the slash, the name of a drive is refused until its share is accepted.
-            let path = "/\(file.path)"
-            return (json, [share.sharedBy, role, ListTime.text(share.sharedAt), path, name])
-        }
-        return self.write(rows: rows)
+    private static func row(of share: ShareDocument) -> Row {
+        let (file, role) = (share.file, share.file[.role] ?? "")
+        let json: JSONLine.Object = [
+            "id": file.id, "path": file.path, "name": file.name, "isFolder": file.isFolder,
+            "role": role, "shared": share.sharedAt, "sharedBy": share.sharedBy,
+            "team": share.team, "state": share.state,
+        ]
+        var name = file.name + (file.isFolder ? "/" : "")
+        if let team = share.team { name += " (with \(team))" }
+        if share.state != "accepted" { name += " (\(share.state))" }
+        // Without the slash, the name of a drive is refused until its share is accepted.
+        let path = "/\(file.path)"
+        return (json, [share.sharedBy, role, ListTime.text(share.sharedAt), path, name])
     }
 }

@@ -8,127 +8,95 @@ import Settings
 
 /// `holdfast link` with a session: manages public links to files and folders in drives.
 struct ShareLinkCommand {
-    /// The options that links to buckets don't have.
-    static let ownOptions = [
-        "password-file", "label", "copy", "revoke", "change", "downloads", "public-cache",
-        "email",
+    private static let terms =
+        "[--expires TIME] [--password-file FILE] [--label TEXT] [--upload] [--downloads N] "
+        + "[--public-cache TIME]"
+
+    static let forms: [Verb] = [
+        Verb("", "PATH \(Self.terms) [--email ADDRESSES]") { try await Self($0).create() },
+        Verb("", "PATH --list [--json]") { try await Self($0).list() },
+        Verb("", "PATH --copy ID [--email ADDRESSES]") { try await Self($0).copy() },
+        Verb("", "PATH --change ID \(Self.terms)") { try await Self($0).change() },
+        Verb("", "PATH --revoke ID") { try await Self($0).revoke() },
     ]
-    static let ownFlags = ["upload"]
-    private static let termOptions = [
-        "expires", "password-file", "label", "upload", "downloads", "public-cache",
-    ]
 
-    private enum Action {
-        case create
-        case list
-        case copy(String)
-        case change(String)
-        case revoke(String)
-    }
+    private let call: Invocation
+    private let wanted: ShareLinkSettings
+    private let drives: DriveClient
+    private let file: FileDocument
 
-    private let path: String
-    private let action: Action
-
-    init(_ words: [String], _ options: ParsedOptions) throws {
-        guard words.count == 1, let path = words.first else {
-            throw CommandError.usage("unexpected argument '\(options.operands.last ?? "")'")
-        }
-        for name in SignedURLArguments.flags + SignedURLArguments.values
-        where options.isGiven(name) && !["list", "expires"].contains(name) {
+    private init(_ call: Invocation) async throws {
+        let wanted = try await Self.wanted(call.options, call.environment)
+        let (path, drives) = (call.operands[0], try await call.drives())
+        guard let file = try await drives.find(try await drives.resolve(path).description) else {
             throw CommandError.usage(
-                "option '--\(name)' is only for links to buckets, which require an access key")
-        }
-        self.path = path
-        if options.flag("list") {
-            self.action = .list
-        } else if let id = options.value("copy") {
-            self.action = .copy(id)
-        } else if let id = options.value("revoke") {
-            self.action = .revoke(id)
-        } else if let id = options.value("change") {
-            self.action = .change(id)
-        } else {
-            self.action = .create
-        }
-        let allowed: [String] =
-            switch self.action {
-            case .create: ["email"] + Self.termOptions
-            case .list: ["list", "json"]
-            case .change: ["change"] + Self.termOptions
-            case .copy: ["copy", "email"]
-            case .revoke: ["revoke"]
-            }
-        for name in ["list", "copy", "revoke", "change", "json", "email"] + Self.termOptions
-        where options.isGiven(name) && !allowed.contains(name) {
-            throw CommandError.usage("option '--\(name)' cannot be used with this form of link")
-        }
-    }
-
-    func run(
-        _ drives: DriveClient, _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws -> Int32 {
-        let wanted = try await Self.wanted(options, environment)
-        let found = try await drives.find(try await drives.resolve(self.path).description)
-        guard let file = found else {
-            throw CommandError.usage(
-                "\(self.path) is not in a drive that you can access; links to buckets require an "
+                "\(path) is not in a drive that you can access; links to buckets require an "
                     + "access key (HOLDFAST_KEY)")
         }
         guard file.isFolder || !wanted.collectsFiles else {
             throw CommandError.usage(
                 "option '--upload' requires a folder, but \(file.path) is a file")
         }
-        switch self.action {
-        case .create:
-            let rules = try await drives.rules()
-            if rules.allowLinks, rules.requirePassword, wanted.password == nil {
-                throw CommandError.usage(
-                    "an administrator requires a password for links; add --password-file FILE")
-            }
-            let url = try await drives.link(to: file, wanted)
-            if let days = rules.maxLifetimeDays,
-                wanted.expiresInSeconds ?? .max > Int64(clamping: days) &* 86_400
-            {
-                ErrorLine.note("the link expires in \(days)d, the most that administrators allow")
-            }
-            return try await Self.deliver(url, to: file, drives, options)
-        case .list:
-            let links = try await drives.links(to: file)
-            return ListedRows.write(links, options, json: { Self.line($0) }, cells: Self.cells)
-        case .copy(let id):
-            guard let url = try await drives.url(ofLink: id, to: file) else {
-                return Self.notFound(id, file)
-            }
-            return try await Self.deliver(url, to: file, drives, options)
-        case .change(let id):
-            guard try await drives.change(link: id, to: file, wanted) else {
-                return Self.notFound(id, file)
-            }
-            return ExitStatus.writing("link updated; the URL is unchanged\n")
-        case .revoke(let id):
-            guard try await drives.revoke(link: id, to: file) else {
-                return Self.notFound(id, file)
-            }
-            return ExitStatus.writing("link revoked\n")
+        (self.call, self.wanted, self.drives, self.file) = (call, wanted, drives, file)
+    }
+
+    private func create() async throws {
+        let rules = try await self.drives.rules()
+        if rules.allowLinks, rules.requirePassword, self.wanted.password == nil {
+            throw CommandError.usage(
+                "an administrator requires a password for links; add --password-file FILE")
         }
+        let url = try await self.drives.link(to: self.file, self.wanted)
+        if let days = rules.maxLifetimeDays,
+            self.wanted.expiresInSeconds ?? .max > Int64(clamping: days) &* 86_400
+        {
+            ErrorLine.note("the link expires in \(days)d, the most that administrators allow")
+        }
+        try await self.deliver(url)
+    }
+
+    private func list() async throws {
+        let links = try await self.drives.links(to: self.file)
+        try self.call.list(links, json: { Self.line($0) }, cells: Self.cells)
+    }
+
+    private func copy() async throws {
+        let id = self.call.options.value("copy") ?? ""
+        guard let url = try await self.drives.url(ofLink: id, to: self.file) else {
+            throw self.notFound(id)
+        }
+        try await self.deliver(url)
+    }
+
+    private func change() async throws {
+        let id = self.call.options.value("change") ?? ""
+        guard try await self.drives.change(link: id, to: self.file, self.wanted) else {
+            throw self.notFound(id)
+        }
+        try OutputLine.report("link updated; the URL is unchanged")
+    }
+
+    private func revoke() async throws {
+        let id = self.call.options.value("revoke") ?? ""
+        guard try await self.drives.revoke(link: id, to: self.file) else { throw self.notFound(id) }
+        try OutputLine.report("link revoked")
     }
 
     /// Prints a link's URL, and then sends it to the addresses in `--email`.
-    private static func deliver(
-        _ url: String, to file: FileDocument, _ drives: DriveClient, _ options: ParsedOptions
-    ) async throws -> Int32 {
+    private func deliver(_ url: String) async throws {
         let status = ExitStatus.writing(url + "\n")
-        guard let addresses = options.value("email").map(SettingSources.list) else { return status }
-        let id = TokenHash(of: String(url.suffix(BearerToken.textBytes))).id
-        try await drives.mail(link: id, to: file, addresses: addresses)
-        ErrorLine.note("the link is being emailed to \(addresses.joined(separator: ", "))")
-        return status
+        if let addresses = self.call.options.value("email").map(SettingSources.list) {
+            let id = TokenHash(of: String(url.suffix(BearerToken.textBytes))).id
+            try await self.drives.mail(link: id, to: self.file, addresses: addresses)
+            ErrorLine.note("the link is being emailed to \(addresses.joined(separator: ", "))")
+        }
+        try ExitStatus.check(status)
     }
 
-    private static func notFound(_ id: String, _ file: FileDocument) -> Int32 {
-        let item = ClientCommand.operand(file.path, id: file.id)
-        ErrorLine.write("link \(id) not found; see holdfast link \(item) --list")
-        return ExitStatus.notFound
+    private func notFound(_ id: String) -> CommandError {
+        let item = ClientCommand.operand(self.file.path, id: self.file.id)
+        return CommandError(
+            "link \(id) not found; see holdfast link \(item) --list", status: ExitStatus.notFound)
     }
 
     private static func wanted(

@@ -25,12 +25,12 @@ enum StatCommand {
             let paths = try await ClientCommand.paths(options.operands, client)
             var status = ExitStatus.success
             for (number, path) in paths.enumerated() {
-                do throws(FileClientError) {
+                do {
                     let isJSON = options.flag("json")
                     let shown = try await StatText.of(path, client, isJSON: isJSON)
                     let text = number > 0 && !isJSON ? "\n" + shown : shown
                     guard Terminal.write(text, to: .output) else { return ExitStatus.failure }
-                } catch {
+                } catch let error as FileClientError {
                     guard ExitStatus.of(error) == ExitStatus.notFound else { throw error }
                     ErrorLine.write("\(error)")
                     status = ExitStatus.notFound
@@ -58,9 +58,7 @@ private enum StatText {
         ])
     }
 
-    static func of(
-        _ path: RemotePath, _ client: FileClient, isJSON: Bool
-    ) async throws(FileClientError) -> String {
+    static func of(_ path: RemotePath, _ client: FileClient, isJSON: Bool) async throws -> String {
         if path.home != .bucket, let folder = try await client.drives?.file(at: path),
             folder.isFolder
         {
@@ -72,7 +70,8 @@ private enum StatText {
         }
         let store = client.store(of: path)
         guard let object = try await store.metadata(path, version: nil) else {
-            throw try await store.isFolder(path) ? .isFolder(path) : .noSuchObject(path)
+            if try await store.isFolder(path) { throw FileClientError.isFolder(path) }
+            throw FileClientError.noSuchObject(path)
         }
         guard isJSON else { return Self.lines(of: object, at: path) }
         return JSONLine.object([
@@ -87,10 +86,10 @@ private enum StatText {
 
     private static func bucket(
         _ path: RemotePath, _ client: FileClient, isJSON: Bool
-    ) async throws(FileClientError) -> String {
+    ) async throws -> String {
         guard
             let found = try await client.objects.buckets().first(where: { $0.name == path.bucket })
-        else { throw .noSuchObject(path) }
+        else { throw FileClientError.noSuchObject(path) }
         guard isJSON else {
             return Self.table([
                 ("bucket", found.name), ("created", ListTime.text(found.created) + " UTC"),

@@ -77,9 +77,7 @@ enum StatusCommand {
             return status
         }
         let (client, addresses) = try await options.admin(in: environment)
-        do throws(NodeStatusError) {
-            return try await client.status(at: addresses)
-        } catch {
+        do { return try await client.status(at: addresses) } catch {
             let places = addresses.map(\.description).joined(separator: ", ")
             var hint = error == .cacheNode ? "" : "; start the node, or run this on another one"
             if error == .refused(status: 503) {

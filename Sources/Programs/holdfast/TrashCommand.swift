@@ -59,7 +59,9 @@ enum TrashCommand {
             return status == ExitStatus.success
         }
         if isEmpty, let text {
-            do throws(FileClientError) { _ = try await drives.file(named: text) } catch {
+            do throws(FileClientError) {
+                _ = try await drives.file(named: text)
+            } catch {
                 guard error.isNotFound else { throw error }
                 // It may be a mistyped verb, or inside a deleted folder.
                 let file = try await drives.deleted(drives.resolve(text).description)

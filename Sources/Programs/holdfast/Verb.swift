@@ -2,6 +2,10 @@ import Settings
 
 /// A verb of a subcommand, such as `add` in `holdfast user add`. Its help, completion, argument
 /// checks and dispatch all follow from this row.
+///
+/// Rows with the same name are forms of one verb, such as `locks PATH` and `locks PATH --break`.
+/// The first is the default. A later one is selected by an option that it requires and the first
+/// doesn't accept, or else by taking more operands.
 struct Verb: Sendable {
     let name: String
     let synopsis: String
@@ -60,6 +64,13 @@ struct Verb: Sendable {
     /// The name without brackets.
     var title: String { self.name.filter { !"[]".contains($0) } }
 
+    /// Names the verb in an error: by its title, or without one by what it requires.
+    fileprivate func label(in command: String) -> String {
+        guard self.name.isEmpty else { return self.title }
+        let options = self.syntax.requiredOptions.map { "--" + $0 }
+        return ([command] + self.syntax.requiredOperands + options).joined(separator: " ")
+    }
+
     /// Returns how many of the leading operands spell this verb, or `nil` if they don't.
     fileprivate func match(_ operands: [String]) -> Int? {
         let full = self.title.split(separator: " ")
@@ -73,6 +84,14 @@ extension [Verb] {
     var names: [String] {
         self.compactMap { $0.title.split(separator: " ").first.map(String.init) }
             .reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
+    }
+
+    /// A synopsis in which the options of all verbs are optional.
+    var optionalOptions: String {
+        self.flatMap(\.syntax.options).map { option in
+            "[--\(option.name)" + (option.kind == .flag ? "]" : " VALUE]")
+                + (option.kind == .list ? "…" : "")
+        }.joined(separator: " ")
     }
 
     /// Returns a parser for the options of all verbs, for `flags`, and for the values `shared`.
@@ -105,23 +124,49 @@ extension [Verb] {
         let matches = self.compactMap { verb in verb.match(words).map { (verb, $0) } }
         // If the default verb gets too many operands, the first is probably a mistyped verb.
         guard let (verb, length) = matches.max(by: { $0.1 < $1.1 }),
-            length > 0 || words.count <= verb.syntax.maxOperands
+            length > 0 || words.count <= verb.syntax.maxOperands || self.names.isEmpty
         else { throw self.unknownVerb(words, of: command) }
 
+        let operands = [String](words.dropFirst(length))
+        let typed = ([command] + words.prefix(length)).joined(separator: " ")
+        return (try self.form(of: verb, operands, options, typed: typed, of: command), operands)
+    }
+
+    /// Runs the form that the arguments select, where all rows are forms of one verb.
+    func run(_ call: Invocation) async throws {
+        let (command, operands) = (call.command, call.operands)
+        try await self.form(of: self[0], operands, call.options, typed: command, of: command)
+            .run(call)
+    }
+
+    /// Returns the form of a verb that the arguments select, once they match its declaration.
+    ///
+    /// - Parameter typed: The words before the operands, such as `user add`.
+    private func form(
+        of first: Verb, _ operands: [String], _ options: ParsedOptions, typed: String,
+        of command: String
+    ) throws -> Verb {
+        func selector(of form: Verb) -> String? {
+            form.syntax.requiredOptions.first { options.isGiven($0) && !first.syntax.accepts($0) }
+        }
+        let forms = self.filter { $0.name == first.name }
+        let plain = forms.filter { $0.syntax.requiredOptions == first.syntax.requiredOptions }
+        let form =
+            forms.last { selector(of: $0) != nil }
+            ?? plain.first { $0.syntax.maxOperands >= operands.count } ?? plain.last ?? first
+
         for name in self.flatMap(\.syntax.options).map(\.name)
-        where options.isGiven(name) && !verb.syntax.accepts(name) {
-            let others = self.filter { $0.syntax.accepts(name) }.map {
-                $0.name.isEmpty
-                    ? ([command] + $0.syntax.requiredOperands).joined(separator: " ") : $0.title
+        where options.isGiven(name) && !form.syntax.accepts(name) {
+            if let other = selector(of: form) {
+                throw CommandError.usage("option '--\(name)' cannot be used with '--\(other)'")
             }
+            let others = self.filter { $0.syntax.accepts(name) }.map { $0.label(in: command) }
             throw CommandError.option(name, requires: others.joined(separator: " or "))
         }
-        let operands = [String](words.dropFirst(length))
-        if let problem = verb.syntax.problem(with: operands, options) {
-            let form = ([command] + words.prefix(length)).joined(separator: " ")
-            throw CommandError.usage("\(form): \(problem) (see holdfast \(command) --help)")
+        if let problem = form.syntax.problem(with: operands, options) {
+            throw CommandError.usage("\(typed): \(problem) (see holdfast \(command) --help)")
         }
-        return (verb, operands)
+        return form
     }
 
     // MARK: - Help

@@ -3,7 +3,7 @@ import Settings
 /// The arguments of a verb, read from a synopsis such as `NAME [PATH] --to DIR [--yes]`.
 ///
 /// Brackets make an operand or an option optional, and `…` lets it repeat. An option takes a value
-/// unless its bracket closes directly after its name. `[OPTIONS]` declares nothing.
+/// if a placeholder follows it, as in `--to DIR`. `[OPTIONS]` declares nothing.
 struct VerbSyntax: Sendable {
     private(set) var options: [(name: String, kind: OptionParser.Kind, isRequired: Bool)] = []
     private(set) var requiredOperands: [String] = []
@@ -15,7 +15,8 @@ struct VerbSyntax: Sendable {
             let name = String(word.filter { !"[]…".contains($0) })
             let isRequired = word.first != "["
             if name.hasPrefix("--") {
-                let value = word.last == "]" ? nil : words.popFirst()
+                let isFlag = word.last == "]" || "[-".contains(words.first?.first ?? "[")
+                let value = isFlag ? nil : words.popFirst()
                 let kind: OptionParser.Kind = value.map { $0.last == "…" ? .list : .value } ?? .flag
                 self.options.append((String(name.dropFirst(2)), kind, isRequired))
             } else {
@@ -25,10 +26,12 @@ struct VerbSyntax: Sendable {
         }
     }
 
-    /// Returns the synopsis of optional flags, and of optional options that take a value.
-    static func synopsis(flags: [String] = [], values: [String]) -> String {
-        (flags.map { "[--\($0)]" } + values.map { "[--\($0) VALUE]" }).joined(separator: " ")
+    /// Returns the synopsis of optional options that take a value.
+    static func synopsis(values: [String]) -> String {
+        values.map { "[--\($0) VALUE]" }.joined(separator: " ")
     }
+
+    var requiredOptions: [String] { self.options.filter(\.isRequired).map(\.name) }
 
     func accepts(_ option: String) -> Bool { self.options.contains { $0.name == option } }
 
@@ -40,7 +43,6 @@ struct VerbSyntax: Sendable {
         if operands.count > self.maxOperands {
             return OptionError.unexpectedOperand(operands[self.maxOperands]).description
         }
-        return self.options.first { $0.isRequired && !given.isGiven($0.name) }
-            .map { "missing option '--\($0.name)'" }
+        return self.requiredOptions.first { !given.isGiven($0) }.map { "missing option '--\($0)'" }
     }
 }

@@ -60,7 +60,7 @@ enum VersionsCommand {
     }
 
     private static func target(_ call: Invocation) async throws -> Target {
-        let client = try await ClientCommand.client(call.options, call.environment)
+        let client = try await call.fileClient()
         let path = try await ClientCommand.path(call.operands[0], client)
         guard let drives = client.drives, path.home != .bucket else {
             return .inBucket(path, client)
@@ -141,14 +141,16 @@ enum VersionsCommand {
 
     private static func list(
         _ path: RemotePath, _ client: FileClient, isJSON: Bool
-    ) async throws(FileClientError) -> Bool {
+    ) async throws -> Bool {
         var page = try await client.versions.list(path)
         if page.versions.isEmpty, client.accessKey != nil {
             ErrorLine.note(
                 "no versions found in \(path). If it is a drive, run holdfast login and unset "
                     + "HOLDFAST_KEY")
         }
-        if page.versions.isEmpty, page.next == nil, !path.isBucket { throw .noSuchObject(path) }
+        if page.versions.isEmpty, page.next == nil, !path.isBucket {
+            throw FileClientError.noSuchObject(path)
+        }
         while true {
             guard Self.write(page.versions, isJSON: isJSON) else { return false }
             guard let place = page.next else { return true }

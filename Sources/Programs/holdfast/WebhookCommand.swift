@@ -70,9 +70,9 @@ enum WebhookCommand {
         },
         Verb("delete", "ID [--all]", also: "[--if-needed]") { call in
             let (id, drives) = (call.operands[0], try await call.drives())
-            do throws(FileClientError) {
+            do {
                 try await drives.deleteWebhook(id, ofAnyUser: call.options.flag("all"))
-            } catch {
+            } catch let error as FileClientError {
                 var failure = CommandError(error)
                 if case .refused(let refusal, _) = error, refusal.code == "no-such-webhook" {
                     failure.code = .alreadyAbsent

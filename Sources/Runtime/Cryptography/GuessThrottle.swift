@@ -12,7 +12,7 @@ public struct GuessThrottle<Source: Hashable & Sendable>: Sendable {
     private var failures: [Source: [Failure]] = [:]
     private let maxSources: Int
 
-    private static var maxDelaySeconds: Int { 300 }
+    private static var delays: Backoff { Backoff(from: .seconds(1), upTo: .seconds(300)) }
     private static var retention: Duration { .seconds(3_600) }
     /// The failures kept per source: enough to reach the maximum delay after 50 free guesses.
     private static var maxFailures: Int { 64 }
@@ -33,8 +33,7 @@ public struct GuessThrottle<Source: Hashable & Sendable>: Sendable {
             return nil
         }
         guard failures.count >= free else { return nil }
-        let seconds = min(1 << min(failures.count - free, 10), Self.maxDelaySeconds)
-        let left = last + .seconds(Int64(seconds)) - now
+        let left: Duration = last + Self.delays.delay(afterDoublings: failures.count - free) - now
         return left > .zero ? left : nil
     }
 

@@ -3,6 +3,11 @@ import IORuntime
 import Primitives
 
 /// Sends one request on a connection and reads the head of its final response.
+///
+/// A server may answer before it has read the body, for example with 403, and then stop reading. A
+/// client that only wrote would block, or report a broken connection instead of that answer. So
+/// sending looks for a response between writes. An early error ends the upload. An early success is
+/// kept until the whole body is sent, since the server may still be reading it.
 final class ClientExchange {
     let messages: MessageStream
     private let request: OutgoingRequest
@@ -46,6 +51,11 @@ final class ClientExchange {
     /// Whether the request was sent completely, which reusing the connection requires.
     var isReusable: Bool { self.isBodySent }
 
+    /// Returns whether a request that failed on a pooled connection may be sent on a new one.
+    ///
+    /// The server may have closed that connection while it was idle, or may have carried out the
+    /// request. So it is repeated only if it is idempotent, or if none of its body was sent. A
+    /// stream that was begun can't be read again.
     func canRetry(after error: HTTPClientError) -> Bool {
         guard !self.hasResponse, case .connection(let cause) = error else { return false }
         if case .unresponsive = cause { return false }
@@ -135,9 +145,11 @@ final class ClientExchange {
             do { piece = try await next() } catch { throw .bodySourceFailed }
             guard let piece else { break }
             given += UInt64(piece.count)
+            // The server would take the surplus bytes for the next request.
             if let length, given > length {
                 throw .bodyLengthMismatch(declared: length, given: given)
             }
+            // In chunked encoding, an empty piece would mark the end of the body.
             let isChunk = length == nil && !piece.isEmpty
             if isChunk {
                 ChunkedEncoding.appendPrefix(ofChunk: piece.count, to: &self.messages.pending)

@@ -75,6 +75,8 @@ final class ConnectionPool: Sendable {
         if isFree { waiter.continuation.resume(returning: true) }
     }
 
+    /// Fails a waiter at its deadline. Only whoever removes a waiter from the queue resumes it, so
+    /// a race with `release` can't resume it twice.
     private func giveUp(_ number: UInt64) {
         let waiter = self.state.withLock { state -> Waiter? in
             guard let place = state.waiters.firstIndex(where: { $0.number == number }) else {
@@ -93,6 +95,8 @@ final class ConnectionPool: Sendable {
                 state.unused.append(IdleConnection(endpoint: endpoint, stream: stream, since: now))
             }
             let discarded = self.expire(&state, now: now)
+            // The permit passes straight to the waiter, so `inUse` stays as it is. If it were freed
+            // first, a new request could take it and overtake the queue.
             if let place = state.waiters.firstIndex(where: { $0.endpoint == endpoint }) {
                 return (state.waiters.remove(at: place), discarded)
             }
@@ -118,6 +122,8 @@ final class ConnectionPool: Sendable {
             }
             for stream in discarded { stream.close() }
             guard let found else { return nil }
+            // Bytes that arrived on an idle connection would be read as the next request's
+            // response.
             if Self.isQuiet(found) { return found }
             found.close()
         }

@@ -48,6 +48,7 @@ public final class HTTPServer: Sendable {
         for lane in self.lanes {
             do throws(StreamError) {
                 let listener = try self.environment.listen(on: bound, loop: lane.loop)
+                // If the port was 0, the other loops must listen on the one that the first has got.
                 bound.port = listener.address.port
                 await lane.start(listener)
             } catch {
@@ -83,6 +84,7 @@ public final class HTTPServer: Sendable {
         self.disableKeepAlive()
         self.state.isDraining.store(true, ordering: .relaxed)
         for lane in self.lanes {
+            // Waiting for a stalled loop would keep the other loops from draining.
             if lane.loop.isStalled {
                 lane.loop.spawn { await lane.beginDrain(by: deadline) }
             } else {
@@ -198,6 +200,7 @@ actor LoopServer {
         var stream = state.stream
         let deadline = self.loop.now + self.settings.handshakeTimeout
         do throws(StreamError) {
+            // Only a trusted proxy may name the client. Anybody else could forge their address.
             if self.settings.trustedProxies.contains(stream.remoteAddress.host) {
                 stream = try await ProxiedStream.accept(stream, by: deadline)
                 guard self.server.assign(state, to: stream.remoteAddress.host) else {
@@ -261,6 +264,7 @@ actor LoopServer {
             isExpired = error == .deadlineExceeded
             if !isExpired { channel.close() }
         }
+        // A wake-up may be answering the request at this moment. Only one of the two may.
         if await held.take() {
             state.account.spawn {
                 await self.serve(channel, state, number, isFresh: false, first: held)
@@ -314,6 +318,7 @@ actor LoopServer {
     /// Makes one non-blocking attempt to send a 503, and closes the stream.
     private nonisolated func reject(_ stream: any ByteStream) {
         defer { stream.close() }
+        // A TLS client couldn't read it, and a handshake is the work that must be avoided.
         guard self.security == nil else { return }
         var response = OutgoingResponse(.unavailable)
         response.headers.add("Retry-After", number: 1)

@@ -4,6 +4,19 @@ import Primitives
 /// The input and output buffers of one connection, owned by the connection's task.
 ///
 /// Every wait flushes pending output first, because the peer might be waiting for it.
+///
+/// A peer that trickles bytes would hold the connection and its memory for as long as it likes. So
+/// besides the caller's deadline, two monitors can end a wait with `.deadlineExceeded`:
+///
+/// - `RateMonitor` requires a minimum rate for bodies and for output. Only a peer that reads slowly
+///   may be excused for a while, by `allowsPause`.
+/// - `StallMonitor`, on a server, ends a wait whose buffers don't fit the memory budget, or whose
+///   request must give way to others.
+///
+/// Both judge a window of waiting time when it is full. `bodyReadable` and `writable` therefore
+/// wake at the end of the nearest window, ask them, and return normally if they allow more. The
+/// stream may not be ready then, so callers retry in a loop. If the caller's own deadline has
+/// passed, that retry throws.
 final class MessageStream {
     let stream: any ByteStream
     let loop: any EventLoop
@@ -19,7 +32,9 @@ final class MessageStream {
     private let allowsPause: () -> Bool
     /// Keeps a server's waits within its memory. A client has none.
     var stalls: StallMonitor?
-    /// Whether a wait has timed out early for that reason.
+    /// Whether a wait has timed out early for that reason. It tells a request body that was evicted
+    /// from one that was too slow. Only a failed read reports it, so an eviction in `writable`
+    /// needn't set it.
     private(set) var hasStalled = false
     /// The bytes transferred since this task last yielded.
     private var unyieldedBytes = 0
@@ -77,7 +92,8 @@ final class MessageStream {
         self.stalls?.movedBytes += count
     }
 
-    /// Flushes, then waits until the stream may be readable.
+    /// Flushes, then waits until the stream may be readable. No minimum rate applies, since a
+    /// connection may be idle between messages.
     func readable(by deadline: Instant) async throws(StreamError) {
         if self.hasPending { try await self.flush() }
         self.unyieldedBytes = 0
@@ -146,7 +162,9 @@ final class MessageStream {
 
     /// The result of one write.
     struct Taken {
+        /// How many of the caller's bytes were sent, not counting pending ones.
         var ofBytes: Int
+        /// Whether no byte of either kind was sent, so that the caller must wait.
         var nothing: Bool
     }
 
@@ -182,6 +200,7 @@ final class MessageStream {
         guard start < deadline else { throw .deadlineExceeded }
         try self.checkMemory(holding: sizeBytes + self.pending.count + self.received.count)
         var end = deadline
+        // A request that can't be evicted needn't wake for the stall window.
         if let stalls, stalls.memory.isEvictable { end = min(end, stalls.deadline(now: start)) }
         do throws(StreamError) {
             try await self.stream.writable(by: min(end, self.outgoing.deadline(now: start)))

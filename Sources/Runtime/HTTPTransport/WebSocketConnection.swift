@@ -15,6 +15,8 @@ public final class WebSocketConnection {
 
     /// The timeout for sending a frame.
     private static let sendTimeout: Duration = .seconds(10)
+    /// The close code for a protocol error (RFC 6455 §7.4.1).
+    private static let protocolError: UInt16 = 1002
 
     private let messages: MessageStream
     private let side: Side
@@ -22,6 +24,7 @@ public final class WebSocketConnection {
     public private(set) var lastReceived: Instant
     private(set) var lastSent: Instant
     private var isOver = false
+    private var assembler = WebSocketAssembler()
     /// Received text messages that have not been read. Most clients send none.
     private var texts: [String] = []
     private static let maxTexts = 16
@@ -112,26 +115,13 @@ public final class WebSocketConnection {
                 if frame.kind == .close, self.hasBinaries { return true }
                 self.lastReceived = self.messages.loop.now
                 self.messages.received.consume(consumed)
-                switch frame.kind {
-                case .ping: try await self.send(WebSocketFrame(.pong, frame.payload))
-                case .close:
-                    self.isOver = true
-                    try await self.send(WebSocketFrame(.close, frame.payload))
-                case .text:
-                    let total = self.texts.reduce(frame.payload.count) { $0 + $1.utf8.count }
-                    if self.texts.isEmpty
-                        || self.texts.count < Self.maxTexts && total <= Self.maxTextBytes
-                    {
-                        self.texts.append(String(repairing: frame.payload))
-                    }
-                case .binary:
-                    if self.binaryBatchLimit != nil { self.binaries.append(frame.payload) }
-                case .pong: break
+                switch self.assembler.add(frame) {
+                case .complete(let message): try await self.handle(message)
+                case .needMore: break
+                case .refused: try await self.sendClose(code: Self.protocolError)
                 }
                 await LoopAccount.awaitTurn()
-            case .refused:
-                // Status 1002 is a protocol error (RFC 6455 §7.4.1).
-                try await self.sendClose(code: 1002)
+            case .refused: try await self.sendClose(code: Self.protocolError)
             case .needMore:
                 guard let count = try self.messages.fillNow() else { return true }
                 if count == 0, self.hasBinaries { return true }
@@ -139,6 +129,25 @@ public final class WebSocketConnection {
             }
         }
         return false
+    }
+
+    /// Answers a control frame, or keeps a whole message for its reader.
+    private func handle(_ frame: WebSocketFrame) async throws(StreamError) {
+        switch frame.kind {
+        case .ping: try await self.send(WebSocketFrame(.pong, frame.payload))
+        case .close:
+            self.isOver = true
+            try await self.send(WebSocketFrame(.close, frame.payload))
+        case .text:
+            let total = self.texts.reduce(frame.payload.count) { $0 + $1.utf8.count }
+            if self.texts.isEmpty || self.texts.count < Self.maxTexts && total <= Self.maxTextBytes
+            {
+                self.texts.append(String(repairing: frame.payload))
+            }
+        case .binary:
+            if self.binaryBatchLimit != nil { self.binaries.append(frame.payload) }
+        case .pong, .continuation: break
+        }
     }
 
     /// Waits for the next text message. Returns `nil` once the connection is closed.

@@ -11,7 +11,7 @@ public final class AlignedBody: @unchecked Sendable, Equatable {
 
     private enum Memory {
         case heap(UnsafeMutableRawPointer)
-        case mapped(BlockBuffer)
+        case mapped(AlignedBuffer)
     }
 
     /// The body. It holds the bytes of earlier requests until its creator has filled all of it.
@@ -24,11 +24,11 @@ public final class AlignedBody: @unchecked Sendable, Equatable {
 
     /// - Parameter headroomBytes: The exact size of the header.
     public init(headroomBytes: Int, sizeBytes: Int) {
-        let (block, end) = (BlockBuffer.blockBytes, headroomBytes + sizeBytes)
+        let (block, end) = (AlignedBuffer.alignmentBytes, headroomBytes + sizeBytes)
         let count = (end + block - 1) / block * block
         let blocks: UnsafeMutableRawBufferPointer
         if count >= Self.hugePageBytes {
-            let buffer = BlockBufferPool.shared.take(capacityBytes: count)
+            let buffer = AlignedBufferPool.shared.take(capacityBytes: count)
             blocks = UnsafeMutableRawBufferPointer(rebasing: buffer.bytes[..<count])
             self.memory = .mapped(buffer)
         } else {
@@ -48,7 +48,7 @@ public final class AlignedBody: @unchecked Sendable, Equatable {
     deinit {
         switch self.memory {
         case .heap(let base): base.deallocate()
-        case .mapped(let buffer): BlockBufferPool.shared.recycle(buffer)
+        case .mapped(let buffer): AlignedBufferPool.shared.recycle(buffer)
         }
     }
 

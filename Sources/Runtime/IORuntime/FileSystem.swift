@@ -80,7 +80,8 @@ public protocol File: AnyObject, Sendable {
     /// Reads with direct I/O, bypassing the page cache, or like `read` if the file system does not
     /// support that. The result is short only at the end of the file.
     ///
-    /// - Precondition: The address, size and offset are multiples of `BlockBuffer.blockBytes`.
+    /// - Precondition: The address, size and offset are multiples of
+    ///   `AlignedBuffer.alignmentBytes`.
     func readBlocks(
         into blocks: UnsafeMutableRawBufferPointer, at offset: UInt64
     ) throws(FileError) -> Int
@@ -94,7 +95,8 @@ public protocol File: AnyObject, Sendable {
     /// Writes with direct I/O, or like `write` if the file system does not support that. The data
     /// still needs a `sync`.
     ///
-    /// - Precondition: The address, size and offset are multiples of `BlockBuffer.blockBytes`.
+    /// - Precondition: The address, size and offset are multiples of
+    ///   `AlignedBuffer.alignmentBytes`.
     func writeBlocks(_ blocks: UnsafeRawBufferPointer, at offset: UInt64) throws(FileError)
     /// Makes the contents and size durable (fdatasync). After an error the contents on disk are
     /// unknown, so never retry.
@@ -155,7 +157,7 @@ extension File {
     public func readBlocks(
         into blocks: UnsafeMutableRawBufferPointer, at offset: UInt64
     ) throws(FileError) -> Int {
-        BlockBuffer.check(UnsafeRawBufferPointer(blocks), at: offset)
+        AlignedBuffer.check(UnsafeRawBufferPointer(blocks), at: offset)
         return try self.read(into: blocks, at: offset)
     }
 
@@ -163,8 +165,8 @@ extension File {
     /// the end of the file.
     public func readDirectly(_ count: Int, at offset: UInt64) throws(FileError) -> [UInt8] {
         guard count > 0 else { return [] }
-        let before = Int(offset % UInt64(BlockBuffer.blockBytes))
-        let buffer = BlockBuffer(capacityBytes: before + count)
+        let before = Int(offset % UInt64(AlignedBuffer.alignmentBytes))
+        let buffer = AlignedBuffer(capacityBytes: before + count)
         let read = try self.readBlocks(into: buffer.bytes, at: offset - UInt64(before))
         return Array(buffer.bytes[min(before, read)..<min(before + count, read)])
     }
@@ -172,7 +174,7 @@ extension File {
     public func writeBlocks(
         _ blocks: UnsafeRawBufferPointer, at offset: UInt64
     ) throws(FileError) {
-        BlockBuffer.check(blocks, at: offset)
+        AlignedBuffer.check(blocks, at: offset)
         try self.write([blocks], at: offset)
     }
 

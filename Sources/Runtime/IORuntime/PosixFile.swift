@@ -60,7 +60,7 @@ final class PosixFile: File {
             if count > 0 { done += count } else if errno != EINTR { throw self.failure("pread") }
         }
         guard done > 0 else { return 0 }
-        let (page, last) = (UInt64(BlockBuffer.blockBytes), offset + UInt64(done - 1))
+        let (page, last) = (UInt64(AlignedBuffer.alignmentBytes), offset + UInt64(done - 1))
         self.visited.withLock { visited in
             if visited.ranges.count >= Self.maxVisitedRanges { visited = RangeSet() }
             visited.insert(contentsOf: offset / page * page..<(last / page + 1) * page)
@@ -130,12 +130,12 @@ final class PosixFile: File {
     func readBlocks(
         into blocks: UnsafeMutableRawBufferPointer, at offset: UInt64
     ) throws(FileError) -> Int {
-        BlockBuffer.check(UnsafeRawBufferPointer(blocks), at: offset)
+        AlignedBuffer.check(UnsafeRawBufferPointer(blocks), at: offset)
         self.checkOpen()
         var done = 0
         while done < blocks.count, let base = blocks.baseAddress {
             // A read at the end of the file may return a partial block.
-            guard done % BlockBuffer.blockBytes == 0, let number = self.directNumber() else {
+            guard done % AlignedBuffer.alignmentBytes == 0, let number = self.directNumber() else {
                 let rest = UnsafeMutableRawBufferPointer(rebasing: blocks[done...])
                 // The pages of a failed write count as clean, so this drops them too.
                 _ = posix_fadvise(
@@ -159,12 +159,12 @@ final class PosixFile: File {
     }
 
     func writeBlocks(_ blocks: UnsafeRawBufferPointer, at offset: UInt64) throws(FileError) {
-        BlockBuffer.check(blocks, at: offset)
+        AlignedBuffer.check(blocks, at: offset)
         self.checkOpen()
         var done = 0
         while done < blocks.count, let base = blocks.baseAddress {
             // A short write on a full disk may end inside a block.
-            guard done % BlockBuffer.blockBytes == 0, let number = self.directNumber() else {
+            guard done % AlignedBuffer.alignmentBytes == 0, let number = self.directNumber() else {
                 let rest = UnsafeRawBufferPointer(rebasing: blocks[done...])
                 return try self.write([rest], at: offset + UInt64(done))
             }

@@ -85,7 +85,7 @@ public final class RealEnvironment: Environment {
     }
 
     public func releaseFreeMemory() {
-        BlockBufferPool.shared.tick(BlockBufferPool.maxIdleTime)
+        AlignedBufferPool.shared.tick(AlignedBufferPool.maxIdleTime)
         holdfast_release_free_memory()
     }
 

@@ -2,7 +2,7 @@ import IORuntime
 import Primitives
 import Wire
 
-/// The first message in each direction. Its claims are checked against the certificate.
+/// The first message in each direction. What it declares is checked against the certificate.
 ///
 /// version UInt16 · lane UInt8 · sender UInt32 · addressee UInt32 · cluster 16 bytes ·
 /// and if the sender listens: ID UInt64 · uptime in ms UInt64 · progress UInt64 · address in UTF-8
@@ -20,7 +20,7 @@ import Wire
     var cluster: ClusterID
     /// The sender's process, or `nil` if it has no listener, like an operator's command.
     var process: Process?
-    /// Tells a sender's bulk lanes apart. Any but 0 needs `ClusterVersion.secondRelease`.
+    /// Tells a sender's bulk lanes apart.
     var index: UInt8 = 0
 
     struct Process: Equatable {
@@ -88,7 +88,7 @@ struct BodyAnnouncement: Equatable {
     var responseFormat = PartFormat.small
 }
 
-/// How the parts of a sealed body are sent. Any but `small` needs `ClusterVersion.secondRelease`.
+/// How the parts of a sealed body are sent.
 /// The raw values are on the wire and must never change.
 enum PartFormat: UInt8 {
     /// As the payloads of frames.

@@ -14,6 +14,14 @@ struct ServerEffects {
 
 /// The server state machine for one connection: its incoming and running calls, and its output. It
 /// has no clock or socket.
+///
+/// All calls share the connection, so the server can't stop reading when memory is short: that
+/// would block cancellations and small calls too. Instead, a small body is *eager*: it is sent at
+/// once, within a window per connection. A large body waits for *credit*, which is sent once the
+/// `FairBudget` has granted its size. Large responses wait for the client's credit in the same way.
+///
+/// A call is `incoming` until its body is complete, and then `running`. However it ends, it must
+/// return its eager bytes and its ticket, or the connection or the node would run out of them.
 struct CallServer: Sendable {
     private struct Incoming {
         let kind: UInt16
@@ -109,6 +117,7 @@ struct CallServer: Sendable {
         }
         let isEager = !head.body.waitsForCredit
         let eager = isEager ? head.body.sizeBytes : 0
+        // The client counts the same window, so exceeding it is a protocol error, not overload.
         guard self.eagerBytes + eager <= self.limits.eagerWindowBytes else {
             throw .unexpected(frame.kind)
         }

@@ -36,7 +36,7 @@ public final class PeerConnections: Peers {
         /// The nodes that are neither served nor called.
         var revoked: Set<NodeID> = []
         var listeners: [any Listener] = []
-        var usesBulkFormats: @Sendable () -> Bool = { false }
+        var usesBulkFormats = false
         var isDraining = false
         var isClosed = false
         var rejections: (second: UInt64, count: Int) = (0, 0)
@@ -124,7 +124,7 @@ public final class PeerConnections: Peers {
         }
         guard let peer else { return .failure(.unreachable(node)) }
         let isBulk = lane == .bulk || request.bodyBytes >= PeerLimits.bulkSizeBytes
-        guard isBulk, self.usesBulkFormats else {
+        guard isBulk, self.state.withLock({ $0.usesBulkFormats }) else {
             return await peer.lane(isBulk ? .bulk : .control)
                 .call(request, format: .small, deadline: deadline)
         }
@@ -133,15 +133,10 @@ public final class PeerConnections: Peers {
         return await bulk.call(request, format: format, deadline: deadline)
     }
 
-    /// Lets this node's calls use large parts, unauthenticated responses and several bulk lanes
-    /// while `isAllowed` returns true. Release 0.1.0 can't serve such calls.
-    public func useBulkFormats(if isAllowed: @escaping @Sendable () -> Bool) {
-        self.state.withLock { $0.usesBulkFormats = isAllowed }
-    }
-
-    private var usesBulkFormats: Bool {
-        let isAllowed = self.state.withLock { $0.usesBulkFormats }
-        return isAllowed()
+    /// Lets this process's calls use large parts, unauthenticated responses and several bulk lanes.
+    /// Nodes do, and the operator's commands don't.
+    public func useBulkFormats(_ isOn: Bool) {
+        self.state.withLock { $0.usesBulkFormats = isOn }
     }
 
     public func send(_ node: NodeID, kind: UInt16, _ message: [UInt8], lane: Lane) {
@@ -388,7 +383,7 @@ public final class PeerConnections: Peers {
         let hello = try await Hello.read(from: channel, &decoder, deadline: deadline)
         guard hello.cluster == self.context.announcedCluster, hello.addressee == self.context.node,
             channel.peer.isNode(hello.sender, of: self.context.cluster)
-        else { throw .wrongPeer(claimed: hello.sender) }
+        else { throw .wrongPeer(declared: hello.sender) }
         guard !self.state.withLock({ $0.revoked.contains(hello.sender) }) else {
             throw .revoked(hello.sender)
         }

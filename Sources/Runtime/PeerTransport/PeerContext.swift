@@ -6,17 +6,26 @@ import Telemetry
 /// The dependencies shared by all parts of a node's transport.
 struct PeerContext: Sendable {
     let environment: any Environment
+    /// The loop that runs the connection. See `context(for:index:to:isIncoming:)`.
     var loop: any EventLoop
     let security: any ChannelSecurity
     let node: NodeID
+    /// The cluster that a peer's certificate must name.
     let cluster: ClusterID
+    /// The cluster that both ends must name in their `Hello`. It differs from `cluster` in a fork,
+    /// whose copied certificates would otherwise admit its nodes to the original.
     let announcedCluster: ClusterID
+    /// Where peers can dial this process, or `nil` if it doesn't listen, like an operator's
+    /// command.
     let address: SocketAddress?
     let limits: PeerLimits
     let metrics: PeerMetrics
     let log: Logger
+    /// A random number for this start. It lets peers tell twins apart, which share a node ID.
     let process: UInt64
     let started: Instant
+    /// Returns the sum of a node's commit indexes, which helps peers choose between twins. See
+    /// ops/design/twins.md.
     let progress: @Sendable (NodeID) -> UInt64
 
     func hello(to peer: NodeID, on lane: Lane) -> Hello {
@@ -36,6 +45,7 @@ struct PeerContext: Sendable {
         let others = self.environment.loopRoles.bulk.filter { $0 !== self.loop }
         guard lane == .bulk, !others.isEmpty else { return self }
         var context = self
+        // The offset puts the two directions of a lane on different loops, if there are several.
         let place = Int(node.rawValue) + Int(index) + (isIncoming ? others.count / 2 : 0)
         context.loop = others[place % others.count]
         return context

@@ -283,7 +283,7 @@ final class PeerLane: Sendable {
         do throws(PeerLinkError) {
             guard channel.peer.isNode(self.node, of: context.cluster) else {
                 context.metrics.refusedIdentities.add()
-                throw .wrongPeer(claimed: self.node)
+                throw .wrongPeer(declared: self.node)
             }
             var hello = context.hello(to: self.node, on: self.lane)
             hello.index = self.index
@@ -291,7 +291,7 @@ final class PeerLane: Sendable {
             let reply = try await Hello.read(from: channel, &decoder, deadline: deadline)
             guard reply.sender == self.node, reply.addressee == context.node,
                 reply.cluster == context.announcedCluster, reply.lane == self.lane
-            else { throw .wrongPeer(claimed: reply.sender) }
+            else { throw .wrongPeer(declared: reply.sender) }
             if let id = reply.process?.id, !self.mayCall(id) { throw .duplicate(self.node) }
             self.dialing.withLock { $0.process = reply.process?.id }
             return channel

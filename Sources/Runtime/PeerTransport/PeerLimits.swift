@@ -15,7 +15,7 @@ public struct PeerLimits: Sendable {
     /// The maximum part of a body or message per frame, which bounds the delay for other calls.
     /// It fits two frames of a chunk with their tags, so that a reader needn't join them.
     public static let partSizeBytes = (128 << 10) + 32
-    /// The maximum part of a sealed body on a bulk lane: one block, which is 16 frames of a chunk.
+    /// The maximum part of a sealed body on a bulk lane: one slice, which is 16 frames of a chunk.
     public static let largePartBytes = 8 * Self.partSizeBytes
     /// The maximum number of bulk connections to a peer.
     static let maxBulkLanes = 4
@@ -68,8 +68,8 @@ public struct PeerLimits: Sendable {
 
     /// Returns the backoff before dial number `failures + 1`. Half of it is jitter from `random`.
     func backoff(failures: Int, random: UInt64) -> Duration {
-        let doubled = self.backoffFloor * (1 << min(failures, 16))
-        let whole = min(doubled, self.backoffCeiling).wholeNanoseconds
+        let whole = Backoff(from: self.backoffFloor, upTo: self.backoffCeiling)
+            .delay(afterDoublings: failures).wholeNanoseconds
         return .nanoseconds(whole / 2 + Int64(random % UInt64(whole / 2 + 1)))
     }
 }

@@ -9,7 +9,7 @@ enum PeerLinkError: Error, Equatable {
     /// The frame violates the protocol in the current state.
     case unexpected(FrameKind)
     /// The peer's identity does not match its certificate, or is not the expected one.
-    case wrongPeer(claimed: NodeID)
+    case wrongPeer(declared: NodeID)
     /// The peer runs a release with a different protocol version.
     case versionMismatch(version: Int)
     /// The peer was removed from the cluster.

@@ -165,6 +165,7 @@ struct SendQueue {
         self.window.restartIfIdle(at: now)
         self.batchesTaken += 1
         var batch = OutgoingBatch()
+        // The batch takes the staged bytes, and `staged` takes the memory of `spare`.
         swap(&self.staged, &batch.frames)
         swap(&self.staged, &spare)
         self.staged.removeAll(keepingCapacity: true)
@@ -222,6 +223,7 @@ struct SendQueue {
         }
         if isMessage {
             self.messageBytes -= batch.part.count
+            // Back to the front, unlike a body: the receiver assembles one message at a time.
             if !isLast { self.messages.prepend(stream) }
         } else {
             self.callBytes -= batch.part.count

@@ -369,7 +369,7 @@ package struct SimulatedGroup {
 
     // MARK: Safety checks
 
-    /// Sends a message, checking that what it claims is durable on the sender (thesis §3.8).
+    /// Sends a message, checking that what it reports is durable on the sender (thesis §3.8).
     private mutating func send(_ outgoing: Outgoing, _ at: Int) throws(Violation) {
         let disk = self.nodes[at].disk
         let message = outgoing.message

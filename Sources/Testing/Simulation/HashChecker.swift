@@ -143,7 +143,7 @@ package struct HashChecker {
             chunks = (chunks ?? []) + [hash]
         }
         compare(
-            "the chunk list hash", file.details.chunkListHash,
+            "the part list hash", file.details.partListHash,
             SHA256.hash((chunks ?? [SHA256.hash(bytes)]).flatMap { $0 }))
         return wrong
     }
@@ -179,6 +179,6 @@ extension StoredFile {
         self.head.manifest == other.head.manifest && self.head.sha256 == other.head.sha256
             && self.head.checksums == other.head.checksums
             && self.details.contentHash == other.details.contentHash
-            && self.details.chunkListHash == other.details.chunkListHash
+            && self.details.partListHash == other.details.partListHash
     }
 }

@@ -26,6 +26,28 @@ import Telemetry
         package let body: [UInt8]
     }
 
+    /// Repeats a check through each machine in turn until it finds nothing, and returns what its
+    /// last attempt found. It is for state that converges in the background.
+    ///
+    /// - Parameter subject: What the check reads, for the message if it can't.
+    /// - Throws: `CancellationError` if the task is canceled.
+    func violations(
+        of subject: String, through machines: [SimulatedNode], attempts: Int, pause: Duration,
+        _ check: @escaping @Sendable (ClusterClient, Instant) async throws -> [String]
+    ) async throws -> [String] {
+        var violations: [String] = []
+        for attempt in 0..<attempts {
+            let reply = await self.withAccess(on: machines[attempt % machines.count]) {
+                access, _, deadline in try await check(access.metadata.cluster, deadline)
+            }
+            violations =
+                (try? reply?.get()) ?? ["\(subject) can't be read: \(String(describing: reply))"]
+            if violations.isEmpty { break }
+            try await self.cluster.simulator.loop.sleep(for: pause)
+        }
+        return violations
+    }
+
     package func createBucket(
         through machine: SimulatedNode
     ) async -> Reply<Buckets.BucketCreation> {

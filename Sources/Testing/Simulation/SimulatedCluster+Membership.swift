@@ -34,7 +34,7 @@ extension SimulatedCluster {
     @discardableResult
     package func addNode(
         _ roles: NodeRoles = .all, zone: String, by admin: ClusterOperator
-    ) async throws(OperatorError) -> SimulatedNode {
+    ) async throws -> SimulatedNode {
         let (machine, identity) = try await self.register(roles, zone: zone, site: nil, by: admin)
         self.add(machine, as: identity)
         return machine
@@ -44,7 +44,7 @@ extension SimulatedCluster {
     /// does. The cluster must use names.
     package func addSuccessor(
         named host: String, zone: String, by admin: ClusterOperator
-    ) async throws(OperatorError) -> SimulatedNode {
+    ) async throws -> SimulatedNode {
         let (machine, identity) = try await self.register(
             .all, zone: zone, site: nil, host: host, by: admin)
         self.simulator.network.names[host] = [machine.host]
@@ -55,7 +55,7 @@ extension SimulatedCluster {
     /// Registers a cache node with its own address as `site.url`, and starts it on a new machine.
     package func addCache(
         _ site: CacheSite, by admin: ClusterOperator
-    ) async throws(OperatorError) -> SimulatedCache {
+    ) async throws -> SimulatedCache {
         let (machine, identity) = try await self.register(
             .cache, zone: "branch", site: site, by: admin)
         let cache = SimulatedCache(machine, as: identity, in: self)
@@ -68,17 +68,15 @@ extension SimulatedCluster {
     package func changeCacheSite(
         of node: NodeID, by admin: ClusterOperator,
         _ change: @escaping @Sendable (inout CacheSite) -> Void
-    ) async throws(OperatorError) {
-        _ = try await self.operate { () async throws(OperatorError) in
-            try await admin.changeCacheSite(of: node, change)
-        }
+    ) async throws {
+        _ = try await self.operate { try await admin.changeCacheSite(of: node, change) }
     }
 
     private func register(
         _ roles: NodeRoles, zone: String, site: CacheSite?, host: String? = nil,
         by admin: ClusterOperator
-    ) async throws(OperatorError) -> (SimulatedNode, NodeIdentity) {
-        let record = try await self.operate { () async throws(OperatorError) in
+    ) async throws -> (SimulatedNode, NodeIdentity) {
+        let record = try await self.operate {
             try await admin.allocate { node, _ in
                 var plan = SimulatedIdentities.plan(
                     node, zone: zone, usesName: self.settings.usesNames)
@@ -96,45 +94,41 @@ extension SimulatedCluster {
         guard
             let identity = SimulatedIdentities.joining(
                 as: record, among: others, voters: voters.filter(peers.contains).sorted())
-        else { throw .refused("no node is left to join") }
+        else { throw OperatorError.refused("no node is left to join") }
         let machine = self.simulator.makeNode(
             "n\(record.id)", host: SimulatedIdentities.host(of: record.id),
             capacityBytes: self.settings.diskBytes)
         let files = machine.environment.files
-        do throws(FileError) {
-            try await machine.environment.blocking(.disk) { () throws(FileError) in
+        do {
+            try await machine.environment.blocking(.disk) {
                 try files.makeDirectoryDurably(Self.identityDirectory)
             }
-        } catch { throw .refused("cannot prepare the new disk: \(error)") }
+        } catch { throw OperatorError.refused("cannot prepare the new disk: \(error)") }
         return (machine, identity)
     }
 
     /// Drains a node, and waits until it is no longer a voter.
     package func drain(
         _ machine: SimulatedNode, by admin: ClusterOperator, force: Bool = false
-    ) async throws(OperatorError) {
+    ) async throws {
         let node = self.nodeID(of: machine)
         // The deadline is on the operator's clock.
         let end = self.clientMachine.environment.now + Self.timeout
-        let isDone = try await self.operate { () async throws(OperatorError) in
+        let isDone = try await self.operate {
             try await admin.beginDrain(of: node, force: force)
             return try await admin.awaitDrain(of: node, by: end) { _ in }
         }
         guard isDone else {
-            let memberships = try await self.operate { () async throws(OperatorError) in
-                try await admin.memberships()
-            }
+            let memberships = try await self.operate { try await admin.memberships() }
             let groups = memberships.first { $0.record.id == node }?.votesIn ?? []
-            throw .refused("node \(node) is still a voter in groups \(groups)")
+            throw OperatorError.refused("node \(node) is still a voter in groups \(groups)")
         }
     }
 
     /// Cancels a drain.
-    package func undrain(
-        _ machine: SimulatedNode, by admin: ClusterOperator
-    ) async throws(OperatorError) {
+    package func undrain(_ machine: SimulatedNode, by admin: ClusterOperator) async throws {
         let node = self.nodeID(of: machine)
-        try await self.operate { () async throws(OperatorError) in try await admin.undrain(node) }
+        try await self.operate { try await admin.undrain(node) }
     }
 
     /// Removes a node permanently.
@@ -143,27 +137,23 @@ extension SimulatedCluster {
     ///   voter.
     package func remove(
         _ node: NodeID, isLost: Bool, acceptedLoss: Int = 0, by admin: ClusterOperator
-    ) async throws(OperatorError) {
-        try await self.operate { () async throws(OperatorError) in
+    ) async throws {
+        try await self.operate {
             try await admin.remove(node, isLost: isLost, acceptedLoss: acceptedLoss)
         }
     }
 
     /// Waits until a node is a voter in every group.
-    package func awaitVotes(
-        of machine: SimulatedNode, by admin: ClusterOperator
-    ) async throws(OperatorError) {
+    package func awaitVotes(of machine: SimulatedNode, by admin: ClusterOperator) async throws {
         let node = self.nodeID(of: machine)
         let groups = self.groups
         let end = self.simulator.now + Self.timeout
         while self.simulator.now < end {
-            let memberships = try await self.operate { () async throws(OperatorError) in
-                try await admin.memberships()
-            }
+            let memberships = try await self.operate { try await admin.memberships() }
             if memberships.first(where: { $0.record.id == node })?.votesIn == groups { return }
             do { try await self.simulator.loop.sleep(for: .milliseconds(250)) } catch { break }
         }
-        throw .refused("node \(node) is not a voter in every group")
+        throw OperatorError.refused("node \(node) is not a voter in every group")
     }
 
     /// Returns the ID of the node on a machine of the cluster.
@@ -176,15 +166,13 @@ extension SimulatedCluster {
 
     /// Runs an operator's command on the client machine.
     package func operate<Value: Sendable>(
-        _ work: @escaping @Sendable () async throws(OperatorError) -> Value
-    ) async throws(OperatorError) -> Value {
+        _ work: @escaping @Sendable () async throws -> Value
+    ) async throws -> Value {
         let result = await self.run(on: self.clientMachine, timeout: Self.timeout) {
-            () -> Result<Value, OperatorError> in
-            do throws(OperatorError) { return .success(try await work()) } catch {
-                return .failure(error)
-            }
+            () -> Result<Value, any Error> in
+            do { return .success(try await work()) } catch { return .failure(error) }
         }
-        guard let result else { throw .refused("the operator's command timed out") }
+        guard let result else { throw OperatorError.refused("the operator's command timed out") }
         return try result.get()
     }
 }

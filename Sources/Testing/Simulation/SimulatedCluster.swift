@@ -272,7 +272,7 @@ package final class SimulatedCluster: Sendable {
         }
     }
 
-    /// Returns the machine whose replica claims to lead a group in the highest term, if any.
+    /// Returns the machine whose replica acts as the leader of a group in the highest term, if any.
     package func leader(of group: GroupID) async -> SimulatedNode? {
         var best: (term: Term, machine: SimulatedNode)?
         for machine in self.running {
@@ -339,7 +339,7 @@ package struct SimulatedClusterSettings: Sendable {
     package var buckets = ["photos", "simulated"].compactMap { BucketName($0) }
     /// Assigns all slots anyway, for names that aren't known in advance.
     package var hasAllSlots = false
-    /// Uses small chunks and a small cache, so that short runs split bodies and evict blocks.
+    /// Uses small chunks and a small cache, so that short runs split bodies and evict slices.
     package var access: ObjectAccessSettings
     /// Keeps logs short, so that followers fall behind the cached entries and logs are truncated.
     package var log: MetaLogSettings

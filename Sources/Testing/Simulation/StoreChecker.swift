@@ -144,7 +144,7 @@ package struct StoreChecker: Sendable {
         return findings
     }
 
-    /// Checks that each disk is online and has what its index claims.
+    /// Checks that each disk is online and has what its index lists.
     private func diskProblems(of machine: SimulatedNode) async -> [String] {
         let disks = self.cluster.node(on: machine)?.store?.disks ?? []
         let names = await self.inventory(of: machine)?.map(\.name) ?? []

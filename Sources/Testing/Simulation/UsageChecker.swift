@@ -17,18 +17,9 @@ package enum UsageChecker {
         async throws -> [String]
     {
         let client = SimulatedClient(cluster, bucket: cluster.settings.buckets[0])
-        var violations: [String] = []
-        for attempt in 0..<Self.maxAttempts {
-            let reply = await client.withAccess(on: machines[attempt % machines.count]) {
-                access, _, deadline in
-                try await Self.check(access.metadata.cluster, deadline: deadline)
-            }
-            violations =
-                (try? reply?.get()) ?? ["usage can't be read: \(String(describing: reply))"]
-            if violations.isEmpty { break }
-            try await cluster.simulator.loop.sleep(for: Self.pause)
-        }
-        return violations
+        return try await client.violations(
+            of: "usage", through: machines, attempts: Self.maxAttempts, pause: Self.pause
+        ) { try await Self.check($0, deadline: $1) }
     }
 
     private static func check(_ cluster: ClusterClient, deadline: Instant) async throws -> [String]

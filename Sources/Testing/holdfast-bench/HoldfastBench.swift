@@ -81,7 +81,7 @@ enum HoldfastBench {
     ) async throws -> ClusterClient {
         guard let directory = options.value("identity"), let authority = options.value("authority")
         else { throw OptionError.missingOperand("--identity or --authority") }
-        let identity = try await environment.blocking(.disk) { () throws(OperatorError) in
+        let identity = try await environment.blocking(.disk) {
             try OperatorIdentity(
                 identityDirectory: directory, authorityDirectory: authority,
                 now: environment.wallClock, environment.files)

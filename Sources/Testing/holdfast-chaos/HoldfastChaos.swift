@@ -168,24 +168,22 @@ enum HoldfastChaos {
         return { try await KillNodes(on: $0, seed: seed($0, $1), report: $1).run(for: span) }
     }
 
-    private static func faults(
-        _ options: ParsedOptions
-    ) throws(SettingsError) -> [Partitions.Fault] {
+    private static func faults(_ options: ParsedOptions) throws -> [Partitions.Fault] {
         let all = Partitions.Fault.allCases
         guard let text = options.value("faults") else { return all }
         let names = SettingSources.list(text)
         let faults = names.compactMap(Partitions.Fault.init)
         guard !faults.isEmpty, faults.count == names.count else {
             let known = all.map(\.rawValue).joined(separator: ", ")
-            throw .malformed("--faults", value: text, expected: "some of \(known)")
+            throw SettingsError.malformed("--faults", value: text, expected: "some of \(known)")
         }
         return faults
     }
 
-    private static func seed(_ options: ParsedOptions) throws(SettingsError) -> UInt64? {
+    private static func seed(_ options: ParsedOptions) throws -> UInt64? {
         guard let text = options.value("seed") else { return nil }
         guard let seed = UInt64(text) else {
-            throw .malformed("--seed", value: text, expected: "an integer")
+            throw SettingsError.malformed("--seed", value: text, expected: "an integer")
         }
         return seed
     }

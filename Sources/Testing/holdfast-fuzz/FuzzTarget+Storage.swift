@@ -41,7 +41,7 @@ extension FuzzTarget {
             let bytes = Self.appendingChecksum(to: Array($0.prefix(49))) + $0.dropFirst(53)
             return PartialRecord(bytes, etag: "a", sizeBytes: 20 << 20)
         },
-        Self("disk.cache-block", bytes: [Self.blockSample], Self.block),
+        Self("disk.cache-slice", bytes: [Self.sliceSample], Self.slice),
         .text("disk.cache-name", "1-2.0.100.ab") { SliceFiles.entry(named: $0) },
         .text("disk.backup-time", "2026-12-27T10:39:20.123Z") { BackupRecord.parseTime($0) },
         .text("disk.backup-name", "packs/ab-100") { BlobIndex.headerBytes(of: $0) },
@@ -126,7 +126,7 @@ extension FuzzTarget {
         try files.replace(path, with: bytes)
     }
 
-    private static func block(_ bytes: [UInt8]) throws -> VerifiedFrames? {
+    private static func slice(_ bytes: [UInt8]) throws -> VerifiedFrames? {
         let entry = DiskIndex.Entry(SliceKey(chunk: Self.chunk, slice: 0), sizeBytes: bytes.count)
         let reference = ChunkReference(name: Self.chunk, plainLength: 12, sealedLength: 28)
         let request = sample(FrameRequest(0..<1, of: reference, key: Self.key))
@@ -142,7 +142,7 @@ extension FuzzTarget {
         return Array(pair.certificatePEM.utf8)
     }
 
-    private static var blockSample: [UInt8] {
+    private static var sliceSample: [UInt8] {
         let frame = FrameSealing(chunkKey: Self.key).seal(Self.nonce, number: 0, isLast: true)
         return [1] + SealedFrames(lengths: [frame.count], body: [frame]).encoded
     }

@@ -1,5 +1,6 @@
 import ChunkProtocol
 import ChunkStore
+import ChunkSupport
 import IORuntime
 import Primitives
 import SimulatedRuntime

@@ -90,7 +90,7 @@ import Testing
         "get /v1/uploads": DocumentPage<UploadDocument>.self,
         "post /v1/uploads": UploadProgressDocument.self,
         "get /v1/uploads/{id}": UploadProgressDocument.self,
-        "put /v1/uploads/{id}/chunks/{number}": StoredChunkDocument.self,
+        "put /v1/uploads/{id}/chunks/{number}": StoredPartDocument.self,
         "get /v1/jobs": DocumentList<JobDocument>.self,
         "get /v1/jobs/{id}": JobDocument.self,
         "get /v1/audit": AuditDocument.self,

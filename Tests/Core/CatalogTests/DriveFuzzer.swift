@@ -207,9 +207,9 @@ struct DriveFuzzer {
 
     // MARK: Sequences
 
-    /// Opens an upload and sends its only chunk. Sometimes also deletes its folder.
+    /// Opens an upload and sends its only part. Sometimes also deletes its folder.
     private mutating func upload(by subject: Subject) throws {
-        var plan = FileUpload.Plan(sizeBytes: 4, chunkBytes: 4)
+        var plan = FileUpload.Plan(sizeBytes: 4, partBytes: 4)
         plan.precondition = self.precondition()
         plan.keepsBoth = self.flag()
         let open = OpenFileUpload(

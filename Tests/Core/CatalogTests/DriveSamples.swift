@@ -73,7 +73,7 @@ enum DriveSamples {
     }
 
     private static var plan: FileUpload.Plan {
-        var plan = FileUpload.Plan(sizeBytes: 9, chunkBytes: 4)
+        var plan = FileUpload.Plan(sizeBytes: 9, partBytes: 4)
         plan.details.isExecutable = true
         plan.precondition = .revision(self.revision)
         plan.keepsBoth = true
@@ -196,7 +196,7 @@ enum DriveSamples {
         let upload = UploadName(bucket: drive, id: UploadID(rawValue: 7))
         var open = OpenFileUpload(self.plan, to: path("g"), in: drive, by: subject)
         open.base = base
-        let part = UploadBaseTests.part(1, block: 1, of: upload, sealedFor: revision)
+        let part = BasedUploadTests.part(1, block: 1, of: upload, sealedFor: revision)
         var complete = CompleteFileUpload(
             upload.id, UploadTests.table([(1, 4)]), revision: 1, etag: tag("x-1"),
             contentHash: nil, in: drive, by: subject)
@@ -438,7 +438,7 @@ enum DriveSamples {
         try world.send(FenceWriter(7, at: ItemPath(), in: world.drive, by: ada))
         let opened = try world.send(
             OpenFileUpload(
-                FileUpload.Plan(sizeBytes: 9, chunkBytes: 4), to: path("d"), in: world.drive,
+                FileUpload.Plan(sizeBytes: 9, partBytes: 4), to: path("d"), in: world.drive,
                 by: ada))
         guard case .fileUploadOpened(let upload) = opened else { throw DriveWorld.Refused() }
         let changes = ItemChangesQuery(

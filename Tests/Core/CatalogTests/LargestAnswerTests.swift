@@ -226,13 +226,13 @@ private final class LargestAnswers {
     private static let lookups = """
         AccessKey AccountPolicy Applied Branding Bucket BucketTags Cluster Configuration
         BucketUsage DriveRules Retention
-        DeduplicatedChunks Drive ShareLink EmailClaim Enrollment Favorites FileUpload GroupTable
+        Drive ShareLink EmailClaim Enrollment Favorites FileUpload GroupTable
         Inbox Item LoginApproval Manifest MasterKeys Mounts Object RepairLedger Restore
         Session Slot Team Thumbnail TwoFactor Upload UploadPreflight UploadReceipt User UserSession
         Vacancy Version FormerLayout BatchPreflight Config Webhook ACMEState
         ItemWatch Editing ReplacedSave
         ItemRole MailToken Fingerprint ChunkIDs Derived AwaitedPackages
-        MediaDetails IdentityClaim ChunkSizes AnnouncedChunks EndedSession ItemAccess
+        MediaDetails IdentityClaim ChunkSizes AnnouncedParts EndedSession ItemAccess
         ListedUser NamedShareLink IndexBuild DueContent
         """.split(whereSeparator: \.isWhitespace).map { "\($0)Query" }
 
@@ -278,7 +278,7 @@ private final class LargestAnswers {
         let world = try DriveWorld()
         let (put, drive) = (world.put(path("a")), world.drive)
         try world.change(put)
-        var plan = FileUpload.Plan(sizeBytes: 9, chunkBytes: 4)
+        var plan = FileUpload.Plan(sizeBytes: 9, partBytes: 4)
         plan.attributes.contentType = LargestRows.text(256)
         let file = NewFile(size: 3, etag: tag("t"), attributes: plan.attributes)
         let store = PutFile(file, put.content, to: path("b"), in: drive, by: ada)

@@ -90,7 +90,7 @@ struct LargestRows {
                 Self.bytes(CatalogLimits.folderPropertyBytes), of: deepest, in: self.drive, by: ada)
         )
         let size = CatalogLimits.inlineBytes
-        var plan = FileUpload.Plan(sizeBytes: 9, chunkBytes: 4)
+        var plan = FileUpload.Plan(sizeBytes: 9, partBytes: 4)
         plan.attributes = Self.attributes(typeBytes: CatalogLimits.mediaTypeBytes)
         plan.details.modifiedNanoseconds = 1
         plan.details.contentHash = Self.bytes(32)

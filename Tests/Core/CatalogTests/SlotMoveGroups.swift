@@ -30,7 +30,7 @@ struct SlotMoveGroups {
             (0..<10_000).lazy.map { accessKeyID("AKID\($0)") }
                 .first { Self.slots.contains($0.slot) }),
         owner: alice, state: .active,
-        wrappedSecret: MasterKeyTests.envelope(MasterKeyTests.masterKey(7), 1))
+        wrappedSecret: MasterKeysTests.envelope(MasterKeysTests.masterKey(7), 1))
 
     var source: CatalogGroup
     var target: CatalogGroup
@@ -241,7 +241,7 @@ struct SlotMoveGroups {
         try world.send(IdentityTests.claim(nonce: 1))
         try world.send(SetTwoFactor(DriveSamples.twoFactor, of: Self.user))
         try world.change(world.put(path("\(folder)/large"), block: 1))
-        let plan = FileUpload.Plan(sizeBytes: 5, chunkBytes: 4)
+        let plan = FileUpload.Plan(sizeBytes: 5, partBytes: 4)
         try world.send(
             OpenFileUpload(plan, to: path("\(folder)/c"), in: world.drive, by: Self.user))
         try world.send(
@@ -255,7 +255,7 @@ struct SlotMoveGroups {
             RecordAudit([DriveSamples.auditEntry(by: Self.user)], in: world.drive))
         try world.declare("\(folder)/declared")
         _ = try world.declareUpload("\(folder)/coming")
-        _ = try world.deliverAnnouncedChunk(of: "\(folder)/announced")
+        _ = try world.deliverAnnouncedPart(of: "\(folder)/announced")
         try world.infect(world.change(world.put(path("\(folder)/infected"))).item.number)
         try self.leaveWebhooks(in: folder, world)
     }

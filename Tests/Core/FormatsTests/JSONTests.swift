@@ -77,6 +77,19 @@ import Testing
         #expect(value.decode(as: Sample.self) == Self.sample)
     }
 
+    private enum Message: Codable, Equatable {
+        case status
+        case confirm(path: String, rows: [[Int?]])
+    }
+
+    @Test func `associated values and nested arrays round-trip`() throws {
+        let messages = [Message.status, .confirm(path: "a", rows: [[], [1, nil]])]
+        let value = try JSONValue(encoding: messages)
+        #expect(
+            Self.write(value) == #"[{"status":{}},{"confirm":{"path":"a","rows":[[],[1,null]]}}]"#)
+        #expect(value.decode(as: [Message].self) == messages)
+    }
+
     @Test(arguments: [
         "{}", "[]", "7", #"{"size":-1}"#, #"{"size":1.5}"#, #"{"size":"1"}"#,
         #"{"size":1,"name":2}"#, #"{"size":18446744073709551616}"#,

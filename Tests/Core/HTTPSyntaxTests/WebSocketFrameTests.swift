@@ -31,14 +31,42 @@ import Testing
 
     @Test(
         arguments: [
-            [0x81, 0x05, 0x48, 0x65, 0x6c, 0x6c, 0x6f], [0x01, 0x80, 0, 0, 0, 0],
-            [0x83, 0x80, 0, 0, 0, 0],
+            [0x81, 0x05, 0x48, 0x65, 0x6c, 0x6c, 0x6f], [0x09, 0x80, 0, 0, 0, 0],
+            [0x83, 0x80, 0, 0, 0, 0], [0xc1, 0x80, 0, 0, 0, 0],
             [0x81, 0xff, 0, 0, 0, 0, 0, 0, 0, 1], [0x81, 0xfe, 0xff, 0xff],
         ] as [[UInt8]])
-    func `an unmasked, unknown, fragmented or oversized frame is refused`(
+    func `an unmasked, unknown or oversized frame is refused, as is a fragmented ping`(
         bytes: [UInt8]
     ) {
         #expect(self.parse(bytes) == .refused)
+    }
+
+    private func steps(_ frames: [WebSocketFrame]) -> [WebSocketAssembler.Step] {
+        var assembler = WebSocketAssembler()
+        return frames.map { assembler.add($0) }
+    }
+
+    @Test func `fragments are joined, and a control frame passes between them`() {
+        let first = WebSocketFrame(.text, [1], isFinal: false)
+        let (last, ping) = (WebSocketFrame(.continuation, [2]), WebSocketFrame(.ping, [9]))
+        #expect(self.parse([0x01, 0x81, 0, 0, 0, 0, 1]) == .frame(first, consumed: 7))
+        #expect(self.parse([0x80, 0x81, 0, 0, 0, 0, 2]) == .frame(last, consumed: 7))
+        #expect(first.bytes == [0x01, 1, 1])
+        let frames = [first, ping, WebSocketFrame(.continuation, [], isFinal: false), last]
+        let expected: [WebSocketAssembler.Step] = [
+            .needMore, .complete(ping), .needMore, .complete(WebSocketFrame(.text, [1, 2])),
+        ]
+        #expect(self.steps(frames + frames) == expected + expected)
+    }
+
+    @Test func `fragments out of order, or beyond the limit of a message, are refused`() {
+        let payload = [UInt8](repeating: 0, count: WebSocketFrame.payloadLimitBytes)
+        let full = WebSocketFrame(.binary, payload, isFinal: false)
+        let (end, whole) = (WebSocketFrame(.continuation), WebSocketFrame(.binary, payload))
+        #expect(self.steps([full, end]) == [.needMore, .complete(whole)])
+        #expect(self.steps([full, WebSocketFrame(.continuation, [0])]) == [.needMore, .refused])
+        #expect(self.steps([full, WebSocketFrame(.text)]) == [.needMore, .refused])
+        #expect(self.steps([end]) == [.refused])
     }
 
     @Test(arguments: [0, 125, 126, 65_535, 65_536])

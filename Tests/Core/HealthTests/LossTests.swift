@@ -145,8 +145,6 @@ struct LossTests {
             cluster.reports[2]?.groups[1].repairs?.chunksWithoutCopy = 1
             let errors = cluster.check(after: 1).problems.filter { $0.severity == .error }
             #expect(errors.map(\.check) == [.dataUnavailable])
-            #expect(errors.map(\.forFirstRelease.check) == [.copiesMissing])
-            #expect(errors.map(\.forFirstRelease.severity) == [.error])
         }
     }
 

@@ -7,7 +7,7 @@ struct OperationTests {
         case repair, diskDrain, indexing, conversion, scrub, holdings, move, voters, keys, restore
     }
 
-    /// A cluster whose upgrade from release 0.1.0 is confirmed.
+    /// A cluster whose nodes report their activity.
     private var cluster: Cluster {
         var cluster = Cluster()
         for node: UInt32 in 1...5 { cluster.reports[node]?.activity = NodeActivity() }
@@ -80,10 +80,9 @@ struct OperationTests {
         #expect(self.stalls(of: &cluster, after: 2) == [])
     }
 
-    @Test func `a repair without space stalls, also before the upgrade is confirmed`() {
-        var cluster = Cluster()
+    @Test func `a repair without space stalls`() {
+        var cluster = self.cluster
         self.show(.repair, in: &cluster)
-        #expect(self.stalls(of: &cluster) == [])
         cluster.setDisks(of: 4, [1_000], used: 990)
         let stalls = self.stalls(of: &cluster)
         #expect(
@@ -144,11 +143,6 @@ struct OperationTests {
         }
         let stalls = self.stalls(of: &cluster)
         #expect(stalls == ["master key rotation: node 5 lacks the new master.keys"])
-    }
-
-    @Test func `the first release can read a stall during an upgrade`() {
-        let problem = HealthProblem(.operationStalled, ["drain of node 3: node 4 is down"])
-        #expect(problem.forFirstRelease == HealthProblem(.copiesMissing, problem.details))
     }
 
     @Test func `a node that rarely asks believes the monitors, until it sees progress`() {

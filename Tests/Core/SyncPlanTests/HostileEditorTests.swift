@@ -102,6 +102,23 @@ struct HostileEditorTests {
         #expect(world.server.items.values.map(\.name) == ["logs"])
     }
 
+    @Test(arguments: ["logs", "logs/old"])
+    func `an exclusion doesn't follow a placeholder that has lost its name`(path: String) throws {
+        let world = try ModelWorld(seed: 1, devices: 1)
+        let device = world.devices[0]
+        world.exclude([path], on: device)
+        world.edit(nil, "mkdir logs; mkdir logs/old")
+        try world.settle()
+        device.withheld = Set(world.server.below())
+        world.edit(nil, "mv logs leaving; mkdir logs")
+        try device.follow(world.server, isComplete: true)
+        device.withheld = []
+        world.edit(nil, "rm leaving")
+        try world.settle()
+        #expect(device.trees.rules.excludedPaths == [path])
+        try world.checkConvergence()
+    }
+
     @Test func `an older git pack doesn't explain the deletion of a placeholder`() throws {
         let world = try ModelWorld(seed: 1, devices: 1)
         let device = world.devices[0]

@@ -163,6 +163,25 @@ struct PlannerTests {
         #expect(try self.result(world) != before.joined(separator: " "))
     }
 
+    @Test(arguments: [
+        ("", false, true), ("write k/old 3; hide k/old", false, true),
+        ("write k/new 4; hide k/new", false, true), ("write k/new 4; hide k/new", true, true),
+        ("write k/old 3", true, true), ("write k/old 3; hide k/old", true, false),
+        ("", true, false),
+    ])
+    func `a paired folder's private mode is sent, unless a download would look the same`(
+        contents: String, isUmaskStrict: Bool, isSent: Bool
+    ) throws {
+        let world = try self.world()
+        let device = world.devices[0]
+        device.trees.createsPrivateFolders = isUmaskStrict
+        world.edit(nil, "mkdir k; write k/old 3")
+        world.edit(device, "mkdir k; hide k; \(contents)")
+        let steps = try world.turn(device).steps.map(\.operation)
+        let send = SyncPlan.Operation.setAttributes(.remote, to: NodeAttributes(isOwnerOnly: true))
+        #expect(steps.contains(send) == isSent)
+    }
+
     @Test func `a fast clock doesn't make an edit the later one`() throws {
         let world = try self.world()
         world.edit(world.devices[0], "write f 4")

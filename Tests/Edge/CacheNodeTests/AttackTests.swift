@@ -265,9 +265,9 @@ import Wire
             let near = secrets.map { LeaseToken(victim.id, secret: $0) }
             let guesses = seen + near
             let hits = guesses.map { FeedRequest.Hit(lease: $0, address: "192.0.2.66", count: 1) }
-            let claim = FeedRequest(position: FeedPosition(), active: guesses, hits: hits)
+            let forged = FeedRequest(position: FeedPosition(), active: guesses, hits: hits)
             let answer = try FeedResponse(
-                decoding: try await post(CachePath.feed, claim.encoded).body)
+                decoding: try await post(CachePath.feed, forged.encoded).body)
             expectEqual(answer.unknown.count, guesses.count)
             for token in near + [victim.token] {
                 let chunks = try await post(

@@ -130,21 +130,6 @@ import Testing
         }
     }
 
-    @Test func `a location is refused until the upgrade is confirmed`() throws {
-        var settings = SimulatedClusterSettings()
-        (settings.nodeCount, settings.release) = (3, .bucketTags)
-        try Testbed(settings).run { testbed in
-            let cache = try await testbed.addCache()
-            var refusal = ""
-            do {
-                try await testbed.cluster.changeCacheSite(
-                    of: cache.id, by: testbed.cluster.makeOperator()
-                ) { $0.location = GeoLocation("1,2") }
-            } catch { refusal = "\(error)" }
-            expectTrue(refusal.contains("upgrade confirm"), refusal)
-        }
-    }
-
     @Test(arguments: ["", "1", "1,", "1,2,3", "91,0", "0,-181", "nan,0", "0,inf", "Lisbon"])
     func `invalid coordinates are rejected`(text: String) { expectEqual(GeoLocation(text), nil) }
 }

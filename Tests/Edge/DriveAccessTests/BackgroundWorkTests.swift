@@ -184,7 +184,7 @@ import Testing
         }
     }
 
-    @Test func `a file that claims a missing package pauses only its own drive`() throws {
+    @Test func `a file that reports a missing package pauses only its own drive`() throws {
         try APIClient.run(nodeCount: 1) { ada, ben in
             for (user, hasTools, status) in [(ben, false, 404), (ben, true, 404), (ada, true, 200)]
             {

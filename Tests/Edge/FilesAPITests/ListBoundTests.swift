@@ -11,7 +11,7 @@ import Testing
             "config", "cluster/health", "cluster/packages", "access",
         ],
         "the cluster's nodes": ["cluster", "edges"],
-        "a limit that only the operator and simultaneous requests can exceed": ["access-keys"],
+        "a limit that only the operator and failed requests can exceed": ["access-keys"],
         "the caller's drives and shares": [
             "mounts", "me/notifications", "notifications", "photos/months",
         ],
@@ -28,7 +28,7 @@ import Testing
     private static func isUnbounded(_ operation: Schema) -> Bool {
         func hasOpenList(_ schema: Schema) -> Bool {
             if schema.type == "array" { return schema["maxItems"].text == nil }
-            // A file's own lists, such as its chunks, are part of that one item.
+            // A file's own lists, such as its parts, belong to that one item.
             return !schema.includes("Entry")
                 && schema.properties.contains { hasOpenList($0.schema) }
         }

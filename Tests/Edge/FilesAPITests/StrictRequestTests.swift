@@ -71,7 +71,8 @@ import Testing
                     let response = try await ada.request(
                         line, .object(members + [.init("odd", true)]))
                     refuses("odd", response)
-                    // The message lists the fields, which shows that the route has the right document.
+                    // The message lists the fields, which shows that the route has the right
+                    // document.
                     for member in members where member.name != "auth_token" {
                         expectTrue(response.string("detail").contains(member.name), name)
                     }
@@ -115,13 +116,13 @@ import Testing
         try APIClient.run { ada, _ in
             let id = try await ada.create("ada/a", "old")
             let absent = ["If-None-Match": "*"]
-            let chunk: JSONValue = ["id": .text(String(repeating: "0", count: 64)), "size": "1"]
+            let part: JSONValue = ["id": .text(String(repeating: "0", count: 64)), "size": "1"]
             try await ada.expect(412, "POST /files?name=a", text: "new", headers: absent)
             try await ada.expect(
                 412, "POST /files/upload", ["metadata": ["name": "a", "size": "1"]], headers: absent
             )
             try await ada.expect(
-                412, "POST /files/presigned-url", ["name": "a", "size": "1", "chunks": [chunk]],
+                412, "POST /files/presigned-url", ["name": "a", "size": "1", "chunks": [part]],
                 headers: absent)
             let upload = try await ada.expect(200, "POST /api/initiate-upload", ["fileName": "a"])
                 .value("uploadId")

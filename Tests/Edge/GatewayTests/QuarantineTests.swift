@@ -215,7 +215,7 @@ import Testing
         try APIClient.run { ada, _ in
             try await Self.turnOn(ada)
             let content = [UInt8].large(2 * [UInt8].blockBytes)
-            let hashes = content.chunks().map { SHA256.hash($0) }
+            let hashes = content.parts().map { SHA256.hash($0) }
             let file = try await ada.expect(201, "PUT content/ada/a", body: content).json
             let base: JSONValue = [
                 "file_id": file.value("id"), "version_id": file.value("version_id"),
@@ -237,12 +237,12 @@ import Testing
             try await ada.expect(
                 201, "POST uploads", plan.with(["path": "ada/c", "blocks": .text(blocks)])
             ).has(["missing": [[1, 2]], "file": .null])
-            let chunks = hashes.map { hash -> JSONValue in
+            let parts = hashes.map { hash -> JSONValue in
                 ["id": .text(Hex.encode(hash)), "size": .integer([UInt8].blockBytes)]
             }
             try await ada.expect(
                 201, "POST /files/presigned-url",
-                ["name": "a", "size": .integer(content.count), "chunks": .array(chunks)]
+                ["name": "a", "size": .integer(content.count), "chunks": .array(parts)]
             ).has(["chunks": [["status": "not-uploaded"], ["status": "not-uploaded"]]])
         }
     }

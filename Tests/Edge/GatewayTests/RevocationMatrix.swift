@@ -184,7 +184,7 @@ struct RevocationMatrix: Sendable {
         for (cell, request) in requests.reversed() {
             let outcome = try await cell.probe.finish(request)
             try await request.close()
-            // A write that claims a membership that has ended must be sent again.
+            // A write that assumes a membership that has ended must be sent again.
             if outcome == .unavailable, self.revocation == .leaveTeam, phase == "running request" {
                 continue
             }

@@ -195,7 +195,10 @@ import Testing
             for top in MobileApp.folders {
                 let file = "\(top)/a.txt"
                 try await phone.create(file)
-                for text in ["second", "third"] { try await phone.expect(204, "PUT \(file)", text) }
+                for text in ["second", "third"] {
+                    try await phone.api.wait(.seconds(1))
+                    try await phone.expect(204, "PUT \(file)", text)
+                }
                 let id = try await phone.property("oc:fileid", of: file)
                 let activity = try await phone.ocs(
                     "GET apps/activity/api/v2/activity/filter?object_type=files&object_id=\(id)")
@@ -204,7 +207,6 @@ import Testing
                 guard app == .android else { continue }
                 let versions = try await phone.list("\(base)/versions/\(id)", MobileApp.properties)
                 expectEqual(versions.map { $0["d:getcontentlength"] }, [nil, "6", "3"])
-                // They were saved within a second.
                 for (version, text) in zip(versions.dropFirst(), ["second", "old"]) {
                     let date = Array(version.string("d:getlastmodified").utf8)
                     let seconds = HTTPDate.parse(date[...])?.seconds ?? 0

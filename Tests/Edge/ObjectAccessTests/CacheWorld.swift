@@ -53,7 +53,7 @@ struct CacheWorld: Sendable {
         ObjectReader(head: file.head, content: .chunks(file), slices: slices, loop: self.loop)
     }
 
-    /// Reads a file, checks its bytes, and returns the tier of each part.
+    /// Reads a file, checks its bytes, and returns the tier of each slice.
     @discardableResult
     func read(
         _ file: RemoteFile, _ slices: SliceReader, _ range: Range<Int>? = nil,
@@ -64,8 +64,8 @@ struct CacheWorld: Sendable {
         reader.mayStore = mayStore
         reader.restrict(to: UInt64(range.lowerBound)..<UInt64(range.upperBound))
         var (bytes, tiers): ([UInt8], [CacheTier?]) = ([], [])
-        while let part = try await reader.next() {
-            bytes += part
+        while let slice = try await reader.next() {
+            bytes += slice
             tiers.append(reader.tier)
         }
         let isSame = SHA256.hash(bytes) == SHA256.hash(Array(file.bytes[range]))

@@ -164,6 +164,8 @@ def test_a_link_may_have_a_password(ada, notes):
 
 def test_a_link_to_a_folder_may_collect_files(ada, notes, plan):
     ada.stderr(USAGE, "link", plan, "--upload")
+    assert "cannot be used with '--list'" in ada.stderr(USAGE, "link", notes, "--list", "--upload")
+    assert "only be used with link PATH --list" in ada.stderr(USAGE, "link", notes, "--json")
     ada.stderr(USAGE, "link", notes, "--upload", "--downloads", "2")
     ada.run("link", notes)
     assert b"<!doctype html>" in fetch(ada.run("link", notes, "--upload").strip()).body

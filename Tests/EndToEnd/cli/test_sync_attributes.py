@@ -154,14 +154,27 @@ def test_root_keeps_the_owner_but_no_privileges(laptop, desktop):
 
 
 @pytest.mark.parametrize("has_state", [True, False])
-def test_a_copy_under_a_strict_umask_makes_nothing_private_elsewhere(laptop, desktop, has_state):
+def test_a_copy_under_a_strict_umask_makes_only_unknown_folders_private_elsewhere(laptop, desktop, has_state):
     upload(laptop, {"docs/plan": "1"})
     if not has_state:
         laptop.run("sync", "remove", "folder")
         shutil.rmtree(laptop / ".holdfast", ignore_errors=True)
     subprocess.run(["cp", "-r", laptop.folder.rename(laptop.home / "old"), laptop.folder], umask=0o077, check=True)
     sync(laptop, laptop, desktop)
-    assert [mode(desktop / "docs"), mode(desktop / "docs/plan"), mode(laptop / "docs/plan")] == [0o755, 0o644, 0o600]
+    # Without its state, sync can't distinguish the copy from a folder that the user has made private.
+    assert mode(desktop / "docs") == (0o755 if has_state else 0o700)
+    assert [mode(desktop / "docs/plan"), mode(laptop / "docs/plan")] == [0o644, 0o600]
+
+
+def test_a_device_with_a_strict_umask_makes_no_folder_private_when_it_loses_its_state(laptop, desktop):
+    upload(laptop, {"docs/plan": "1"})
+    with umask(0o077):
+        desktop.sync()
+        desktop.run("sync", "remove", "folder")
+        shutil.rmtree(desktop / ".holdfast", ignore_errors=True)
+        desktop.sync()
+    laptop.sync()
+    assert (mode(desktop / "docs"), mode(laptop / "docs")) == (0o700, 0o755)
 
 
 def test_a_private_folder_is_private_on_other_devices_until_its_mode_changes(laptop, desktop):

@@ -144,7 +144,7 @@ def test_a_killed_upload_is_resumed(ada):
     large.write_bytes(os.urandom(160 << 20))
     with subprocess.Popen([PROGRAM, "put", "--jobs", "1", large, f"{ada}/large"], env=ada.env) as first:
         try:
-            wait_for("two chunks have arrived", lambda: any(upload["received"] > 1 for upload in uploads()), 60)
+            wait_for("two parts have arrived", lambda: any(upload["received"] > 1 for upload in uploads()), 60)
         finally:
             first.kill()
     assert "already at the destination" in ada.stderr(0, "put", large, f"{ada}/large")

@@ -1,4 +1,4 @@
-"""Runs the programs in `ops/examples`. Each is interrupted after one chunk, and loses its node after the next."""
+"""Runs the programs in `ops/examples`. Each is interrupted after one part, and loses its node after the next."""
 
 import hashlib
 import os
@@ -14,7 +14,7 @@ from support.pages import open_page
 
 EXAMPLES = ROOT / "ops/examples"
 # Playwright's own interception would answer the preflights in the node's place.
-HOLD_SECOND_CHUNK = """{
+HOLD_SECOND_PART = """{
     const send = fetch;
     let count = 0;
     window.fetch = async (url, options) => {
@@ -32,14 +32,14 @@ def cluster(tmp_path_factory):
 
 @pytest.fixture
 def file(tmp_path):
-    """A file of three chunks."""
+    """A file of three parts."""
     path = tmp_path / "résumé 1.bin"
     path.write_bytes(os.urandom(10_001_000))
     return path
 
 
 def expect_resumed_and_shared(log, file, user, recipient):
-    assert re.findall(r"Sent chunk (\d)", log) == ["1", "2"]
+    assert re.findall(r"Sent part (\d)", log) == ["1", "2"]
     assert f"{user.url} failed" in log and f"Changed: {file.name}" in log
     stored = user.at(1).send("GET", f"/files/{hashlib.sha256(file.read_bytes()).hexdigest()}")
     assert recipient.at(2).send("GET", f"/files/{stored['id']}")["name"] == file.name
@@ -62,9 +62,9 @@ def test_the_python_example_resumes_and_survives_a_killed_node(cluster, user, fi
 
         def printed(line):
             lines.append(line)
-            if line == "Sent chunk 0" and path == file:
+            if line == "Sent part 0" and path == file:
                 raise SystemExit("interrupted")
-            if line == "Sent chunk 1":
+            if line == "Sent part 1":
                 cluster.kill(1)
 
         monkeypatch.setattr(sys, "argv", ["transfer.py", user.name, str(path), recipient.name])
@@ -87,7 +87,7 @@ def test_the_browser_example_resumes_and_survives_a_killed_node(cluster, user, f
     fields = {"Nodes": f"{cluster.url(0)} {cluster.url(1)}", "Username": user.name, "Password": user.password,
               "Share with": recipient.name}
     with open_page(browser, EXAMPLES, "transfer.html") as page:
-        page.add_init_script(HOLD_SECOND_CHUNK)
+        page.add_init_script(HOLD_SECOND_PART)
         log = page.get_by_role("log")
         for index in (0, 1):
             page.reload()
@@ -95,7 +95,7 @@ def test_the_browser_example_resumes_and_survives_a_killed_node(cluster, user, f
                 page.get_by_label(label).fill(value)
             page.get_by_label("File").set_input_files(file)
             page.get_by_role("button", name="Upload").click()
-            expect(log).to_contain_text(f"Sent chunk {index}", timeout=30_000)
+            expect(log).to_contain_text(f"Sent part {index}", timeout=30_000)
         cluster.kill(1)
         page.evaluate("release()")
         expect(log).to_contain_text("Changed", timeout=60_000)

@@ -20,18 +20,18 @@ def transfer(method, url, body=None):
 
 
 def test_a_file_is_resumed_and_at_once_downloaded_by_its_fingerprint(user):
-    chunks = [os.urandom(5_000_000), os.urandom(1_001)]
-    fingerprint = sha256(b"".join(chunks))
+    parts = [os.urandom(5_000_000), os.urandom(1_001)]
+    fingerprint = sha256(b"".join(parts))
     plan = {"name": "film", "size": 5_001_001, "fingerprint": fingerprint,
-            "chunks": [{"id": sha256(chunk), "size": len(chunk)} for chunk in chunks]}
+            "chunks": [{"id": sha256(part), "size": len(part)} for part in parts]}
     user.send("GET", f"/files/{fingerprint}", status=404)
-    transfer("PUT", user.send("POST", "/files/presigned-url", plan, status=201)["chunks"][1]["url"], chunks[1])
+    transfer("PUT", user.send("POST", "/files/presigned-url", plan, status=201)["chunks"][1]["url"], parts[1])
 
     found = user.send("GET", f"/files/{fingerprint}")
     assert (found["status"], found["fingerprint_status"]) == ("uploading", "unverified")
-    assert [(chunk["id"], chunk["status"]) for chunk in found["chunks"]] == [
-        (sha256(chunks[0]), "not-uploaded"), (sha256(chunks[1]), "uploaded")]
-    transfer("PUT", user.send("POST", "/files/presigned-url", plan, status=201)["chunks"][0]["url"], chunks[0])
+    assert [(part["id"], part["status"]) for part in found["chunks"]] == [
+        (sha256(parts[0]), "not-uploaded"), (sha256(parts[1]), "uploaded")]
+    transfer("PUT", user.send("POST", "/files/presigned-url", plan, status=201)["chunks"][0]["url"], parts[0])
 
     download = user.send("GET", f"/files/{fingerprint}/presigned-url")
     assert sha256(transfer("GET", download["download_url"])) == download["metadata"]["sha256"] == fingerprint

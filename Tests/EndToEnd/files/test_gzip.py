@@ -8,15 +8,15 @@ import urllib.request
 import pytest
 
 
-def test_chunks_go_to_presigned_urls_in_gzip_even_if_they_grow(user):
-    chunks = [os.urandom(5_000_000), b"a line\n" * 100_000]
+def test_parts_go_to_presigned_urls_in_gzip_even_if_they_grow(user):
+    parts = [os.urandom(5_000_000), b"a line\n" * 100_000]
     upload = user.send("POST", "/files/presigned-url", {
-        "name": "a", "size": sum(map(len, chunks)),
-        "chunks": [{"id": hashlib.sha256(chunk).hexdigest(), "size": len(chunk)} for chunk in chunks]}, status=201)
-    for url, chunk in zip(upload["upload_urls"], chunks, strict=True):
-        request = urllib.request.Request(url, gzip.compress(chunk), {"Content-Encoding": "gzip"}, method="PUT")
+        "name": "a", "size": sum(map(len, parts)),
+        "chunks": [{"id": hashlib.sha256(part).hexdigest(), "size": len(part)} for part in parts]}, status=201)
+    for url, part in zip(upload["upload_urls"], parts, strict=True):
+        request = urllib.request.Request(url, gzip.compress(part), {"Content-Encoding": "gzip"}, method="PUT")
         urllib.request.urlopen(request).close()
-    assert user.send("GET", f"content/{user.name}/a") == b"".join(chunks)
+    assert user.send("GET", f"content/{user.name}/a") == b"".join(parts)
 
 
 @pytest.mark.long

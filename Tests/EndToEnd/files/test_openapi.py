@@ -74,7 +74,7 @@ def forbid_unknown_members(node):
             node.setdefault("additionalProperties", False)
 
 
-# Generated requests rarely name an upload or a chunk that exists, so they mostly see errors.
+# Generated requests rarely name an upload or a part that exists, so they mostly see errors.
 @pytest.mark.long
 def test_every_presigned_call_succeeds_as_described(cluster, user):
     import schemathesis  # It takes seconds to load, which other tests needn't pay.
@@ -139,13 +139,13 @@ def test_a_generated_client_uploads_and_downloads(user, tmp_path, monkeypatch):
         session = call("default.post_v1_sessions", body=models.PostV1SessionsBody(user.name, user.password))
 
     with AuthenticatedClient(user.url, session.token) as client:
-        chunks = [random.randbytes(size) for size in (5_000_000, 1_000)]
-        content = b"".join(chunks)
+        parts = [random.randbytes(size) for size in (5_000_000, 1_000)]
+        content = b"".join(parts)
         upload = call("presigned.post_files_presigned_url", body=models.PostFilesPresignedUrlBody(
             name="docs/large.bin", size=len(content), fingerprint=sha256(content),
-            chunks=[models.PostFilesPresignedUrlBodyChunksItem(sha256(chunk), len(chunk)) for chunk in chunks]))
-        for chunk in upload.chunks:
-            transfer("PUT", chunk.url, chunks[chunk.index])
+            chunks=[models.PostFilesPresignedUrlBodyChunksItem(sha256(part), len(part)) for part in parts]))
+        for part in upload.chunks:
+            transfer("PUT", part.url, parts[part.index])
         assert call("presigned.get_files_id", sha256(content)).status == "uploaded"
         assert transfer("GET", call("presigned.get_files_id_presigned_url", upload.file_id).download_url) == content
 

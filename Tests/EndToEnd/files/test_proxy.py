@@ -42,7 +42,7 @@ def audited_address(proxy, user):
     return user.send("GET", f"audit?drive={user.name}")["entries"][0]["address"]
 
 
-def test_nodes_see_the_clients_address_whatever_it_claims(deployment):
+def test_nodes_see_the_clients_address_whatever_it_says(deployment):
     proxy, _, user = deployment
     assert audited_address(proxy, user) == CLIENT
 

@@ -75,6 +75,8 @@ CONTENTS = {
     "padded": (lambda: os.urandom(MAX_STREAM_BYTES + 1) + MARKER, "not_scanned", "too_large"),
     "padded-in-a-zip": (lambda: zipped(bytes(MAX_SCAN_BYTES + 1) + MARKER), "not_scanned", "too_large"),
     "encrypted": (lambda: zipped(MARKER * 9, is_encrypted=True), "not_scanned", "encrypted"),
+    "clean-zip": (lambda: zipped(zipped(b"nothing to find")), "clean", None),
+    "joined": (lambda: zipped(b"harmless", is_encrypted=True) + zipped(MARKER * 9), "not_scanned", "malformed_archive"),
 }
 
 

@@ -141,12 +141,29 @@ def check_sync(ada):
     assert ada.run("cat", "ada/work/edited") == "third"
 
 
+class SkippingCluster(Cluster):
+    """A cluster whose version is too old for this release, which serves only after the confirmation."""
+
+    def start(self, *nodes, wait=True):
+        super().start(*nodes, wait=False)
+        for node in nodes:
+            wait_for(f"node {node} waits", lambda: "Run 0.2.0 on all nodes" in self.readiness(node), seconds=60)
+        Client(self).send("GET", "me", status=503)
+        assert "Run 0.2.0 on all nodes" in self.admin("user", "add", "early", fails=True)
+        # It is refused until every node has announced its release.
+        confirm = [PROGRAM, "upgrade", "confirm", "--dir", self.directory]
+        wait_for("the confirmation", lambda: subprocess.run(confirm, capture_output=True).returncode == 0, seconds=60)
+        for node in nodes:
+            wait_for(f"node {node} is ready", lambda: self.is_ready(node), seconds=60)
+
+
 def check_release(archive, directory):
     subprocess.run(["tar", "--extract", "--no-same-owner", "--file", archive, "--directory", directory], check=True)
     expected = json.loads((directory / "expected.json").read_text())
     # It is always an hour later, so nothing has expired.
     with shifted_clock(directory, expected["time"] + 3_600 - int(time.time())):
-        with Cluster(directory / "cluster", nodes=4) as cluster:
+        kind = SkippingCluster if archive.name == "0.1.0.tar.xz" else Cluster
+        with kind(directory / "cluster", nodes=4) as cluster:
             check(cluster, expected)
             assert Client(cluster).send("GET", "/" + expected["signed_url"].split("/", 3)[3]) == FILES["compressed.txt"]
             ada = Shell(cluster, directory / "home", "ada", expected["password"])

@@ -13,7 +13,7 @@ from web.editing import SharedFile, go_to_line_end, write
 
 pytestmark = pytest.mark.long
 
-# Edges report their traffic this often.
+# Edges report the traffic of new users after this long.
 USAGE_SECONDS = 30
 # Records when each character first appears. All browsers have this machine's clock.
 RECORD_ARRIVALS = """node => {

@@ -192,11 +192,11 @@ def test_a_file_request_resumes_a_large_file_after_a_reload(user, trip, visit, t
     upload()
     expect(visitor.alert).to_contain_text("Couldn’t upload “plan.txt”")
     visitor.page.reload()
-    chunks = set()
-    visitor.page.on("request", lambda request: chunks.update(re.findall(r"chunk=(\d+)", request.url)))
+    parts = set()
+    visitor.page.on("request", lambda request: parts.update(re.findall(r"chunk=(\d+)", request.url)))
     upload()
     expect(visitor.page.get_by_role("status")).to_have_text("Uploaded 1 file.")
-    assert chunks == {"3"}
+    assert parts == {"3"}
     assert user.send("GET", f"files?path={user.name}/trip/plan%20(2).txt")["size"] == len(content)
 
 

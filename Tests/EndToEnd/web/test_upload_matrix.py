@@ -111,7 +111,7 @@ UPLOADS = table((content, modified, odd_name, empty_file, conflict, subfolder, e
 def test_an_upload_keeps_what_the_others_keep(cluster, user, visit, sign_in, tmp_path, place, way):
     row, folder = UPLOADS[place, way], f"{user.name}/Photos"
     folder_id = user.send("PUT", f"content/{folder}/taken.txt?parents=true", b"old", status=201)["parent_id"]
-    # The large file is sent in chunks.
+    # The large file is sent in parts.
     files = {"small.png": png(6, 4), "large.bin": os.urandom(5 << 20), ODD_NAME: png(4, 6), "empty.txt": b"",
              "taken.txt": b"new"}
     if not isinstance(row[subfolder], No):

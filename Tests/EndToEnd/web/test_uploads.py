@@ -9,8 +9,8 @@ from playwright.sync_api import expect
 from support.flaky_network import FlakyNetwork
 from web.visitor import text_file, write_files
 
-CHUNK_BYTES = 4 << 20
-CHUNK_URL = re.compile(r"/v1/uploads/[^/]+/chunks/(\d+)")
+PART_BYTES = 4 << 20
+PART_URL = re.compile(r"/v1/uploads/[^/]+/chunks/(\d+)")
 UPLOADS_URL = re.compile(r"/v1/uploads$")
 # Simulates a slow disk: only the first read of a file completes before `releaseReads()`.
 HOLD_READS = """() => {
@@ -35,12 +35,12 @@ LONGEST_FRAME = """async () => {
 
 @pytest.fixture
 def draft(tmp_path):
-    """A local file of three chunks."""
+    """A local file of three parts."""
     return write_files(tmp_path, {"draft.bin": os.urandom(9 << 20)}) / "draft.bin"
 
 
-def sent_chunks(visitor):
-    return {int(number) for request in visitor.requests for number in CHUNK_URL.findall(request.url)}
+def sent_parts(visitor):
+    return {int(number) for request in visitor.requests for number in PART_URL.findall(request.url)}
 
 
 @pytest.mark.long
@@ -51,7 +51,7 @@ def test_an_upload_survives_a_lost_connection_and_resumes_in_another_browser(use
         ada = visit(f"http://{network.address}/ui/", allow=["net::ERR_", "WebSocket"],
                     routes={"**/ui/edges.json": lambda route: route.fulfill(json=[])}).sign_in(user)
         ada.upload(film)
-        # The browser counts bytes in socket buffers, so it is up to four chunks ahead of the server.
+        # The browser counts bytes in socket buffers, so it is up to four parts ahead of the server.
         partly_sent = ada.uploads.get_by_text(re.compile(r"^[4-9]\d%"))
         retrying = ada.uploads.get_by_text("Connection lost. Retrying…")
         expect(partly_sent).to_be_visible()
@@ -77,10 +77,10 @@ def test_an_upload_survives_a_lost_connection_and_resumes_in_another_browser(use
     other.page.evaluate(HOLD_READS)
     other.choose(other.button("Choose files"), film)
     expect(other.uploads.get_by_text(re.compile(r"^Verifying: [1-9]\d%"))).to_be_visible()
-    assert sent_chunks(other) == set()
+    assert sent_parts(other) == set()
     other.page.evaluate("releaseReads()")
     expect(other.text("1 file uploaded")).to_be_visible()
-    assert 0 < len(sent_chunks(other)) < 10
+    assert 0 < len(sent_parts(other)) < 10
     with other.page.expect_response(UPLOADS_URL) as interrupted:
         other.page.reload()
     assert interrupted.value.json() == {"uploads": [], "next_cursor": None}
@@ -96,7 +96,7 @@ def test_an_upload_survives_a_lost_connection_and_resumes_in_another_browser(use
 def test_resuming_with_a_changed_file_of_the_same_size_starts_over(user, sign_in, draft, options):
     path = f"{user.name}/folder/draft.bin"
     upload = user.send("POST", "uploads", {"path": path, "parents": True, "size": 9 << 20, **options}, status=201)
-    user.send("PUT", f"uploads/{upload['id']}/chunks/1", bytes(CHUNK_BYTES))
+    user.send("PUT", f"uploads/{upload['id']}/chunks/1", bytes(PART_BYTES))
     ada = sign_in(user)
     ada.choose(ada.button("Choose files"), draft)
     expect(ada.text("“draft.bin” has changed")).to_be_visible()
@@ -111,14 +111,14 @@ def test_an_interrupted_replacement_resumes_only_if_the_user_chooses_to_replace(
     path, content = f"{user.name}/draft.bin", draft.read_bytes()
     user.send("PUT", f"content/{path}", b"old", status=201)
     upload = user.send("POST", "uploads", {"path": path, "size": len(content)}, status=201)
-    user.send("PUT", f"uploads/{upload['id']}/chunks/1", content[:CHUNK_BYTES])
-    for choice, chunks, stored in ("Keep both", {1, 2, 3}, b"old"), ("Replace", {2, 3}, content):
+    user.send("PUT", f"uploads/{upload['id']}/chunks/1", content[:PART_BYTES])
+    for choice, parts, stored in ("Keep both", {1, 2, 3}, b"old"), ("Replace", {2, 3}, content):
         ada = sign_in(user)
         expect(ada.text("1 upload interrupted")).to_be_visible()
         ada.upload(draft)
         ada.press(choice)
         expect(ada.text("1 file uploaded")).to_be_visible()
-        assert sent_chunks(ada) == chunks
+        assert sent_parts(ada) == parts
         assert user.send("GET", f"content/{path}") == stored
     assert user.send("GET", "uploads") == {"uploads": [], "next_cursor": None}
 

@@ -149,9 +149,7 @@ struct BackupWorld: Sendable {
             try #require(owners.count == 1)
             var rows: [KeyValue] = []
             for family in [CatalogFamilies.heads, CatalogFamilies.manifests] {
-                try await reader.scan(family, of: owners[0]) { page throws(BackupError) in
-                    rows += try page.get()
-                }
+                try await reader.scan(family, of: owners[0]) { page in rows += try page.get() }
             }
             return rows
         }

@@ -79,7 +79,7 @@ import Wire
             let reader = try await world.repository().reader()
             var rows: [ChunkRow] = []
             for group in reader.backup.groups {
-                try await reader.scan(CatalogFamilies.rows, of: group) { page throws(any Error) in
+                try await reader.scan(CatalogFamilies.rows, of: group) { page in
                     for row in try page.get() where BackupRows.chunks.contains(row.key) {
                         rows.append(try ChunkRow(decoding: row.value))
                     }

@@ -72,34 +72,36 @@ final class MemoryStorage: RepositoryStorage {
         }
     }
 
-    func freeBytes() async throws(BackupError) -> UInt64? {
+    func freeBytes() async throws -> UInt64? {
         UInt64(clamping: self.state.withLock { $0.capacityBytes } - self.sizeBytes)
     }
 
     var lockedUntil: Timestamp? { self.state.withLock { $0.lockedUntil } }
     var lock: BucketLock? { self.state.withLock { $0.lock } }
-    func extendLock(of path: String) async throws(BackupError) -> Bool {
+    func extendLock(of path: String) async throws -> Bool {
         self.state.withLock { $0.extended.append(path) }
         return true
     }
 
-    func read(_ path: String, _ range: Range<Int>) throws(BackupError) -> [UInt8] {
-        guard let file = self.files[path] else { throw .notFound(path: path) }
+    func read(_ path: String, _ range: Range<Int>) throws -> [UInt8] {
+        guard let file = self.files[path] else { throw BackupError.notFound(path: path) }
         self.state.withLock { $0.reads.append((path, range.lowerBound)) }
         if self.state.withLock({ $0.unreadable }) == path, range.upperBound >= file.count {
-            throw .storage("bad sector")
+            throw BackupError.storage("bad sector")
         }
         return Array(file[range.clamped(to: file.indices)])
     }
 
-    func write(_ path: String, _ bytes: [UInt8]) async throws(BackupError) {
-        guard try await bytes.count <= self.freeBytes() ?? 0 else { throw .full("no space") }
+    func write(_ path: String, _ bytes: [UInt8]) async throws {
+        guard try await bytes.count <= self.freeBytes() ?? 0 else {
+            throw BackupError.full("no space")
+        }
         try await self.change(path, to: bytes)
     }
 
-    func remove(_ path: String) async throws(BackupError) { try await self.change(path, to: nil) }
+    func remove(_ path: String) async throws { try await self.change(path, to: nil) }
 
-    private func change(_ path: String, to bytes: [UInt8]?) async throws(BackupError) {
+    private func change(_ path: String, to bytes: [UInt8]?) async throws {
         let stalls = self.state.withLock { state in
             guard let part = state.stallAt, path.contains(part) else { return false }
             (state.stallAt, state.isStalled) = (nil, true)
@@ -108,7 +110,9 @@ final class MemoryStorage: RepositoryStorage {
         }
         while stalls, self.isStalled {
             if !self.state.withLock({ $0.isFrozen }) { self.steps.advance() }
-            do { try await self.loop.sleep(for: .milliseconds(100)) } catch { throw .cancelled }
+            do { try await self.loop.sleep(for: .milliseconds(100)) } catch {
+                throw BackupError.cancelled
+            }
         }
         let succeeds = self.state.withLock { state in
             guard state.changesLeft > 0 else { return false }
@@ -118,6 +122,6 @@ final class MemoryStorage: RepositoryStorage {
             if let swap = state.swap, swap.afterChanges == 0 { state.files = swap.files }
             return true
         }
-        guard succeeds else { throw .storage("the disk failed") }
+        guard succeeds else { throw BackupError.storage("the disk failed") }
     }
 }

@@ -3,6 +3,7 @@ import FileClient
 import Foundation
 import IORuntime
 import Primitives
+import TestSupport
 import Testing
 
 /// A cluster of real processes for one test.
@@ -88,16 +89,5 @@ func withCluster(
             throw error
         }
         await cluster.killAll()
-    }
-}
-
-/// Runs `body` as a task on `loop`.
-func on<Value: Sendable>(
-    _ loop: any EventLoop, _ body: @escaping @Sendable () async throws -> Value
-) async throws -> Value {
-    try await withThrowingTaskGroup(of: Value.self) { group in
-        group.addTask(executorPreference: loop) { try await body() }
-        for try await value in group { return value }
-        throw CancellationError()
     }
 }

@@ -57,7 +57,7 @@ import Testing
         try await Self.inDirectory { files, directory in
             let file = try files.open("\(directory)/a", .create)
             try file.preallocate(0..<1 << 20)
-            let blocks = BlockBuffer(capacityBytes: 8193)
+            let blocks = AlignedBuffer(capacityBytes: 8193)
             #expect(blocks.bytes.count == 12_288)
             // Read first, so that the page cache holds the old content.
             try file.write([UInt8](repeating: 1, count: 20_000), at: 0)
@@ -78,7 +78,7 @@ import Testing
 
     @Test func `direct I/O falls back to the page cache where it is unsupported`() async throws {
         try await Self.inDirectory { files, _ in
-            let blocks = BlockBuffer(capacityBytes: 4096)
+            let blocks = AlignedBuffer(capacityBytes: 4096)
             let bytes = UnsafeRawBufferPointer(blocks.bytes)
             // Devices of this kind refuse O_DIRECT.
             try files.open("/dev/null", .update).writeBlocks(bytes, at: 0)

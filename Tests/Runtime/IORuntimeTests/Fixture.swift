@@ -1,6 +1,7 @@
 import IORuntime
 import Primitives
 import Synchronization
+import TestSupport
 
 /// Runs `body` on the first loop of a temporary environment. An error fails the test.
 func withEnvironment(
@@ -10,17 +11,6 @@ func withEnvironment(
     let environment = RealEnvironment(loopCount: loopCount)
     defer { environment.stop() }
     try await on(environment.loops[0]) { try await body(environment) }
-}
-
-/// Runs `body` as a task of `loop`, and returns what it returns.
-func on<Value: Sendable>(
-    _ loop: any EventLoop, _ body: @escaping @Sendable () async throws -> Value
-) async throws -> Value {
-    try await withThrowingTaskGroup(of: Value.self) { group in
-        group.addTask(executorPreference: loop) { try await body() }
-        for try await value in group { return value }
-        throw CancellationError()
-    }
 }
 
 let loopback = SocketAddress(host: "127.0.0.1", port: 0)

@@ -36,7 +36,7 @@ import Wire
     private func start(_ responder: ClosureResponder, isNew: Bool = true) -> PeerConnections {
         self.world.start(2, responder, security: self.securities[1])
         let peers = self.world.start(1, security: self.securities[0], journal: self.journal)
-        peers.useBulkFormats { isNew }
+        peers.useBulkFormats(isNew)
         return peers
     }
 
@@ -210,7 +210,7 @@ import Wire
     @Test(arguments: [false, true])
     func `only a call that asked for it gets an unauthenticated response`(asks: Bool) {
         let peers = self.world.start(1, security: self.securities[0])
-        peers.useBulkFormats { true }
+        peers.useBulkFormats(true)
         let (environment, security) = (self.world.machines[1].environment, self.securities[1])
         let hello: [UInt8] = [1, 0, 2, 2, 0, 0, 0, 1, 0, 0, 0] + self.world.cluster.bytes
         let frames = [

@@ -85,7 +85,7 @@ import Testing
         defer { pair.stop() }
         let loop = pair.environments[0].loops[0]
         let asker = pair.switchboards[0]
-        asker.useBulkFormats { isNew }
+        asker.useBulkFormats(isNew)
         let good = Mutex(0)
         await loop.spawn {
             await withTaskGroup(of: Bool.self) { group in

@@ -93,6 +93,25 @@ extension APIClient {
 
     /// Waits for the second within which every edge learns of a revocation.
     package func waitForRevocation() async throws { try await self.wait(.seconds(1)) }
+
+    /// Stores a file by an S3 multipart upload, and returns it.
+    @discardableResult
+    package func putMultipart(
+        _ path: String, _ parts: [[UInt8]]
+    ) async throws -> JSONValue {
+        let opened = try await self.send("POST", "/\(path)?uploads")
+        let id = try #require(try XMLElement.read(opened.body).first("UploadId")?.text)
+        var list = ""
+        for (number, part) in zip(1..., parts) {
+            try await self.expect(
+                200, "PUT /\(path)?uploadId=\(id)&partNumber=\(number)", body: part)
+            list += "<Part><PartNumber>\(number)</PartNumber><ETag>\(part.md5)</ETag></Part>"
+        }
+        try await self.expect(
+            200, "POST /\(path)?uploadId=\(id)",
+            text: "<CompleteMultipartUpload>\(list)</CompleteMultipartUpload>")
+        return try await self.get("files?path=\(path)").json
+    }
 }
 
 /// A `multipart/form-data` body.
@@ -118,15 +137,15 @@ package enum Form {
 }
 
 extension [UInt8] {
-    /// The size of the blocks of a content hash, and of an upload's chunks by default.
+    /// The size of the blocks of a content hash, and of an upload's parts by default.
     package static let blockBytes = 4 << 20
 
     package var sha256: String { Hex.encode(SHA256.hash(self)) }
     package var md5: String { Hex.encode(MD5.hash(self)) }
     /// The SHA-256 of the SHA-256s of all blocks.
-    package var contentHash: String { self.chunks().flatMap { SHA256.hash($0) }.sha256 }
+    package var contentHash: String { self.parts().flatMap { SHA256.hash($0) }.sha256 }
 
-    package func chunks(of size: Int = Self.blockBytes) -> [[UInt8]] {
+    package func parts(of size: Int = Self.blockBytes) -> [[UInt8]] {
         stride(from: 0, to: Swift.max(self.count, 1), by: size).map {
             Array(self[$0..<Swift.min($0 + size, self.count)])
         }

@@ -80,7 +80,10 @@ package final class SimulatedClamd: Sendable {
         let behavior = self.behavior.withLock { $0 }
         if behavior.isHung { return nil }
         if content.count > Self.maxStreamBytes { return "INSTREAM size limit exceeded. ERROR" }
-        if content.starts(with: [0x50, 0x4b, 3, 4]), content.count > 30 {
+        // The probes are zip files whose first member is encrypted or compressed.
+        if content.starts(with: [0x50, 0x4b, 3, 4]), content.count > 30,
+            content[6] & 1 == 1 || content[8] != 0
+        {
             let isEncrypted = content[6] & 1 == 1
             guard behavior.hasAlerts, isEncrypted || !behavior.truncatesMembers else {
                 return "stream: OK"

@@ -93,8 +93,8 @@ extension OrderedStoreContract {
             try self.expect(
                 left.pairs(left.rows).map(\.key), is: numbers.map { [$0] },
                 "rows up to applied \(last)")
-            let newest = (0..<7 as Range<UInt8>).compactMap { slot in
-                numbers.last { $0 % 7 == slot }.map { KeyValue(key: [slot], value: [$0]) }
+            let newest = (0..<7 as Range<UInt8>).compactMap { key in
+                numbers.last { $0 % 7 == key }.map { KeyValue(key: [key], value: [$0]) }
             }
             try self.expect(left.pairs(left.index), is: newest, "index up to applied \(last)")
         }

@@ -33,9 +33,7 @@ struct AddressScenarioTests {
             }
             for machine in cluster.machines { try await cluster.awaitVotes(of: machine, by: admin) }
             try await testbed.simulator.loop.sleep(for: .seconds(120))
-            let layout = try await cluster.operate { () async throws(OperatorError) in
-                try await admin.layout()
-            }
+            let layout = try await cluster.operate { try await admin.layout() }
             expectEqual(layout.first?.hasSuffix("3 copies of each"), true)
             expectEqual(layout.last, "all chunks are fully replicated")
             testbed[1].crash()

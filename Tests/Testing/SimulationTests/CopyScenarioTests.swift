@@ -38,6 +38,26 @@ import Testing
         }
     }
 
+    @Test(arguments: [false, true])
+    func `a failed copy stays in the trash if it has a version that its owner can't see`(
+        hasVersion: Bool
+    ) throws {
+        try self.run(quotaBytes: nil) { fixture in
+            try await fixture.createCopy(properties: [])
+            try await fixture.moveCarlsFileIntoCopy(withOldVersion: hasVersion)
+            try await fixture.removeFailedCopy()
+            try await expectEqual(fixture.trash().count, hasVersion ? 1 : 0)
+        }
+    }
+
+    @Test func `a failed copy stays in the trash if it has properties of its own`() throws {
+        try self.run(quotaBytes: nil) { fixture in
+            try await fixture.createCopy(properties: [1, 2])
+            try await fixture.removeFailedCopy()
+            try await expectEqual(fixture.trash().count, 1)
+        }
+    }
+
     @Test func `a folder moves to another drive with everything in it`() throws {
         try self.run(quotaBytes: nil) { fixture in
             try await expectNil(fixture.transfer(isMove: true))
@@ -51,7 +71,7 @@ import Testing
         quotaBytes: UInt64?, _ fixture: @escaping @Sendable (CopyFixture) async throws -> Void
     ) throws {
         var settings = SimulatedClusterSettings()
-        let users = try ["ada", "bob"].map { try #require(UserName($0)) }
+        let users = try ["ada", "bob", "carl"].map { try #require(UserName($0)) }
         settings.buckets += users.map(\.drive)
         try Testbed(seed: 311, settings).run { testbed in
             try await fixture(
@@ -126,6 +146,45 @@ private struct CopyFixture: Sendable {
                 guard let refusal = error as? DriveRefusal else { throw error }
                 return refusal
             }
+        }
+    }
+
+    /// Creates the folder with which Bob's copy begins.
+    func createCopy(properties: [UInt8]) async throws {
+        _ = try await self.withDrives { (drives, _, deadline) throws -> LocatedItem in
+            let drive = drives.drive(self.bob.drive, for: self.bob.subject, deadline: deadline)
+            _ = try await drive.createFolder(self.plans, createsParents: false)
+            return try await drive.setProperties(properties, of: self.plans)
+        }
+    }
+
+    /// Lets Carl move a file from his drive into the copy. It has an original's name and content.
+    func moveCarlsFileIntoCopy(withOldVersion: Bool) async throws {
+        let (carl, name) = (try #require(UserName("carl")), try #require(ItemName("0")))
+        _ = try await self.testbed.add(carl)
+        if withOldVersion { try await self.put(ItemPath([name]), [1, 2, 3], in: carl, by: carl) }
+        try await self.put(ItemPath([name]), bytes(10_000, 0), in: carl, by: carl)
+        let share = SetGrant(.editor, to: carl, on: ItemPath([]), in: self.bob.drive, by: self.bob)
+        let move = DriveAccess.Copy(
+            ItemPath([name]), in: carl.drive, to: ItemPath(self.plans.names + [name]),
+            in: self.bob.drive, by: carl.subject)
+        _ = try await self.withDrives { (drives, loop, deadline) throws -> LocatedItem in
+            _ = try await drives.change(share, deadline: deadline)
+            return try await drives.move(move, on: loop)
+        }
+    }
+
+    /// Cleans up as if Bob's job to copy the folder had failed.
+    func removeFailedCopy() async throws {
+        _ = try await self.withDrives { (drives, _, deadline) throws -> String in
+            let drive = drives.drive(self.ada.drive, for: self.ada.subject, deadline: deadline)
+            let source = try await drive.find(self.plans).item
+            let job = DriveJob(
+                1, of: self.bob, started: source.created,
+                source: DriveItem(source.number, in: self.ada.drive), sourceChange: source.change,
+                target: DriveItem(.root, in: self.bob.drive), name: source.name, isMove: false,
+                totalItems: 11, totalBytes: 100_000)
+            return try await FailedCopy(job, drives, by: self.bob.subject).remove().description
         }
     }
 

@@ -128,18 +128,18 @@ final class DriveFixture {
         }
     }
 
-    // MARK: Uploads in chunks
+    // MARK: Uploads in parts
 
-    private static let chunkBytes = 20_000
+    private static let partBytes = 20_000
 
-    /// Uploads a file's chunks through random machines, and retries each until it is acknowledged.
+    /// Uploads a file's parts through random machines, and retries each until it is acknowledged.
     func upload(
         _ round: Int, _ random: inout SeededGenerator, afterFirst: () -> Void
     ) async throws {
         let user = self.user
-        let size = UInt64(3 * Self.chunkBytes + round)
+        let size = UInt64(3 * Self.partBytes + round)
         let path = ItemPath([try #require(ItemName("file \(round)"))])
-        var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: UInt64(Self.chunkBytes))
+        var plan = FileUpload.Plan(sizeBytes: size, partBytes: UInt64(Self.partBytes))
         plan.resumeKey = Array(repeating: UInt8(round), count: 32)
         let wanted = plan
         var machine = try self.machine(&random)
@@ -154,10 +154,10 @@ final class DriveFixture {
         }
         let name = UploadName(bucket: user.drive, id: upload.id)
         let content = Self.content(size)
-        for chunk in (1...wanted.chunkCount).shuffled(using: &random) {
-            let start = (chunk - 1) * Self.chunkBytes
-            let part = Array(content[start...].prefix(Self.chunkBytes))
-            let number = try #require(PartNumber(chunk))
+        for index in (1...wanted.partCount).shuffled(using: &random) {
+            let start = (index - 1) * Self.partBytes
+            let part = Array(content[start...].prefix(Self.partBytes))
+            let number = try #require(PartNumber(index))
             while true {
                 machine = try self.machine(&random)
                 let result = await self.testbed.client.withAccess(on: machine) {
@@ -171,14 +171,14 @@ final class DriveFixture {
                             by: Subject(user), on: loop, deadline: deadline)
                         return true
                     } catch {
-                        // The last chunk completed the upload, but its reply was lost.
+                        // The last part completed the upload, but its reply was lost.
                         if error as? DriveRefusal == .noSuchUpload { return true }
                         throw AccessError.unavailable("\(error)")
                     }
                 }
                 if case .success? = result { break }
             }
-            if chunk == 1 { afterFirst() }
+            if index == 1 { afterFirst() }
         }
     }
 
@@ -188,7 +188,7 @@ final class DriveFixture {
         expectEqual(state.sizes.count, count)
         for round in 0..<count {
             let name = try #require(ItemName("file \(round)"))
-            let size = UInt64(3 * Self.chunkBytes + round)
+            let size = UInt64(3 * Self.partBytes + round)
             expectEqual(state.sizes[name.description], size)
             try await expectEqual(self.read(ItemPath([name])), Self.content(size))
         }

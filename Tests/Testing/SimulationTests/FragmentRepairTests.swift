@@ -121,9 +121,7 @@ import Testing
             }
             let drained = try object.holder(3)
             let (admin, node) = (object.cluster.makeOperator(), object.cluster.nodeID(of: drained))
-            try await object.cluster.operate { () async throws(OperatorError) in
-                try await admin.beginDrain(of: node)
-            }
+            try await object.cluster.operate { try await admin.beginDrain(of: node) }
             try await object.wait("it has moved") {
                 object.machines(with: object.fragments[3]).contains { $0 !== drained }
             }
@@ -139,7 +137,7 @@ import Testing
             let (cluster, admin) = (object.cluster, object.cluster.makeOperator())
             let rack = try (0..<3).map { try object.holder($0).index }
             let rest = cluster.machines.filter { !rack.contains($0.index) }.map(cluster.nodeID)
-            try await cluster.operate { () async throws(OperatorError) in
+            try await cluster.operate {
                 try await admin.update([
                     rest[0]: .zone("b"), rest[1]: .zone("b"), rest[2]: .zone("c"),
                 ])

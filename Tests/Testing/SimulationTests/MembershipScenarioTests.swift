@@ -181,30 +181,6 @@ import Testing
         }
     }
 
-    @Test(.long) func `a drain ends only after the upgrade is confirmed`() throws {
-        var settings = SimulatedClusterSettings()
-        (settings.nodeCount, settings.release) = (4, .bucketTags)
-        try Testbed(settings).run(within: .seconds(900)) { testbed in
-            let cluster = testbed.cluster
-            for machine in cluster.machines { cluster.install(.secondRelease, on: machine) }
-            try await testbed.restartEveryNode()
-            let (admin, node) = (cluster.makeOperator(), cluster.nodeID(of: testbed[3]))
-            let reason: String = try await cluster.operate { () async throws(OperatorError) in
-                var last = ""
-                try await admin.beginDrain(of: node)
-                let end = admin.environment.now + .seconds(60)
-                let isDone = try await admin.awaitDrain(of: node, by: end) { last = $0 }
-                return isDone ? "drained" : last
-            }
-            expectEqual(
-                reason, "may hold chunks of unfinished uploads until `holdfast upgrade confirm`")
-            _ = try await cluster.operate { () async throws(OperatorError) in
-                try await admin.confirmUpgrade()
-            }
-            try await cluster.drain(testbed[3], by: admin)
-        }
-    }
-
     @Test(.long) func `a removal waits until every group has retired the previous store`() throws {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 7
@@ -214,9 +190,7 @@ import Testing
             let nodes = lost.map { cluster.nodeID(of: $0) }
             for machine in lost { cluster.lose(machine) }
             for node in nodes { try await cluster.remove(node, isLost: true, by: admin) }
-            let ledgers = try await cluster.operate { () async throws(OperatorError) in
-                try await admin.ledgers()
-            }
+            let ledgers = try await cluster.operate { try await admin.ledgers() }
             expectEqual(Set(ledgers.map { $0.holderRule.isRetired(nodes[0]) }), [true])
         }
     }

@@ -33,7 +33,7 @@ struct NearlyFullTests {
     private static func beginDrain(of node: UInt32, in testbed: Testbed) async -> String? {
         let admin = testbed.cluster.makeOperator()
         do {
-            try await testbed.cluster.operate { () async throws(OperatorError) in
+            try await testbed.cluster.operate {
                 try await admin.beginDrain(of: NodeID(node), force: true)
             }
             return nil

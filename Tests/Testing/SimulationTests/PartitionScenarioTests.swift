@@ -275,8 +275,8 @@ struct PartitionScenarioTests {
             await expectEqual(isForbidden(wrap(voters, forwarded, voter), at: target), true)
             let twoHops = wrap(wrap(anyones, forward, voter), forward, target)
             await expectEqual(isForbidden(twoHops, at: voter), true)
-            let claimed = wrap(anyones, forwarded, voter)
-            await expectEqual(isForbidden(claimed, at: target, from: outsider), true)
+            let impersonating = wrap(anyones, forwarded, voter)
+            await expectEqual(isForbidden(impersonating, at: target, from: outsider), true)
         }
     }
 

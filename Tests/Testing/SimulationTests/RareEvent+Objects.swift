@@ -162,7 +162,8 @@ extension RareEvent {
     }
 
     static let certificateRefused = RareEvent(
-        "a node that claims another identity is rejected", "holdfast_peer_identities_refused_total",
+        "a node that declares another identity is rejected",
+        "holdfast_peer_identities_refused_total",
         on: { try Testbed(seed: 14) }
     ) { testbed in
         let machine = testbed.simulator.makeNode("liar", host: "10.0.0.9")

@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import IORuntime
 import MetaNode
 import Node
@@ -41,9 +42,7 @@ import Testing
             }
             for _ in 0..<4 { try await cluster.addNode(zone: "a", by: admin) }
             if !isCoding { try await cluster.setCoding(nil) }
-            do throws(OperatorError) {
-                try await cluster.drain(drained, by: admin, force: true)
-            } catch {
+            do { try await cluster.drain(drained, by: admin, force: true) } catch {
                 #expect(!isCoding && "\(error)".contains("node 1 holds what is left of 1 chunk"))
                 try await cluster.remove(NodeID(1), isLost: false, acceptedLoss: 1, by: admin)
                 return
@@ -62,7 +61,7 @@ import Testing
             _ = try await testbed.putLarge(2)
             try await cluster.codeEverything()
             try await cluster.waitForConversions()
-            let coded = try await cluster.operate { () async throws(OperatorError) in
+            let coded = try await cluster.operate {
                 _ = try await admin.currentLayout()
                 return try await admin.repairCount().chunksCoded
             }
@@ -74,7 +73,7 @@ import Testing
                 try await testbed.simulator.loop.sleep(for: .seconds(10))
             }
             cluster.lose(testbed[0])
-            do throws(OperatorError) {
+            do {
                 try await cluster.remove(NodeID(1), isLost: true, by: admin)
                 Issue.record("the third removal was accepted")
             } catch { #expect("\(error)".hasSuffix("--accept-loss \(coded)")) }
@@ -91,12 +90,10 @@ import Testing
         settings.placement.period = .seconds(600)
         settings.placement.repairPause = .seconds(600)
         settings.placement.busyPause = .seconds(600)
-        // With holder rules, each removal would wait for that slow placer.
-        settings.release = .first
         try Testbed(seed: 77, settings).run(within: .seconds(900)) { testbed in
             let (cluster, admin) = (testbed.cluster, testbed.cluster.makeOperator())
             func refusal(_ node: UInt32, accepting loss: Int = 0) async -> String {
-                do throws(OperatorError) {
+                do {
                     try await cluster.remove(
                         NodeID(node), isLost: true, acceptedLoss: loss, by: admin)
                     return "removed"
@@ -109,6 +106,14 @@ import Testing
                     try #require(cluster.machines.first { cluster.nodeID(of: $0) == NodeID(node) }))
                 await expectEqual(refusal(node), "removed")
                 try await testbed.simulator.loop.sleep(for: .seconds(10))
+                // The next removal would wait for that slow placer to retire the store.
+                let tables = try #require(cluster.node(on: testbed[0])?.cluster)
+                let layout = try #require(tables.layout)
+                let retire = FollowLayout(
+                    layout: layout.version, holderRule: HolderRule(layout, nodes: tables.nodes))
+                for group in tables.dataGroups {
+                    #expect(await cluster.submit(retire, to: group) != nil)
+                }
             }
 
             cluster.lose(testbed[0])

@@ -92,7 +92,7 @@ struct SlowNetworkScenarioTests {
         }
     }
 
-    @Test(.full) func `an edge behind a slow network reads each block about once`() throws {
+    @Test(.full) func `an edge behind a slow network reads each slice about once`() throws {
         try Self.testbed(nodeCount: 3).run { testbed in
             let (network, body) = (testbed.simulator.network, bytes(12 << 20))
             try await Self.put(body, as: "large", in: testbed, through: testbed[0])

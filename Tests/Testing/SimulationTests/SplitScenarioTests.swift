@@ -136,8 +136,7 @@ struct SplitScenarioTests {
             let client = try testbed.node(0).cluster
             #expect(client.isCutOff(from: GroupID(1)) && client.cutOffGroup == nil)
             let admin = testbed.cluster.makeOperator()
-            let lines = try await testbed.cluster.operate {
-                () async throws(OperatorError) -> [String] in
+            let lines = try await testbed.cluster.operate { () async throws -> [String] in
                 let members = try await admin.memberships(skipping: [GroupID(1)])
                 return try await members.map(\.description) + admin.layout(skipping: [GroupID(1)])
             }
@@ -163,9 +162,7 @@ struct SplitScenarioTests {
         settings.slotMoves.sizePeriod = .seconds(20)
         try Testbed(settings).run(within: .seconds(900)) { testbed in
             let admin = testbed.cluster.makeOperator()
-            _ = try await testbed.cluster.operate { () async throws(OperatorError) in
-                try await admin.memberships()
-            }
+            _ = try await testbed.cluster.operate { try await admin.memberships() }
             expectEqual(admin.cluster.groupTable?.voterSets.count, 1)
             try await testbed.simulator.loop.sleep(for: .seconds(150))
             try expectEqual(testbed.node(0).meta?.hasReplica(of: GroupID(1)), false)

@@ -11,7 +11,7 @@ import Testing
 
 /// What a large chunk costs to read, and what happens to its fast paths under faults.
 struct StreamedReadTests {
-    /// Stores one chunk of three blocks. Its first frame is compressed, and its last is short.
+    /// Stores one chunk of three slices. Its first frame is compressed, and its last is short.
     private static func run(
         isCoded: Bool = false, _ test: @escaping @Sendable (CodedObject) async throws -> Void
     ) throws {
@@ -54,7 +54,7 @@ struct StreamedReadTests {
         }
     }
 
-    @Test(.ci) func `a coded chunk takes one call for each block of each data fragment`() throws {
+    @Test(.ci) func `a coded chunk takes one call for each slice of each data fragment`() throws {
         try Self.run(isCoded: true) { object in
             let edge = object.testbed[0]
             try await object.expectRead(through: edge)

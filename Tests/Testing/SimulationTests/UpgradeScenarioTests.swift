@@ -12,7 +12,9 @@ import Testing
 
 /// Tests nodes of two releases side by side.
 struct UpgradeScenarioTests {
-    private static let (old, new) = (ClusterVersion.first, ClusterVersion.supported.upperBound)
+    private static let (old, new) = (
+        ClusterVersion.oldestServed, ClusterVersion.supported.upperBound
+    )
 
     private static func testbed() throws -> Testbed {
         var settings = SimulatedClusterSettings()
@@ -32,7 +34,7 @@ struct UpgradeScenarioTests {
                     try await testbed.retry { await $0.put(name, body, through: machine) }
                     objects[name] = body
                     try await testbed.expect([name: body])
-                    try await expectEqual(testbed.setNewSetting(through: machine), false)
+                    try await expectEqual(testbed.allowsNewFormats(through: machine), false)
                     if release == Self.old || machine !== testbed[4] {
                         #expect(await testbed.refusal(of: admin) != nil)
                     }
@@ -40,7 +42,7 @@ struct UpgradeScenarioTests {
             }
             await expectNil(testbed.refusal(of: admin))
             for machine in cluster.machines {
-                #expect(try await testbed.setNewSetting(through: machine))
+                #expect(try await testbed.allowsNewFormats(through: machine))
             }
             try await testbed.simulator.loop.sleep(for: .seconds(3))
 
@@ -50,7 +52,7 @@ struct UpgradeScenarioTests {
             try await testbed.wait("it refuses") { $0.cluster.startError(on: $0[1]) != nil }
             expectEqual(
                 cluster.startError(on: testbed[1]),
-                .unsupportedVersion(Self.new, supported: Self.old...Self.old))
+                .unsupportedVersion(Self.new, supported: ClusterVersion.first...Self.old))
             try await testbed.replace(testbed[1], with: Self.new)
             try await testbed.expect(objects)
         }
@@ -82,6 +84,52 @@ struct UpgradeScenarioTests {
             try await testbed.replace(last, with: Self.new)
         }
     }
+
+    @Test(.ci) func `a cluster that skipped a release waits for the confirmation`() throws {
+        var settings = SimulatedClusterSettings()
+        (settings.nodeCount, settings.release) = (3, .bucketTags)
+        try Testbed(seed: 72, settings).run(within: .seconds(900)) { testbed in
+            let (cluster, admin) = (testbed.cluster, testbed.cluster.makeOperator())
+            let (name, body) = (try key("old"), bytes(20_000))
+            try await testbed.retry { await $0.put(name, body, through: testbed[0]) }
+            for machine in cluster.machines {
+                #expect(await testbed.refusal(of: admin) != nil)
+                machine.crash()
+                cluster.install(Self.new, on: machine)
+                cluster.restart(machine)
+                try await testbed.simulator.loop.sleep(for: .seconds(15))
+                #expect(cluster.node(on: machine)?.cluster.isWaitingForUpgrade == true)
+            }
+            #expect(cluster.running.isEmpty)
+
+            let backup: String = try await cluster.operate {
+                do throws(ClusterError) {
+                    _ = try await admin.cluster.submitIdempotent(
+                        SetBackupHold(.release, holder: 1),
+                        deadline: admin.environment.now + .seconds(10))
+                    return "accepted"
+                } catch { return "\(error)" }
+            }
+            #expect(backup.contains("Run 0.2.0 on all nodes"))
+
+            await expectNil(testbed.refusal(of: admin))
+            try await testbed.wait("all serve") { $0.cluster.running.count == 3 }
+            try await testbed.expect([name: body])
+        }
+    }
+
+    @Test func `a node without peers goes to the previous release's version by itself`() throws {
+        var settings = SimulatedClusterSettings()
+        (settings.nodeCount, settings.release) = (1, .bucketTags)
+        try Testbed(seed: 72, settings).run(within: .seconds(900)) { testbed in
+            let (name, body) = (try key("old"), bytes(20_000))
+            try await testbed.retry { await $0.put(name, body, through: testbed[0]) }
+            try await testbed.replace(testbed[0], with: Self.new)
+            #expect(testbed.cluster.node(on: testbed[0])?.cluster.versions?.current == Self.old)
+            try await testbed.replace(testbed[0], with: Self.old)
+            try await testbed.expect([name: body])
+        }
+    }
 }
 
 extension Testbed {
@@ -95,22 +143,19 @@ extension Testbed {
 
     /// Confirms the upgrade. Returns the error's message, or `nil` if it succeeds.
     fileprivate func refusal(of admin: ClusterOperator) async -> String? {
-        do throws(OperatorError) {
-            _ = try await self.cluster.operate { () async throws(OperatorError) in
-                try await admin.confirmUpgrade()
-            }
+        do {
+            _ = try await self.cluster.operate { try await admin.confirmUpgrade() }
             return nil
         } catch { return "\(error)" }
     }
 
-    /// Returns whether a setting of version 2 can be stored.
-    fileprivate func setNewSetting(through machine: SimulatedNode) async throws -> Bool {
-        let bucket = self.client.bucket
-        return try await self.retry {
+    /// Returns whether an edge lets a request use the newest formats.
+    fileprivate func allowsNewFormats(through machine: SimulatedNode) async throws -> Bool {
+        try await self.retry {
             await $0.withAccess(on: machine) { access, _, deadline in
                 do {
-                    try await BucketHandle(bucket, of: access, deadline: deadline)
-                        .setTags([1])
+                    try await access.metadata.require(
+                        ClusterVersion.supported.upperBound, deadline: deadline)
                     return true
                 } catch AccessError.upgradeRequired { return false }
             }

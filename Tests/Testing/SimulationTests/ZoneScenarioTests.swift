@@ -19,7 +19,7 @@ import Testing
         try Testbed(seed: 91, settings).run { testbed in
             let (cluster, admin) = (testbed.cluster, testbed.cluster.makeOperator())
             let objects = try await testbed.putLarge(4)
-            try await cluster.operate { () async throws(OperatorError) in
+            try await cluster.operate {
                 try await admin.update([
                     NodeID(4): .zone("b"), NodeID(5): .zone("b"), NodeID(6): .zone("c"),
                 ])

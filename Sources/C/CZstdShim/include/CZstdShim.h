@@ -11,8 +11,8 @@ size_t holdfast_zstd_compress(int level, const void *bytes, size_t count, void *
                               size_t capacity);
 
 /// Decompresses a frame. Returns 1 only if `bytes` is exactly one complete frame whose content has
-/// `content_count` bytes. Whatever size the frame claims, it writes no more than that and does not
-/// allocate in proportion to the claim. On failure, `out` must not be read.
+/// `content_count` bytes. Whatever size the frame declares, it writes no more than that and does not
+/// allocate in proportion to that size. On failure, `out` must not be read.
 int holdfast_zstd_decompress(const void *bytes, size_t count, void *out, size_t content_count);
 
 #endif

@@ -21,7 +21,7 @@ struct BlockDownload: Sendable {
     ///
     /// - Throws: `.corrupted` if a block repeatedly fails its hash.
     func run() async throws(FileClientError) -> BlockHashes {
-        do throws(FileClientError) {
+        do {
             let url = RenewedURL(self.remote)
             // The two requests share a round trip.
             async let signed = url.current()

@@ -50,7 +50,7 @@ struct BlockUpload: Sendable {
         let upload = try await self.open(request)
         let missingBytes = upload.missing.reduce(0) { $0 + upload.parts.range($1).count }
         self.tally.finished(keptBytes: self.hashes.sizeBytes - UInt64(missingBytes))
-        do throws(FileClientError) {
+        do {
             let file = try await self.complete(upload)
             self.tally.end(isWhole: true, isResumable: false)
             return file
@@ -128,7 +128,7 @@ struct BlockUpload: Sendable {
     private func copies(for upload: Opened) async throws(FileClientError) -> CopyList {
         guard let base, upload.parts.partBytes <= Self.maxBufferedBytes else { return CopyList() }
         let blocks = upload.missing.flatMap { BlockHashes.blocks(in: upload.parts.range($0)) }
-        do throws(FileClientError) {
+        do {
             let search = DeltaSearch(
                 local: self.file, localHashes: self.hashes, remote: base,
                 remoteHashes: try await base.hashes())
@@ -144,7 +144,7 @@ struct BlockUpload: Sendable {
     }
 
     private func cancel(_ upload: Opened) async {
-        do throws(FileClientError) {
+        do {
             _ = try await self.client.objects.drives.send(
                 .delete, ["uploads", upload.id], about: self.subject)
         } catch {
@@ -187,7 +187,7 @@ struct BlockUpload: Sendable {
         }
         let section = FileSection(
             self.file, range, self.client.environment, self.tally.progress, check)
-        do throws(FileClientError) {
+        do {
             guard
                 let stored = try await self.send(
                     request, bodyBytes: range.count, body: section.body)
@@ -254,13 +254,13 @@ struct BlockUpload: Sendable {
     /// Returns `nil` if the body is too large for the connection, or turns out to be.
     private func send(
         _ request: EdgeRequest, bodyBytes: Int, body: () -> RequestBody
-    ) async throws(FileClientError) -> StoredChunkDocument? {
+    ) async throws(FileClientError) -> StoredPartDocument? {
         var isTooLarge: Bool { request.isDivisible && bodyBytes > self.client.edges.maxBodyBytes }
         if isTooLarge { return nil }
         do throws(FileClientError) {
             let response = try await self.client.edges.fetch(
                 request, bodyBytes: UInt64(bodyBytes), body: body)
-            return try response.decode(StoredChunkDocument.self)
+            return try response.decode(StoredPartDocument.self)
         } catch .retriesExhausted where isTooLarge {
             return nil
         }

@@ -46,14 +46,12 @@ struct DriveVersion: Sendable {
         let length = UInt64(blocks.count) * BlockHashes.blockBytes
         let query = [("length", "\(length)"), ("piece_size", "\(pieceBytes)")]
         let response: EdgeResponse
-        do throws(FileClientError) {
-            response = try await self.sums(from: blocks.lowerBound, query)
-        } catch {
+        do { response = try await self.sums(from: blocks.lowerBound, query) } catch {
             if case .refused(let refusal, _) = error, refusal.code == "base-gone" { return [] }
             throw error
         }
         let sums: [PieceSum]
-        do throws(FormatError) { sums = try PieceSum.decode(response.body) } catch {
+        do { sums = try PieceSum.decode(response.body) } catch {
             throw .malformedResponse(subject: self.subject)
         }
         let start = UInt64(blocks.lowerBound) * BlockHashes.blockBytes

@@ -104,7 +104,7 @@ final class CacheNodeClient: Sendable {
     ) async -> HTTPClientResponse? {
         let isWhole = range == 0..<url.sizeBytes
         var request: OutgoingRequest
-        do throws(HeaderError) {
+        do {
             request = try OutgoingRequest(.get, target: url.target, host: node.host)
             let bytes = "bytes=\(range.lowerBound)-\(range.upperBound - 1)"
             if !isWhole { try request.headers.add("Range", bytes) }
@@ -124,7 +124,7 @@ final class CacheNodeClient: Sendable {
     }
 
     private func failed(_ error: HTTPClientError, at node: EdgeAddress) {
-        do throws(FileClientError) {
+        do {
             self.failed(try EdgeFailure(error, at: node, subject: ""))
         } catch { self.failed(.broken) }
     }

@@ -63,7 +63,7 @@ struct DownloadURL: Sendable {
     /// edge. It sends no request if the client has no usable cache node.
     static func forCacheNode(_ versions: [DriveVersion]) async -> [DownloadURL?] {
         if let cache = versions.first?.client.edges.cache, cache.isUsable {
-            do throws(FileClientError) {
+            do {
                 return try await Self.sign(versions, retries: false).map {
                     if case .success(let url) = $0 { url } else { nil }
                 }

@@ -4,8 +4,7 @@ import Primitives
 
 /// Server-side copies and moves. Long ones run as background jobs, which the client polls.
 extension DriveClient {
-    private static let firstPause: Duration = .milliseconds(100)
-    private static let maxPause: Duration = .seconds(2)
+    private static let pollPauses = Backoff(from: .milliseconds(100), upTo: .seconds(2))
 
     /// Creates a folder and its parents, unless they exist.
     func createFolder(_ path: String) async throws(FileClientError) {
@@ -68,7 +67,7 @@ extension DriveClient {
     ) async throws(FileClientError) {
         guard response.head.status == .accepted else { return }
         var job = try response.decode(JobDocument.self)
-        var pause = Self.firstPause
+        var pauses = Self.pollPauses
         while job.status != "finished" {
             guard job.status == "running" else {
                 let detail = job.detail ?? "the job did not finish"
@@ -77,8 +76,7 @@ extension DriveClient {
                         status: Status.conflict.rawValue, code: job.status, message: detail),
                     subject: subject)
             }
-            try await self.edges.pause(pause)
-            pause = min(pause * 2, Self.maxPause)
+            try await self.edges.pause(pauses.next())
             job = try await self.get(["jobs", job.id], about: subject)
         }
     }

@@ -62,9 +62,7 @@ extension DriveClient {
     package func accessList(
         of file: FileDocument
     ) async throws(FileClientError) -> AccessListDocument {
-        do throws(FileClientError) {
-            return try await self.get(["files", file.id, "access"], about: file.path)
-        } catch {
+        do { return try await self.get(["files", file.id, "access"], about: file.path) } catch {
             guard case .refused(let refusal, _) = error, refusal.status == Status.notFound.rawValue
             else { throw error }
         }

@@ -34,9 +34,7 @@ package struct DriveClient: Sendable {
     func fetchConfirming(
         _ request: EdgeRequest, body: [UInt8] = []
     ) async throws(FileClientError) -> EdgeResponse {
-        do throws(FileClientError) {
-            return try await self.edges.fetch(request, body: body)
-        } catch {
+        do { return try await self.edges.fetch(request, body: body) } catch {
             guard case .refused(let refusal, _) = error,
                 refusal.code == "reauthentication-required",
                 let password = await self.edges.options.askForSecret("confirm your password: ")
@@ -53,9 +51,7 @@ package struct DriveClient: Sendable {
         request.headers = [("content-type", "application/json")]
         request.hasPassword = true
         let document = Requests.Reauthentication(password: password, code: code).json
-        do throws(FileClientError) {
-            _ = try await self.edges.fetch(request, body: document.bytes)
-        } catch {
+        do { _ = try await self.edges.fetch(request, body: document.bytes) } catch {
             guard code == nil, SignIn.asksForCode(error),
                 let typed = await self.edges.options.askForSecret("code: ")
             else { throw error }
@@ -156,7 +152,7 @@ package struct DriveClient: Sendable {
     /// Returns whether the user can open a drive. One that is shared with them is among `names`
     /// only once they have accepted it.
     func canOpen(drive name: String) async throws(FileClientError) -> Bool {
-        do throws(FileClientError) {
+        do {
             _ = try await self.send(.get, ["files"], query: [("path", name)], about: name)
             return true
         } catch {

@@ -127,7 +127,7 @@ struct MultipartUpload: Sendable {
 
     /// Aborts the upload and ignores errors, so that the failure that led here is the one reported.
     func abandon() async {
-        do throws(FileClientError) { try await self.abort() } catch {
+        do { try await self.abort() } catch {
             // The cluster aborts uploads that receive no part for a week.
         }
     }

@@ -97,7 +97,7 @@ extension ObjectClient {
     func expectingSameVersion(
         of source: RemotePath, _ request: EdgeRequest
     ) async throws(FileClientError) -> EdgeResponse {
-        do throws(FileClientError) { return try await self.edges.fetch(request) } catch {
+        do { return try await self.edges.fetch(request) } catch {
             if case .refused(let refusal, _) = error, refusal.status == 412 {
                 throw .changedWhileRead(source)
             }

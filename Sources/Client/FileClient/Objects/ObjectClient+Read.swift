@@ -2,6 +2,12 @@ import HTTPSyntax
 import HTTPTransport
 import Primitives
 
+// Downloads that survive the failure of an edge by asking the next one for the rest.
+//
+// The danger is a file whose beginning is from one version and whose end is from another. So every
+// request for a range carries `If-Match`, and its answer must begin at the requested offset. If the
+// object has changed, `fill` starts over, and `read` throws, since its caller has already received
+// the old bytes.
 extension ObjectClient {
     /// Receives an object's bytes in order. Returns `false` to stop the read.
     typealias PieceSink = ([UInt8], _ offset: UInt64) async throws(FileClientError) -> Bool
@@ -37,6 +43,8 @@ extension ObjectClient {
                 position += UInt64(bytes.count)
             }
             guard let failure else { continue }
+            // An attempt that brought bytes is progress, or a large file on a bad network would run
+            // out of attempts.
             if position > before { attempts.progressed() }
             try await self.edges.prepareNext(&attempts, after: failure, of: request)
         }
@@ -71,6 +79,7 @@ extension ObjectClient {
                 request, limitBytes: max(limit, Self.refusalLimitBytes))
             if response.head.status == .notFound {
                 let refusal = EdgeRefusal(status: .notFound, body: response.body)
+                // A missing bucket is a 404 too, but must not look like one missing object.
                 guard refusal.code == "NoSuchKey" else {
                     throw .refused(refusal, subject: object.description)
                 }
@@ -148,6 +157,7 @@ extension ObjectClient {
     ) async throws(FileClientError) -> Reading {
         let head = response.head
         switch head.status {
+        // A 200 has the whole object, so whatever was received before is discarded.
         case .ok:
             partial.restart(
                 etag: head.headers.text("etag"), check: ContentCheck(announcedBy: head.headers))
@@ -160,7 +170,7 @@ extension ObjectClient {
         }
         var piece: [UInt8] = []
         while true {
-            do throws(HTTPClientError) {
+            do {
                 let limit = TransferBounds.pieceBytes - piece.count
                 let bytes = try await response.read(upTo: min(limit, TransferBounds.readBytes))
                 piece += bytes

@@ -102,9 +102,8 @@ package struct EdgeAttempts: Sendable {
         guard self.completedRounds < self.limits.maxRounds,
             let next = self.next(where: { !self.isExcluded[$0] })
         else { return .giveUp }
-        var pause = self.limits.firstPause
-        for _ in 1..<self.completedRounds where pause < self.limits.maxPause { pause *= 2 }
-        pause = min(pause, self.limits.maxPause)
+        var pause = Backoff(from: self.limits.firstPause, upTo: self.limits.maxPause)
+            .delay(afterDoublings: self.completedRounds - 1)
         pause = pause / 2 + pause / 2 * Int(jitter % 1024) / 1024
         pause = max(pause, self.retryAfter ?? .zero)
         if self.completedRounds >= self.limits.minRounds,

@@ -41,7 +41,7 @@ struct EdgeResponse {
     var document: XMLElement? { Self.document(self.body) }
 
     static func document(_ body: [UInt8]) -> XMLElement? {
-        do throws(XMLElement.Failure) { return try XMLElement.read(body) } catch { return nil }
+        do { return try XMLElement.read(body) } catch { return nil }
     }
 }
 
@@ -232,7 +232,7 @@ final class EdgeClient: Sendable {
         while true {
             let response = try await self.send(
                 request, &attempts, bodyBytes: bodyBytes, body: body)
-            do throws(HTTPClientError) {
+            do {
                 let body = try await response.collect(limit: limitBytes)
                 return EdgeResponse(
                     head: response.head, body: body, edge: self.edges[attempts.edge],
@@ -270,7 +270,7 @@ final class EdgeClient: Sendable {
                 request.headers.append(("holdfast-fencing-token", token))
             }
             let outgoing: OutgoingRequest
-            do throws(HeaderError) {
+            do {
                 outgoing = try self.signer.sign(
                     request, for: edge, at: self.environment.wallClock)
             } catch {
@@ -395,7 +395,7 @@ final class EdgeClient: Sendable {
         _ outgoing: OutgoingRequest, _ request: EdgeRequest, _ edge: EdgeAddress,
         _ body: RequestBody, _ bodyBytes: UInt64
     ) async throws(FileClientError) -> Attempt {
-        do throws(HTTPClientError) {
+        do {
             let response = try await self.exchange(
                 outgoing, with: edge, body: body, bodyBytes: bodyBytes,
                 acceptsCompression: request.acceptsCompression)

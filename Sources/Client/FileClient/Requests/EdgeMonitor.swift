@@ -16,12 +16,12 @@ final class EdgeMonitor: Sendable {
     static let probeInterval: Duration = .seconds(1)
     /// The bounds of a probe's timeout. It doubles whenever an abandoned edge passes a probe, since
     /// the client's own transfer may have congested the path to it.
-    private static let probeTimeouts = Duration.seconds(2)...Duration.seconds(32)
+    private static let probeTimeouts = Backoff(from: .seconds(2), upTo: .seconds(32))
     /// How long a connection is silent, and its edge passes no probe, before the client reports it.
     private static let noticeDelay: Duration = .seconds(5)
     /// The silence after which an only edge is probed, in time to decide about the notice.
     private static let onlyEdgeDelay =
-        EdgeMonitor.noticeDelay - EdgeMonitor.probeTimeouts.lowerBound
+        EdgeMonitor.noticeDelay - EdgeMonitor.probeTimeouts.first
 
     private enum Probe {
         case running
@@ -34,7 +34,7 @@ final class EdgeMonitor: Sendable {
         var abandoned: Set<Int> = []
         /// When each edge last passed a probe.
         var passed: [Int: Instant] = [:]
-        var timeout = EdgeMonitor.probeTimeouts.lowerBound
+        var timeout = EdgeMonitor.probeTimeouts
     }
 
     private let edges: [EdgeAddress]
@@ -121,7 +121,8 @@ final class EdgeMonitor: Sendable {
         do {
             let response = try await self.http.send(
                 OutgoingRequest(.head, target: "/readyz", host: address.host),
-                to: address.endpoint, deadline: self.loop.now + self.state.withLock { $0.timeout })
+                to: address.endpoint,
+                deadline: self.loop.now + self.state.withLock { $0.timeout.delay })
             guard response.head.status.rawValue < 500 else { return false }
         } catch {
             return false
@@ -130,7 +131,7 @@ final class EdgeMonitor: Sendable {
         self.state.withLock { state in
             state.passed[edge] = now
             guard state.abandoned.remove(edge) != nil else { return }
-            state.timeout = min(state.timeout * 2, Self.probeTimeouts.upperBound)
+            state.timeout.double()
         }
         return true
     }

@@ -11,10 +11,12 @@ final class MeteredNetwork: Sendable {
     private struct State {
         var estimator: NetworkEstimator
         /// One element per direction.
-        var buckets: [TokenBucket?]
+        var buckets = [TokenBucket](repeating: .init(capacity: MeteredNetwork.burst), count: 2)
         var bytes: [UInt64] = [0, 0]
     }
 
+    /// How much unused bandwidth is saved up. It makes up for timers that fire late.
+    private static let burst: Duration = .milliseconds(100)
     /// A request with a smaller body measures the round-trip time rather than the bandwidth.
     private static let minTransferBytes: UInt64 = 8 << 10
     /// A body is sent compressed only if that saves 1/16 of it.
@@ -23,6 +25,8 @@ final class MeteredNetwork: Sendable {
     let loop: any EventLoop
     private let environment: any Environment
     private let state: Mutex<State>
+    /// The bandwidth limit of each direction, in bytes per second.
+    private let limits: [Int?]
     /// Admits only as many uploads as can each keep the minimum rate. It is `nil` without a limit.
     private let uploads: TransferPermits?
 
@@ -32,13 +36,13 @@ final class MeteredNetwork: Sendable {
             .map { $0.map { max($0, minLimit) } }
         self.loop = loop
         self.environment = environment
+        self.limits = limits.map { $0.map { Int(clamping: $0) } }
         self.uploads = limits[0].map { limit in TransferPermits { Int(clamping: limit / minLimit) }
         }
         self.state = Mutex(
             State(
                 estimator: NetworkEstimator(
-                    maxUploadBytesPerSecond: limits[0], maxDownloadBytesPerSecond: limits[1]),
-                buckets: limits.map { $0.map(TokenBucket.init) }))
+                    maxUploadBytesPerSecond: limits[0], maxDownloadBytesPerSecond: limits[1])))
     }
 
     /// Gives access to the estimator and the current time.
@@ -57,17 +61,18 @@ final class MeteredNetwork: Sendable {
 
     /// Returns how much to move at a time, or `nil` if the direction has no limit.
     func turnBytes(_ direction: NetworkEstimator.Direction) -> Int? {
-        self.state.withLock { $0.buckets[direction.rawValue]?.turnBytes }
+        self.limits[direction.rawValue].map { min(max($0 / 32, 1 << 10), 64 << 10) }
     }
 
     /// Counts bytes, and waits until the limit allows them.
     func move(_ count: Int, _ direction: NetworkEstimator.Direction) async throws(HTTPClientError) {
         let now = self.loop.now
-        let pause = self.state.withLock { state in
+        let pause = self.state.withLock { state -> Duration in
             state.bytes[direction.rawValue] += UInt64(count)
-            return state.buckets[direction.rawValue]?.take(count, at: now)
+            guard let limit = self.limits[direction.rawValue] else { return .zero }
+            return state.buckets[direction.rawValue].take(count, perSecond: limit, at: now)
         }
-        guard let pause, pause > .zero else { return }
+        guard pause > .zero else { return }
         do { try await self.loop.sleep(for: pause) } catch { throw .connection(.closed) }
     }
 

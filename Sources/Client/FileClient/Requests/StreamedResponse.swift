@@ -37,7 +37,7 @@ final class StreamedResponse {
     func read(upTo limit: Int) async throws(HTTPClientError) -> [UInt8] {
         guard let decoder else { return try await self.receive(upTo: limit) }
         while true {
-            do throws(CompressionError) {
+            do {
                 let bytes = try decoder.read(upTo: limit)
                 if !bytes.isEmpty { return bytes }
             } catch { break }

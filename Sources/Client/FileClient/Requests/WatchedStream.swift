@@ -51,7 +51,7 @@ final class WatchedStream: ByteStream {
                 throw .unresponsive(self.remoteAddress)
             }
             let limit = min(deadline, now + Self.checkInterval)
-            do throws(StreamError) { return try await ready(limit) } catch {
+            do { return try await ready(limit) } catch {
                 guard error == .deadlineExceeded, limit < deadline else { throw error }
             }
         }

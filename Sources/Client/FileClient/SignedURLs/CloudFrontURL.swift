@@ -25,7 +25,7 @@ package struct CloudFrontURL: Sendable {
         self.edge = edge
         self.rawPath = Array(target[..<mark])
         self.rawQuery = Array(target[target.index(after: mark)...])
-        do throws(SignedURLRefusal) {
+        do {
             guard let parsed = try ParsedCloudFrontSignature.read(rawQuery: self.rawQuery) else {
                 return nil
             }

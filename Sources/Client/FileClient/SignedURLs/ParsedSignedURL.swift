@@ -41,9 +41,7 @@ package struct ParsedSignedURL: Sendable {
             $0
         }
         let read: SignedURL?
-        do throws(SignedURLRefusal) { read = try SignedURL.read(rawQuery: self.rawQuery) } catch {
-            throw .malformed
-        }
+        do { read = try SignedURL.read(rawQuery: self.rawQuery) } catch { throw .malformed }
         guard let signedURL = read else { throw .notASignedURL }
         self.signedURL = signedURL
     }

@@ -70,7 +70,7 @@ package struct SignedURLClient: Sendable {
     /// use the signed URL.
     package func hasTarget(_ signedURL: IssuedURL) async throws(FileClientError) -> Bool {
         let url: ParsedSignedURL
-        do throws(ParsedSignedURL.Failure) { url = try ParsedSignedURL(signedURL.target) } catch {
+        do { url = try ParsedSignedURL(signedURL.target) } catch {
             throw .malformedResponse(subject: signedURL.target)
         }
         var request = Self.request(.head, url, [])
@@ -113,11 +113,9 @@ package struct SignedURLClient: Sendable {
     package func validity(of url: CloudFrontURL) async throws(FileClientError) -> SignedURLValidity
     {
         let request: OutgoingRequest
-        do throws(HeaderError) { request = try url.firstByte() } catch {
-            throw .unsendable(subject: url.target)
-        }
+        do { request = try url.firstByte() } catch { throw .unsendable(subject: url.target) }
         let reply: (status: Status, body: [UInt8])
-        do throws(HTTPClientError) {
+        do {
             let response = try await self.edges.exchange(request, with: url.edge)
             reply = (
                 response.head.status,

@@ -137,12 +137,12 @@ package struct StatusClient: Sendable {
         _ method: Method, _ path: String, to address: SocketAddress
     ) async throws(NodeStatusError) -> [UInt8] {
         var request: OutgoingRequest
-        do throws(HeaderError) {
+        do {
             request = try OutgoingRequest(method, target: path, host: address.description)
             if let cluster { try request.headers.add("X-Holdfast-Cluster", "\(cluster)") }
         } catch { throw .unreachable }
         // The node's timeout begins once its address is known.
-        do throws(StreamError) {
+        do {
             _ = try await self.environment.hosts(
                 of: address, isNode: false, on: self.loop,
                 deadline: self.loop.now + NameCache.lookupTimeout)

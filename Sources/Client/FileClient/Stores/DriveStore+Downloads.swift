@@ -4,6 +4,9 @@ import Primitives
 import SyncPlan
 import Synchronization
 
+// Downloads from a drive. Small files are fetched in batches. Large ones, and any small one that a
+// batch couldn't deliver intact, take a `BlockDownload`. Either way, the content goes to a
+// temporary file first, so a failed download leaves the existing file as it was.
 extension DriveStore {
     /// The size up to which a file isn't worth the extra requests of a `BlockDownload`.
     private var maxFetchedBytes: Int {
@@ -145,7 +148,7 @@ extension DriveStore {
         let local = self.client.environment.files
         return await self.client.environment.blocking(.disk) {
             files.filter { file in
-                do throws(FileError) {
+                do {
                     guard file.hasLocalFile,
                         try file.object.stamp?.matches(local.status(file.path)) == true
                     else { return true }
@@ -226,7 +229,7 @@ extension DriveStore {
         defer { partial.file.close() }
         let files = self.client.environment.files
         let base = await self.client.environment.blocking(.disk) { () -> (any File)? in
-            do throws(FileError) {
+            do {
                 guard try files.kind(partial.target) == .file else { return nil }
                 return try files.open(partial.target, .read)
             } catch {
@@ -238,7 +241,8 @@ extension DriveStore {
         let download = BlockDownload(
             remote: remote, partial: partial.file, base: base, tally: PartTally(transfer.progress))
         let hashes: BlockHashes
-        do throws(FileClientError) { hashes = try await download.run() } catch {
+        do { hashes = try await download.run() } catch {
+            // After a fatal error, the partial file stays, so that the next run can resume it.
             if !error.isFatal { try await partial.remove() }
             throw error
         }

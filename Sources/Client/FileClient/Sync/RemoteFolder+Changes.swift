@@ -97,7 +97,7 @@ extension RemoteFolder {
         of cursor: String, seen: [ChangeNumber]
     ) async throws(FileClientError) -> Bool {
         let query = [("since", FeedCursor(cursor).position), ("limit", "1"), Self.parameter(seen)]
-        do throws(FileClientError) { _ = try await self.feed(query) } catch {
+        do { _ = try await self.feed(query) } catch {
             guard error.isRestored else { throw error }
             return false
         }

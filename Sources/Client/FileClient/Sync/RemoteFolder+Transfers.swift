@@ -33,9 +33,7 @@ extension RemoteFolder {
         let fence = self.client.edges.fence
         let token = fence.token
         let document: FileDocument
-        do throws(FileClientError) {
-            document = try await upload.run(request)
-        } catch {
+        do { document = try await upload.run(request) } catch {
             if case .refused(let refusal, _) = error { fence.note(refusal, of: token) }
             // A request that was cut off may still store the file.
             if Task.isCancelled { fence.hasUnknownOutcome = true }

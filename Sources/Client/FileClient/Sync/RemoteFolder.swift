@@ -35,9 +35,7 @@ import Primitives
         let api = DriveClient(edges: client.edges)
         let resolved = try await Self.resolvingMount(in: path, api)
         let file: FileDocument
-        do throws(FileClientError) {
-            file = try await api.existing(resolved)
-        } catch {
+        do { file = try await api.existing(resolved) } catch {
             guard createsMissing, error.isNotFound else { throw error }
             // Another device, or an attempt whose response was lost, may have just created it.
             _ = try await api.send(
@@ -87,7 +85,7 @@ import Primitives
     /// missing for another reason, such as a deleted team or a restore, the result is `false`.
     package func isRevoked() async throws(FileClientError) -> Bool {
         let id = self.id(self.number)
-        do throws(FileClientError) {
+        do {
             _ = try await self.get(["changes"], [("folder", id)]) as ChangesDocument
             return false
         } catch {
@@ -126,7 +124,7 @@ import Primitives
         // A request that fails from now on may have been sent too late for this fence.
         fence.hasUnknownOutcome = false
         fence.retire()
-        do throws(FileClientError) {
+        do {
             let path = ["files", id, "fences", "\(writer)"]
             let response = try await self.api.send(.post, path, about: id)
             fence.token = try response.decode(FenceDocument.self).token
@@ -161,7 +159,7 @@ import Primitives
         for index in unhashed.prefix(Self.maxHashedVersions)
         where !hashes[..<index].contains(where: { $0.hash == wanted }) && wanted != nil {
             // A damaged or expired version must not keep the caller from seeing the others.
-            do throws(FileClientError) {
+            do {
                 let blocks = try await self.hashes(of: file, version: versions[index].id)
                 hashes[index].hash = blocks.contentHash
             } catch { if Task.isCancelled { throw error } }
@@ -173,7 +171,7 @@ import Primitives
     /// `nil` if there was none. Its content is gone, but the file's editors have continued from it.
     func replacedSave(of file: UInt64, hash: [UInt8]) async throws(FileClientError) -> String? {
         let id = self.id(file)
-        do throws(FileClientError) {
+        do {
             let save: ReplacedSaveDocument = try await self.api.get(
                 ["files", id, "replaced-saves", Hex.encode(hash)], about: id)
             return save.versionID

@@ -21,7 +21,7 @@ struct BatchUpload: Sendable {
             return (request, hashes)
         }
         var results: ArraySlice<Result<FileDocument?, EdgeRefusal>>
-        do throws(FileClientError) {
+        do {
             results = try await request.send(
                 about: self.drive.description, through: self.client.edges)[...]
         } catch {
@@ -69,7 +69,7 @@ struct BatchUpload: Sendable {
                 content: target)
             return Hex.encode(BlockHashes(bytes: target).contentHash)
         }
-        do throws(FileError) {
+        do {
             guard let status = try files.status(upload.path), !status.isDirectory else {
                 return nil
             }

@@ -8,9 +8,7 @@ extension Environment {
     func onDisk<Value: Sendable>(
         _ work: @escaping @Sendable () throws(FileError) -> Value
     ) async throws(FileClientError) -> Value {
-        do throws(FileError) {
-            return try await self.blocking(.disk, throwing: work)
-        } catch {
+        do { return try await self.blocking(.disk, throwing: work) } catch {
             throw .file(error)
         }
     }

@@ -38,7 +38,7 @@ extension FileClient {
             guard !PathFilter.ownNames.ignores(file.name, isFolder: file.isFolder) else {
                 throw .invalidDownloadPath(subject: file.path, .reservedName)
             }
-            do throws(DownloadName.Refusal) {
+            do {
                 name = try DownloadName.check(file.name[...].utf8)
             } catch { throw .invalidDownloadPath(subject: file.path, error) }
         } else if file.isLink {
@@ -77,7 +77,7 @@ extension FileClient {
             if let failure = transfer.stop.error { throw failure }
             return
         }
-        do throws(FileClientError) {
+        do {
             try await self.store(of: item.path).download(download.examine([wanted])[0], transfer)
         } catch {
             progress.failed(bytes: file.sizeBytes)
@@ -97,7 +97,7 @@ extension FileClient {
     ) async throws(FileClientError) {
         let partial = PartialDownload(
             name, in: directory, self.environment, progress, self.partialFiles)
-        do throws(FileClientError) {
+        do {
             try await self.objects.fill(partial, from: object)
             try await partial.finish(sync: sync)
         } catch {
@@ -111,7 +111,7 @@ extension FileClient {
         let (files, paths) = (self.environment.files, self.partialFiles.paths)
         await self.environment.blocking(.disk) {
             for path in paths {
-                do throws(FileError) { try files.remove(path) } catch {
+                do { try files.remove(path) } catch {
                     // The download has just finished, or hasn't created its file yet.
                 }
             }

@@ -36,7 +36,7 @@ struct FolderDownload {
         for folder in folders {
             let name = CopyPlan.filteredName(of: folder.key, below: self.source)
             guard filter.wants(name), !filter.ignores(name) else { continue }
-            do throws(FileClientError) { _ = try await self.place(folder) } catch {
+            do { _ = try await self.place(folder) } catch {
                 // Each file in the folder fails for the same reason, and reports it.
             }
         }
@@ -70,7 +70,7 @@ struct FolderDownload {
     ) async throws(FileClientError) -> WantedFile? {
         let remote = self.source.with(key: object.key)
         let place: DownloadName.Place
-        do throws(DownloadName.Refusal) {
+        do {
             place = try DownloadName.place(of: object.key, askedFor: self.source)
         } catch { throw .invalidDownloadPath(subject: remote.description, error) }
         switch place {
@@ -100,7 +100,7 @@ struct FolderDownload {
         let folders = name.isEmpty ? [] : PartialDownload.folders(of: name + "/")
         try await PartialDownload.createFolders(folders, in: self.directory, environment)
         guard isOwnerOnly else { return }
-        do throws(FileClientError) {
+        do {
             try await environment.onDisk { () throws(FileError) in
                 let folder = try environment.openFolder(path)
                 if try folder.status([])?.isOwnerOnly != true { try folder.makePrivate([]) }
@@ -120,7 +120,7 @@ struct FolderDownload {
         return await environment.blocking(.disk) {
             files.map { wanted in
                 var file = wanted
-                do throws(FileError) {
+                do {
                     guard try file.localKind(environment.files) == .file else { return file }
                     file.hasLocalFile = true
                     try Self.setFlags(of: file, environment, report)
@@ -141,9 +141,7 @@ struct FolderDownload {
         else { return }
         let (tree, name) = (try environment.openFolder(file.directory), Array(file.name.utf8))
         if new.isOwnerOnly, !old.isOwnerOnly {
-            do throws(FileError) { try tree.setOwnerOnly(name, true) } catch {
-                report(.notPrivate(path: file.path))
-            }
+            do { try tree.setOwnerOnly(name, true) } catch { report(.notPrivate(path: file.path)) }
         }
         if new.isExecutable != old.isExecutable { try tree.setExecutable(name, new.isExecutable) }
     }

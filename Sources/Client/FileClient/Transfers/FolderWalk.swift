@@ -121,7 +121,7 @@ struct FolderWalk {
     private static func planned(
         _ add: () throws(UploadPlan.Refusal) -> Void
     ) throws(FileClientError) {
-        do throws(UploadPlan.Refusal) { try add() } catch { throw .invalidUploadKey(error) }
+        do { try add() } catch { throw .invalidUploadKey(error) }
     }
 
     private func read(

@@ -16,7 +16,7 @@ struct PartDownload: Sendable {
             let partial = try await ResumableFile(
                 name, in: directory, self.object.flags, environment)
             defer { partial.file.close() }
-            do throws(FileClientError) { try await self.fetchParts(into: partial.file) } catch {
+            do { try await self.fetchParts(into: partial.file) } catch {
                 self.tally.end(isWhole: false, isResumable: !error.endsDownload)
                 if error.endsDownload { try await partial.remove() }
                 throw error

@@ -67,7 +67,7 @@ struct PartUpload: Sendable {
         let record = UploadRecord(
             object: self.object, uploadID: upload.id, sizeBytes: self.status.sizeBytes,
             modified: self.status.modified, partBytes: plan.partBytes)
-        do throws(FileError) { try await self.recordFile?.write(record) } catch {
+        do { try await self.recordFile?.write(record) } catch {
             await upload.abandon()
             throw .file(error)
         }

@@ -155,7 +155,7 @@ final class PartialDownload {
         }
 
         func removeTemporary() {
-            do throws(FileError) { try self.files.remove(self.temporary) } catch {
+            do { try self.files.remove(self.temporary) } catch {
                 // The transfer has already failed, and reports that error instead.
             }
         }
@@ -222,7 +222,7 @@ final class PartialDownload {
     private static func calling<Value>(
         _ calls: () throws(FileError) -> Value
     ) throws(FileClientError) -> Value {
-        do throws(FileError) { return try calls() } catch { throw .file(error) }
+        do { return try calls() } catch { throw .file(error) }
     }
 
     /// Returns a path's ancestors: `a` and `a/b` for `a/b/c`.

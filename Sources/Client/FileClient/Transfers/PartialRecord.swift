@@ -35,7 +35,7 @@ package struct PartialRecord: Equatable, Sendable {
     package init?(_ bytes: [UInt8], etag: String, sizeBytes: UInt64) {
         guard bytes.count >= Self.headBytes else { return nil }
         let head = Array(bytes.prefix(Self.headBytes))
-        do throws(FormatError) {
+        do {
             var reader = ByteReader(head)
             guard try reader.read(UInt8.self) == Self.version,
                 try Array(reader.readRaw(32)) == SHA256.hash(Array(etag.utf8)),

@@ -69,9 +69,7 @@ private struct StreamUpload: Sendable {
             of: self.object, partBytes: UInt64(partBytes))
         self.client.streamedUploads.withLock { $0[upload.id] = upload }
         defer { self.client.streamedUploads.withLock { $0[upload.id] = nil } }
-        do throws(FileClientError) {
-            try await upload.complete(self.sendParts(of: upload, first, partBytes, read))
-        } catch {
+        do { try await upload.complete(self.sendParts(of: upload, first, partBytes, read)) } catch {
             await upload.abandon()
             throw error
         }

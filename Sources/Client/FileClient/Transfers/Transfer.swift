@@ -11,9 +11,7 @@ package struct Transfer: Sendable {
     /// Runs the work for one file. A failure is counted and reported, or stops the transfer if it
     /// would affect all files.
     func attempt(sizeBytes: UInt64, _ work: () async throws(FileClientError) -> Void) async {
-        do throws(FileClientError) { try await work() } catch {
-            self.failed(error, sizeBytes: sizeBytes)
-        }
+        do { try await work() } catch { self.failed(error, sizeBytes: sizeBytes) }
     }
 
     func failed(_ error: FileClientError, sizeBytes: UInt64) {

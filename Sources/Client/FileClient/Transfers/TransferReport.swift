@@ -56,12 +56,9 @@ package final class TransferProgress: Sendable {
     /// missing path, the source counts as one failed file.
     ///
     /// - Throws: The error of `work`.
-    package func countingSource(_ work: () async throws(FileClientError) -> Void)
-        async throws(FileClientError)
-    {
+    package func countingSource(_ work: () async throws -> Void) async throws {
         let before = self.counts
-        do throws(FileClientError) { try await work() } catch {
-            guard !error.isFatal else { throw error }
+        do { try await work() } catch let error as FileClientError where !error.isFatal {
             if self.counts.filesFailed == before.filesFailed {
                 self.found(files: 1, bytes: 0)
                 self.failed(bytes: 0)

@@ -75,7 +75,7 @@ struct UnchangedFiles {
                 verdict.unknown.append(upload)
                 continue
             }
-            do throws(FileClientError) {
+            do {
                 if try await check.isContent(
                     ofFile: upload.path, sizeBytes: file.sizeBytes, self.client.environment)
                 {

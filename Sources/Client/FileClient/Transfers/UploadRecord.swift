@@ -53,7 +53,7 @@ package enum UploadRecordFormat {
     package static func decode(_ bytes: [UInt8]) -> UploadRecord? {
         guard bytes.count > 4, bytes.count <= Self.limitBytes else { return nil }
         let body = bytes.dropLast(4)
-        do throws(FormatError) {
+        do {
             var checksum = ByteReader(bytes.suffix(4))
             guard try checksum.read(UInt32.self) == CRC32C.of(Array(body)) else { return nil }
             var reader = ByteReader(body)
@@ -86,7 +86,7 @@ final class UploadRecordFile: Sendable {
         let path = "\(folder)/\(name)"
         let files = client.environment.files
         let file = await client.environment.blocking(.disk) { () -> (any File)? in
-            do throws(FileError) {
+            do {
                 try files.makeDirectory(folder)
                 let file = try files.open(path, .openOrCreate)
                 if try file.tryLock() { return file }
@@ -103,7 +103,7 @@ final class UploadRecordFile: Sendable {
     func read() async -> UploadRecord? {
         let file = self.file
         return await self.environment.blocking(.disk) {
-            do throws(FileError) {
+            do {
                 return UploadRecordFormat.decode(
                     try file.read(UploadRecordFormat.limitBytes, at: 0))
             } catch { return nil }
@@ -123,7 +123,7 @@ final class UploadRecordFile: Sendable {
     func remove() async {
         let (files, path) = (self.environment.files, self.path)
         await self.environment.blocking(.disk) {
-            do throws(FileError) { try files.remove(path) } catch {
+            do { try files.remove(path) } catch {
                 // The next run detects that the recorded upload no longer exists.
             }
         }

@@ -80,7 +80,7 @@ final class UploadSource {
     func send(in permits: TransferPermits, _ request: () async throws(FileClientError) -> Void)
         async throws(FileClientError)
     {
-        do throws(FileClientError) { try await permits.holding(request) } catch {
+        do { try await permits.holding(request) } catch {
             self.progress.rolledBack(self.countedBytes)
             guard case .file(let section) = self.content else { throw error }
             section.rollBack()

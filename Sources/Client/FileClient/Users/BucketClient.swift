@@ -29,7 +29,7 @@ package struct BucketClient {
     ///
     /// - Throws: `.refused` if there is no such bucket, or the user may not delete it.
     package func deleteIfEmpty(_ name: String) async throws(FileClientError) -> Bool {
-        do throws(FileClientError) {
+        do {
             try await ObjectClient(edges: self.api.edges).remove(RemotePath(bucket: name))
             return true
         } catch {

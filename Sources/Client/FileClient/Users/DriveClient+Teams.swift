@@ -24,7 +24,7 @@ extension DriveClient {
 
     /// Returns whether `teams` would list a team.
     package func hasTeam(_ name: String) async throws(FileClientError) -> Bool {
-        do throws(FileClientError) { _ = try await self.team(name) } catch {
+        do { _ = try await self.team(name) } catch {
             guard case .refused(let refusal, _) = error, refusal.code == "no-such-team" else {
                 throw error
             }

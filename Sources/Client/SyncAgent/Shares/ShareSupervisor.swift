@@ -163,6 +163,7 @@ final class ShareSupervisor: Sendable {
             let former = self.group.records.withLock { exchange(&$0, with: records) }
             // A folder that was skipped for having a share's name may now be synced.
             if former.contains(where: { $0.identity == nil && !records.contains($0) }) {
+                // An overflow causes a full scan.
                 self.setup.inbox.post { $0.events.append(.overflow) }
             }
         case .report(let problems, let notices):
@@ -185,6 +186,7 @@ final class ShareSupervisor: Sendable {
             throw .remote(error)
         }
         let drive = DrivePath(self.setup.options.remotePath).drive
+        // A folder in the drive that is synced already must not be synced a second time.
         let unwanted = list.names.filter {
             self.isExcluded($0.value) || DrivePath($0.key).drive == drive
         }
@@ -204,7 +206,7 @@ final class ShareSupervisor: Sendable {
     }
 
     private func lookUp(_ id: String) async -> ShareCore.Input {
-        do throws(FileClientError) {
+        do {
             _ = try await RemoteFolder.open(id, createsMissing: false, client: self.setup.client)
             return .lookedUp(id: id, .folder)
         } catch {
@@ -302,6 +304,8 @@ final class ShareSupervisor: Sendable {
             do throws(FileError) {
                 let tree = try environment.openFolder(path)
                 defer { tree.close() }
+                // If the disk isn't mounted, the path is an empty folder, in which every share
+                // would look deleted. The state folder shows that it is the real one.
                 if try tree.status(Array(SyncRules.stateFolder.utf8)) != nil {
                     return try work(ShareFolders(tree))
                 }

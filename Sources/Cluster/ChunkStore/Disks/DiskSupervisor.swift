@@ -19,14 +19,15 @@ struct DiskSupervisor: Sendable {
 
     /// Runs until it is cancelled.
     func run() async {
-        var delay = DiskSet.probePeriod
+        var delays = Backoff(from: DiskSet.probePeriod, upTo: Self.maxRetryDelay)
         var (isFirst, retry) = (true, self.set.loop.now)
         repeat {
             let path = await self.locate(isFirst: isFirst)
             isFirst = false
             guard let path else {
                 // The operator is working on it.
-                (delay, retry) = (DiskSet.probePeriod, self.set.loop.now)
+                delays.reset()
+                retry = self.set.loop.now
                 continue
             }
             guard self.set.loop.now >= retry, let mode = await self.probe(path, writes: true) else {
@@ -34,9 +35,8 @@ struct DiskSupervisor: Sendable {
             }
             let began = self.set.loop.now
             if let store = await self.open(path, mode) { await self.serve(store, at: path) }
-            if self.set.loop.now - began > Self.maxRetryDelay { delay = DiskSet.probePeriod }
-            retry = self.set.loop.now + delay
-            delay = min(delay * 2, Self.maxRetryDelay)
+            if self.set.loop.now - began > Self.maxRetryDelay { delays.reset() }
+            retry = self.set.loop.now + delays.next()
         } while await self.set.pause(DiskSet.probePeriod)
         self.disk.state.withLock { $0.isClosed = true }
     }

@@ -105,6 +105,10 @@ struct IdentityProvider: Sendable {
         TokenHash(of: "\(claim)\n\(self.settings.issuer)\n\(value)")
     }
 
+    /// Returns the provider's endpoints and keys, from the cache if it is younger than `maxAge`.
+    ///
+    /// A failure is cached too, but only for `minCacheLifetime`, so that sign-ins neither flood a
+    /// provider that is down nor fail for long after it is back. Changed settings bypass the cache.
     func discover(maxAge: Duration = Self.cacheLifetime) async throws -> Discovery {
         let (now, revision) = (self.meta.environment.now, self.settings.values.row.revision)
         if let last = self.integrations.signOns.discovery.withLock({ $0 }),
@@ -133,6 +137,7 @@ struct IdentityProvider: Sendable {
         // Anybody can send a token, so it isn't handled on Raft's loop.
         let environment = self.meta.environment
         let token = try await environment.blocking(.compute, throwing: { try SignedToken(text) })
+        // The second pass is for a provider that has rotated its key since the keys were cached.
         for maxAge in [Self.cacheLifetime, Self.minCacheLifetime] {
             let keys = try await self.discover(maxAge: maxAge).keys
             let verified = await environment.blocking(.compute) {
@@ -199,6 +204,7 @@ struct IdentityProvider: Sendable {
         } catch SignOnError.unauthorizedClient where self.integrations.publicURL == nil {
             return false
         }
+        // The provider has accepted a random code, which no working provider does.
         throw SignOnError.badStatus(endpoint: "token_endpoint", 200)
     }
 

@@ -122,7 +122,6 @@ struct IdentityReview: LeaderDuty {
     private func change(_ users: [User], maxAge: Duration, isUp: Bool, by clock: GroupClock) async {
         let meta = self.lead.meta
         let due = users.filter { $0.reviewed(maxAge: maxAge, isProviderUp: isUp, by: clock) != $0 }
-        let audits = self.lead.cluster.isKnownToHaveReached(.secondRelease)
         var rest = due[...]
         while !rest.isEmpty {
             let batch = rest.prefix(Self.usersPerEntry)
@@ -131,13 +130,12 @@ struct IdentityReview: LeaderDuty {
             let commands = batch.map {
                 AnyCommand(
                     ReviewIdentity(
-                        of: $0.name, maxAgeSeconds: seconds, isProviderUp: isUp, auditsTeams: audits
+                        of: $0.name, maxAgeSeconds: seconds, isProviderUp: isUp, auditsTeams: true
                     ))
             }
             guard await self.lead.propose(commands, isUrgent: true) != nil else { return }
             for user in batch {
-                await ProviderSignIn.unlist(
-                    user, isAudited: audits, on: meta, deadline: self.lead.now + Self.timeout)
+                await ProviderSignIn.unlist(user, on: meta, deadline: self.lead.now + Self.timeout)
             }
         }
     }

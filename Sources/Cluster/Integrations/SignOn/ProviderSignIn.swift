@@ -46,7 +46,7 @@ struct ProviderSignIn {
         guard let user = try await self.find(UserQuery(name)), !user.isDisabled else {
             throw SignOnError.disabled
         }
-        let isAgeUnknown = try await self.isAgeUnknown()
+        let isAgeUnknown = self.isAgeUnknown
         if isAgeUnknown, !user.isActive { throw OpenIDError.staleSignIn }
         let random = self.environment.randomBytes(BearerToken.randomBytes)
         var secret = BearerToken(.session, in: name.slot, random: random).text
@@ -74,10 +74,9 @@ struct ProviderSignIn {
             options: options, authenticated: authenticated,
             providerSession: self.record.session, rights: try await self.listInTeams(user),
             profile: try await self.profile(of: user), isAgeUnknown: isAgeUnknown,
-            auditsTeams: self.cluster.isKnownToHaveReached(.secondRelease))
+            auditsTeams: true)
         guard try await self.submit(create) == .signedIn else { throw SignOnError.disabled }
-        await Self.unlist(
-            user, isAudited: create.auditsTeams, on: self.provider.meta, deadline: self.deadline)
+        await Self.unlist(user, on: self.provider.meta, deadline: self.deadline)
         if options.purpose == .reauthentication, authenticated == nil,
             self.flow.route == nil || isAgeUnknown && user.identity?.warned != nil
         {
@@ -88,15 +87,10 @@ struct ProviderSignIn {
         return .signedIn(name, token: secret)
     }
 
-    /// Returns whether the sign-in must not postpone a suspension. Without `auth_time`, the user
+    /// Whether the sign-in must not postpone a suspension. Without `auth_time`, the user
     /// may have removed `max_age` from the URL, to reuse an old session at the provider.
-    private func isAgeUnknown() async throws -> Bool {
-        guard self.claims.authenticated == nil, !self.provider.trustsMaxAge else { return false }
-        if try await self.cluster.hasReached(.secondRelease, by: self.deadline) { return true }
-        self.provider.meta.logger.warning(
-            "after the upgrade, a sign-in without auth_time won't postpone a suspension",
-            ["setting": "trust_max_age"])
-        return false
+    private var isAgeUnknown: Bool {
+        self.claims.authenticated == nil && !self.provider.trustsMaxAge
     }
 
     private func find<Q: Query>(_ query: Q) async throws -> Q.Answer? {
@@ -261,17 +255,18 @@ struct ProviderSignIn {
                 .memberAdded, by: mapped.isAdministrator ? user.name : .system, from: .provider,
                 at: self.provider.meta.clock.time, name: user.name.text,
                 details: [.role: "\(new.role)"])
-            try await Self.audit(event, in: new.team, self.cluster, self.deadline)
+            let index = try await self.cluster.index(deadline: self.deadline)
+            for drive in try await index.buckets(of: [new.team.owner], in: [.drives]) {
+                let record = RecordAudit([event], in: drive.name, notifiesManagers: true)
+                _ = try await self.cluster.submit(record, deadline: self.deadline)
+            }
         }
         return rights
     }
 
     /// Takes a user off the lists of the teams that they have lost since `before`, and releases
     /// their locks and uploads there. None of these grants anything, so a failure is only logged.
-    ///
-    /// - Parameter isAudited: Whether the command that removed them has recorded that.
-    static func unlist(_ before: User, isAudited: Bool, on meta: MetaNode, deadline: Instant) async
-    {
+    static func unlist(_ before: User, on meta: MetaNode, deadline: Instant) async {
         guard let mapped = before.identity?.teams, !mapped.isEmpty else { return }
         let (cluster, name) = (meta.cluster, before.name)
         do {
@@ -279,11 +274,6 @@ struct ProviderSignIn {
             for team in mapped where teams?.contains(where: { $0.team == team }) == false {
                 let unlist = SetTeamMember(name, as: nil, in: team)
                 _ = try await cluster.submitIdempotent(unlist, deadline: deadline)
-                if isAudited { continue }
-                let event = AuditEntry(
-                    .memberRemoved, by: .system, from: .provider, at: meta.clock.time,
-                    name: name.text)
-                try await Self.audit(event, in: team, cluster, deadline)
             }
             for old in before.teams where teams?.contains(old) == false {
                 let drives = try await cluster.drives(reachableBy: old.team, deadline: deadline)
@@ -296,18 +286,6 @@ struct ProviderSignIn {
             meta.logger.warning(
                 "cannot clean up after a team's former member",
                 ["user": "\(name)", "reason": "\(error)"])
-        }
-    }
-
-    private static func audit(
-        _ event: AuditEntry, in team: UserName, _ cluster: ClusterClient, _ deadline: Instant
-    ) async throws {
-        let notifies = try await cluster.hasReached(.secondRelease, by: deadline)
-        for drive in try await cluster.index(deadline: deadline).buckets(
-            of: [team.owner], in: [.drives])
-        {
-            let record = RecordAudit([event], in: drive.name, notifiesManagers: notifies)
-            _ = try await cluster.submit(record, deadline: deadline)
         }
     }
 }

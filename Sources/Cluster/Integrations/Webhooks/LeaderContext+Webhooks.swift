@@ -11,10 +11,9 @@ extension LeaderContext {
         return try await self.cipher(for: webhook.id)?.decrypt(encrypted).flatMap { HTTPURL($0) }
     }
 
-    /// Encrypts a URL that was stored before the cluster's upgrade. Returns `nil` for any other.
+    /// Encrypts a URL that release 0.1.0 has stored. Returns `nil` for any other.
     func encryptPlainURL(of id: WebhookID) async throws -> [UInt8]? {
-        guard let version = self.cluster.versions?.current, version >= .secondRelease,
-            let webhook = try await self.meta.read(WebhookQuery(id), of: self.group),
+        guard let webhook = try await self.meta.read(WebhookQuery(id), of: self.group),
             webhook.encryptedURL == nil
         else { return nil }
         return try await self.cipher(for: id)?.encrypt(webhook.url)

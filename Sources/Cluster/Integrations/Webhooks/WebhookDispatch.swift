@@ -70,7 +70,7 @@ struct WebhookDispatch: DeliveryQueue {
             epoch: user.flatMap { $0.isRemoved ? nil : $0.keyEpoch },
             isSuspended: user?.isActive != true || !settings.values.flag("enabled"),
             encryptedURL: try await self.lead.encryptPlainURL(of: id),
-            notifies: self.lead.cluster.isKnownToHaveReached(.secondRelease))
+            notifies: true)
         switch try await self.lead.submit(advance) {
         case .nothingToSend: return false
         case .cursorAdvanced: return true

@@ -68,18 +68,15 @@ struct BucketAccounting: LeaderDuty {
     private func settle(_ usages: [BucketUsage]) async throws {
         guard let user = UserName(usages[0].owner.text) else { return }
         // Such buckets got their object lock before the cluster could reserve quota.
-        var unconverted: Set<BucketName> = []
-        if self.lead.cluster.isKnownToHaveReached(.secondRelease) {
-            unconverted =
-                try await self.lead.read { (view) throws(StoreError) -> Set<BucketName> in
-                    var names: Set<BucketName> = []
-                    for usage in usages where usage.epoch == 0 && usage.limitBytes != nil {
-                        let lock = try view.bucket(usage.bucket)?.settings.objectLock
-                        if lock != nil { names.insert(usage.bucket) }
-                    }
-                    return names
-                } ?? []
-        }
+        let unconverted =
+            try await self.lead.read { (view) throws(StoreError) -> Set<BucketName> in
+                var names: Set<BucketName> = []
+                for usage in usages where usage.epoch == 0 && usage.limitBytes != nil {
+                    let lock = try view.bucket(usage.bucket)?.settings.objectLock
+                    if lock != nil { names.insert(usage.bucket) }
+                }
+                return names
+            } ?? []
         try await self.settle(usages, with: user, converting: unconverted)
     }
 

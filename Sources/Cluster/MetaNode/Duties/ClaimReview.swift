@@ -40,9 +40,8 @@ struct ClaimReview: LeaderDuty {
                 UserQuery(claims.holder), deadline: deadline
             ).found
         else { return }
-        let version = self.lead.cluster.versions?.current ?? .first
         let releases = try await self.lead.read { (view) throws(StoreError) in
-            try claims.releases(given: user, in: view, version: version)
+            try claims.releases(given: user, in: view)
         }
         for command in releases ?? [] {
             guard await self.lead.propose([command]) != nil else { return }

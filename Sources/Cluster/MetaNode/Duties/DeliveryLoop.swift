@@ -38,42 +38,24 @@ extension DeliveryQueue {
 }
 
 /// The `DeliveryPermits` of each of a queue's targets, and the pauses after failures.
-package struct DeliveryPolicy: Sendable {
-    let capacity: Int
-    let reserve: Int
-    let maxPerHolder: Int
+@Memberwise package struct DeliveryPolicy: Sendable {
+    package let capacity: Int
+    package let reserve: Int
+    package let maxPerHolder: Int
     package let retryPauses: ClosedRange<Duration>
     /// Whether to begin at a random item, so that one that is always due can't starve the others.
-    let rotates: Bool
+    package private(set) var rotates = false
     /// Whether time alone can make an item due. If not, an empty queue is read again only after the
     /// group has applied another entry.
-    let dependsOnTime: Bool
-
-    package init(
-        capacity: Int, reserve: Int, maxPerHolder: Int, retryPauses: ClosedRange<Duration>,
-        rotates: Bool = false, dependsOnTime: Bool = false
-    ) {
-        self.capacity = capacity
-        self.reserve = reserve
-        self.maxPerHolder = maxPerHolder
-        self.retryPauses = retryPauses
-        self.rotates = rotates
-        self.dependsOnTime = dependsOnTime
-    }
+    package private(set) var dependsOnTime = false
 }
 
-package struct DeliveryPage<Item: Sendable>: Sendable {
-    package var items: [Item]
+@Memberwise package struct DeliveryPage<Item: Sendable>: Sendable {
+    package var items: [Item] = []
     /// Whether the queue may have other pages.
-    package var hasMore: Bool
+    package var hasMore = false
     /// The shortest pause before the next page is read.
-    package var pause: Duration
-
-    package init(items: [Item] = [], hasMore: Bool = false, pause: Duration = .milliseconds(100)) {
-        self.items = items
-        self.hasMore = hasMore
-        self.pause = pause
-    }
+    package var pause: Duration = .milliseconds(100)
 }
 
 /// Why a message wasn't delivered.

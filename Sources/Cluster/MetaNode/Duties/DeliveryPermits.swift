@@ -71,7 +71,8 @@ package final class DeliveryPermits<ID: Hashable & Sendable, Holder: Hashable & 
     }
 }
 
-/// When to repeat a failed delivery. The pause doubles with each failure.
+/// When to repeat a failed delivery. The pause doubles with each failure. Unlike with a
+/// `Backoff`, its limit may change from one failure to the next.
 package struct DeliveryRetry: Sendable {
     package let time: Instant
     private let pause: Duration

@@ -58,10 +58,6 @@ struct DriveRulesSync: LeaderDuty {
     /// Returns whether it has covered some drives, and the pass continues.
     private mutating func coverDrives(with coverage: Coverage) async throws(StoreError) -> Bool {
         let (lead, last) = (self.lead, self.lastDrive)
-        do {
-            guard try await lead.cluster.hasReached(.secondRelease, by: lead.now + Self.period)
-            else { return false }
-        } catch { return false }
         if last == nil {
             let start = try await lead.read { (view) throws(StoreError) -> Pass in
                 let applied = try view.coverageOfNewDrives() == coverage ? nil : view.applied()

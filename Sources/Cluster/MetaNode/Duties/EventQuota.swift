@@ -37,8 +37,6 @@ struct EventQuota: LeaderDuty {
     func defaultPause() -> Duration { .seconds(5) }
 
     mutating func step() async throws(StoreError) -> Duration? {
-        // Until then the upgrade can be undone, and the older release would deliver the events.
-        guard self.lead.cluster.isKnownToHaveReached(.secondRelease) else { return nil }
         var backlogs: [OwnerID: Backlog] = [:]
         var page: [EventQueue] = []
         repeat {

@@ -8,30 +8,22 @@ import Primitives
 struct IndexDelivery: DeliveryQueue {
     static let name = "index delivery"
     static let policy = ShareDelivery.policy
-    private static let rowsPerPage = 1_024
     fileprivate static let timeout: Duration = .seconds(5)
 
     private let lead: LeaderContext
-    /// Where the next page begins, so that the notices for an unavailable group block no others.
-    private var last: IndexNotice?
+    private var scan = QueueScan<IndexNotice>(rowsPerPage: 1_024)
 
     init(_ lead: LeaderContext) { self.lead = lead }
 
     mutating func nextPage(errors: [String: DeliveryError]) async throws(StoreError)
         -> DeliveryPage<[IndexNotice]>
     {
-        let last = self.last
-        let rows = try await self.lead.read { (view) throws(StoreError) in
-            try IndexNotice.queued(after: last, limit: Self.rowsPerPage, in: view)
+        var page = try await self.scan.next(on: self.lead) {
+            (view, last, limit) throws(StoreError) in
+            try IndexNotice.queued(after: last, limit: limit, in: view)
         }
-        guard let rows else { return DeliveryPage() }
-        self.last = rows.count == Self.rowsPerPage ? rows.last : nil
-        let batches = Dictionary(grouping: rows) { self.key(of: [$0]).id }.sorted {
-            $0.key < $1.key
-        }
-        return DeliveryPage(
-            items: batches.map(\.value), hasMore: last != nil || self.last != nil,
-            pause: .milliseconds(errors.isEmpty && self.last != nil ? 25 : 100))
+        if errors.isEmpty, self.scan.isMidway { page.pause = .milliseconds(25) }
+        return page.batched { self.key(of: [$0]).id }
     }
 
     func key(of batch: [IndexNotice]) -> (id: String, holder: String, target: String) {
@@ -54,18 +46,16 @@ struct IndexDelivery: DeliveryQueue {
 struct IndexBuilder: LeaderDuty {
     static let name = "index build"
     private static let rowsPerStep = 250
-    private static let shortPause: Duration = .milliseconds(25)
-    private static let longPause: Duration = .seconds(5)
 
     private let lead: LeaderContext
     /// Doubles while the build is complete, fails, or waits for the upgrade or for other groups.
-    private var pause = Self.shortPause
+    private var pause = Backoff(from: .milliseconds(25), upTo: .seconds(5))
 
     init(_ lead: LeaderContext) { self.lead = lead }
 
     mutating func defaultPause() -> Duration {
-        self.pause = min(self.pause * 2, Self.longPause)
-        return self.pause
+        self.pause.double()
+        return self.pause.delay
     }
 
     mutating func step() async throws(StoreError) -> Duration? {
@@ -83,8 +73,8 @@ struct IndexBuilder: LeaderDuty {
                     != nil
             else { return nil }
         } catch { return nil }
-        self.pause = Self.shortPause
-        return self.pause
+        self.pause.reset()
+        return self.pause.delay
     }
 
     private typealias Progress = (

@@ -6,6 +6,9 @@ import Primitives
 import Wire
 
 /// Finds folder copy jobs whose edge has died, and asks a random edge to resume them.
+///
+/// `WorkDispatch` can't do this, because it lets a task run on two edges at once. See "Why jobs
+/// aren't tasks" in ops/design/background-work.md.
 struct JobRecovery: LeaderDuty {
     static let name = "job recovery"
     private let lead: LeaderContext

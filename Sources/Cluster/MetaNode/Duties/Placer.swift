@@ -78,7 +78,6 @@ struct Placer: LeaderDuty {
 
     /// Returns the command that brings the group's rule up to date, unless it is.
     private func ruleChange(from current: HolderRule, by layout: Layout) -> FollowLayout? {
-        guard self.lead.cluster.isKnownToHaveReached(.secondRelease) else { return nil }
         let rule = current.merging(HolderRule(layout, nodes: self.lead.cluster.nodes))
         return rule == current ? nil : FollowLayout(layout: layout.version, holderRule: rule)
     }

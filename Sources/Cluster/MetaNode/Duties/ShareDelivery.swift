@@ -10,20 +10,26 @@ struct ShareDelivery: DeliveryQueue {
     static let policy = DeliveryPolicy(
         capacity: 64, reserve: 16, maxPerHolder: 64, retryPauses: .milliseconds(250) ... .seconds(1)
     )
+    /// The pause between pages while no delivery fails.
+    fileprivate static let shortPause: Duration = .milliseconds(10)
     private static let timeout: Duration = .seconds(5)
 
     private let lead: LeaderContext
-    private var scan = DriveScan<ShareNotice>()
+    private var scan = QueueScan<ShareNotice>(rowsPerPage: 64)
 
     init(_ lead: LeaderContext) { self.lead = lead }
 
     mutating func nextPage(errors: [String: DeliveryError]) async throws(StoreError)
         -> DeliveryPage<ShareNotice>
     {
-        try await self.scan.next(on: self.lead, errors) {
-            (view, last, skips, limit) throws(StoreError) in
-            try view.shareNotices(after: last, skipsDrive: skips, limit: limit)
+        // A page begins at another drive, so that drives take turns. But while deliveries fail, no
+        // row is skipped, or a page of undeliverable rows would block the rest of their drive's.
+        var page = try await self.scan.next(on: self.lead) {
+            (view, last, limit) throws(StoreError) in
+            try view.shareNotices(after: last, skipsDrive: errors.isEmpty, limit: limit)
         }
+        if errors.isEmpty { page.pause = Self.shortPause }
+        return page
     }
 
     func key(of notice: ShareNotice) -> (id: String, holder: String, target: String) {
@@ -47,7 +53,7 @@ struct NotificationDelivery: DeliveryQueue {
     private static let timeout: Duration = .seconds(5)
 
     private let lead: LeaderContext
-    private var scan = DriveScan<UserNotification>()
+    private var scan = QueueScan<UserNotification>(rowsPerPage: 64)
     private var deadline: Instant { self.lead.now + Self.timeout }
 
     init(_ lead: LeaderContext) { self.lead = lead }
@@ -55,14 +61,13 @@ struct NotificationDelivery: DeliveryQueue {
     mutating func nextPage(errors: [String: DeliveryError]) async throws(StoreError)
         -> DeliveryPage<[UserNotification]>
     {
-        let page = try await self.scan.next(on: self.lead, errors) {
-            (view, last, skips, limit) throws(StoreError) in
-            try view.queuedNotifications(after: last, skipsDrive: skips, limit: limit)
+        // Drives take turns as in `ShareDelivery`.
+        var page = try await self.scan.next(on: self.lead) {
+            (view, last, limit) throws(StoreError) in
+            try view.queuedNotifications(after: last, skipsDrive: errors.isEmpty, limit: limit)
         }
-        let batches = Dictionary(grouping: page.items) { self.key(of: [$0]).id }.sorted {
-            $0.key < $1.key
-        }
-        return DeliveryPage(items: batches.map(\.value), hasMore: page.hasMore, pause: page.pause)
+        if errors.isEmpty { page.pause = ShareDelivery.shortPause }
+        return page.batched { self.key(of: [$0]).id }
     }
 
     func key(of batch: [UserNotification]) -> (id: String, holder: String, target: String) {
@@ -116,29 +121,6 @@ struct NotificationDelivery: DeliveryQueue {
         let team = try await cluster.query(query, deadline: self.deadline).found
         return team?.members.filter { notification.concerns($0.user, as: $0.role) }.map(\.user)
             ?? [notification.recipient]
-    }
-}
-
-/// Pages through queued rows that are ordered by drive.
-private struct DriveScan<Row: Sendable>: Sendable {
-    private static var rowsPerPage: Int { 64 }
-    private var last: Row?
-
-    /// A page begins at another drive, so that drives take turns. But while deliveries fail, no row
-    /// is skipped, or a page of undeliverable rows would block the rest of their drive's.
-    mutating func next(
-        on lead: LeaderContext, _ errors: [String: DeliveryError],
-        read: @escaping @Sendable (CatalogView, Row?, Bool, Int) throws(StoreError) -> [Row]
-    ) async throws(StoreError) -> DeliveryPage<Row> {
-        let last = self.last
-        let rows =
-            try await lead.read { (view) throws(StoreError) in
-                try read(view, last, errors.isEmpty, Self.rowsPerPage)
-            } ?? []
-        self.last = rows.count == Self.rowsPerPage ? rows.last : nil
-        return DeliveryPage(
-            items: rows, hasMore: last != nil || self.last != nil,
-            pause: .milliseconds(errors.isEmpty ? 10 : 100))
     }
 }
 

@@ -132,7 +132,7 @@ extension MetaNode {
     /// stamps, link reports and replica digests.
     private func sendHeartbeats() {
         let receivers = self.outbox.isHeartbeat ? self.peerMembers : []
-        let claims = self.outbox.isHeartbeat ? self.claims : []
+        let digests = self.outbox.isHeartbeat ? self.digests : []
         for node in Set(self.outbox.heartbeats.keys).union(receivers).sorted() {
             let items =
                 (self.outbox.heartbeats[node] ?? [])
@@ -142,7 +142,7 @@ extension MetaNode {
                 let envelope = RaftEnvelope(
                     items: run, space: self.disk.space, clock: self.clockWatch.stamp(for: node),
                     link: self.links.report(for: node),
-                    claims: self.outbox.isHeartbeat && place == 0 ? claims : [])
+                    digests: self.outbox.isHeartbeat && place == 0 ? digests : [])
                 self.counters.batches.heartbeats.add()
                 self.peers.sendUrgent(
                     node, kind: MetaCallKind.raftHeartbeats, envelope.encoded)
@@ -153,7 +153,7 @@ extension MetaNode {
     }
 
     /// The digests of this node's replicas, for peers to compare with theirs.
-    private var claims: [StateClaim] {
+    private var digests: [StateClaim] {
         self.groupOrder.compactMap { group in
             self.groups[group]?.agreement.digest.map {
                 StateClaim(group: group, applied: $0.applied, digest: $0.digest)

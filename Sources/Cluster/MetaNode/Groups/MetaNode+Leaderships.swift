@@ -33,6 +33,8 @@ extension MetaNode {
         self.reconcileReplicas()
     }
 
+    /// Tells a replica how willing it should be to lead. A node that would lead badly is reluctant,
+    /// and not barred, since a poor leader is better than none.
     func setCandidacy(of group: GroupID) {
         guard let driver = self.groups[group] else { return }
         let isReluctant =
@@ -113,6 +115,7 @@ extension MetaNode {
             self.counters.clockHandovers.add()
             return true
         }
+        // Moving helps only if the other voters can form a majority that has space.
         let isDiskLow =
             self.disk.space != .ample
             && self.disk.majorityHasFreeSpace(of: driver.replica.members.voters, without: self.node)
@@ -137,6 +140,7 @@ extension MetaNode {
             driver.agreement.isConsistent(preferred),
             peer.match.rawValue + Self.handBackLagEntries >= status.commit.rawValue
         else {
+            // The delay starts again, so that a voter that keeps failing never gets the lead.
             driver.membership.preferredLeaderFitSince = nil
             return
         }

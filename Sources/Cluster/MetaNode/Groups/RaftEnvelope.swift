@@ -26,7 +26,7 @@ import Wire
     /// The state of the sender's links. Present only in heartbeat envelopes.
     package private(set) var link: PeerLinkReport?
     /// The digests of the sender's replicas. Present once per heartbeat round.
-    @Limit(Self.maxMessages) package private(set) var claims: [StateClaim] = []
+    @Limit(Self.maxMessages) package private(set) var digests: [StateClaim] = []
 }
 
 /// The sender's clock readings and an echo of the receiver's last stamp, from which the receiver

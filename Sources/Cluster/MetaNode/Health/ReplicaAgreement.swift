@@ -11,14 +11,15 @@ import Wire
     package let log: UInt64
 }
 
-/// A replica's digest at its applied index, as sent with heartbeats.
+/// A replica's digest at its applied index, as sent with heartbeats. The type's name is
+/// recorded in `Tests/Formats`; it has nothing to do with a drive's claims.
 @Wire package struct StateClaim: WireMessage, Equatable {
     package let group: GroupID
     package let applied: LogIndex
     package let digest: ReplicaDigest
 }
 
-/// Compares a replica's digests with those that its peers claim. A pure value.
+/// Compares a replica's digests with those that its peers report. A pure value.
 ///
 /// Only a differing majority of the voters proves this replica wrong. A differing minority is
 /// logged, and detects its own divergence by the same rule. If no majority agrees, every node
@@ -49,8 +50,8 @@ package struct ReplicaAgreement: Sendable {
     private var digests: [ReplicaDigest?] = []
     private var first = LogIndex.zero
     private var last = LogIndex.zero
-    /// Each peer's oldest claim about an entry not yet applied here. Later claims don't replace it,
-    /// or a replica that always lags would never be compared.
+    /// Each peer's oldest report about an entry not yet applied here. Later reports don't replace
+    /// it, or a replica that always lags would never be compared.
     private var open: [NodeID: (applied: LogIndex, digest: ReplicaDigest)] = [:]
     private var findings: [NodeID: Finding] = [:]
 
@@ -77,13 +78,13 @@ package struct ReplicaAgreement: Sendable {
         self.remember(digest, at: index)
         let due = self.open.filter { $0.value.applied == index }.keys.sorted()
         return due.filter { node in
-            guard let claim = self.open.removeValue(forKey: node) else { return false }
-            return self.compare(claim.digest, at: index, of: node)
+            guard let report = self.open.removeValue(forKey: node) else { return false }
+            return self.compare(report.digest, at: index, of: node)
         }
     }
 
-    /// Records a peer's claim. Returns whether the finding about that peer changed.
-    package mutating func claimed(
+    /// Records a peer's digest. Returns whether the finding about that peer changed.
+    package mutating func reported(
         _ digest: ReplicaDigest, at index: LogIndex, by node: NodeID
     ) -> Bool {
         guard index > self.last else { return self.compare(digest, at: index, of: node) }

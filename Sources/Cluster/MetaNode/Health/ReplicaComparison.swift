@@ -31,16 +31,16 @@ final class ReplicaComparison: Sendable {
     // MARK: Comparing
 
     /// Compares a peer's digests with the local ones.
-    func take(_ claims: [StateClaim], from node: NodeID, on meta: isolated MetaNode) {
-        for claim in claims {
-            guard let driver = meta.groups[claim.group] else { continue }
-            if driver.agreement.claimed(claim.digest, at: claim.applied, by: node) {
+    func take(_ reports: [StateClaim], from node: NodeID, on meta: isolated MetaNode) {
+        for report in reports {
+            guard let driver = meta.groups[report.group] else { continue }
+            if driver.agreement.reported(report.digest, at: report.applied, by: node) {
                 self.compared(driver, with: node, on: meta)
             }
         }
     }
 
-    /// Records an applied entry's digest, and checks any claims that waited for it.
+    /// Records an applied entry's digest, and checks any reports that waited for it.
     func applied(
         _ outcome: AppliedRun.Outcome, _ driver: GroupDriver, on meta: isolated MetaNode
     ) {

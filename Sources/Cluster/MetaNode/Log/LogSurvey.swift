@@ -3,6 +3,14 @@ import OrderedStorage
 import Primitives
 
 /// Everything that could be read of a group's log at startup, from which its `finding` follows.
+///
+/// Damage to entries that were already applied loses nothing, but damage to later ones may lose a
+/// write that this replica has acknowledged. To tell them apart, the log is read in up to two runs:
+/// from its start, and again from the applied entry if the first ends before that.
+///
+/// For example, the log has entries 1 to 100, and 60 are applied. If entry 20 is corrupt, the
+/// second run has 61 to 100, and the finding is `historyLost`. If entry 80 is, the first run ends
+/// at 79, and the finding is `entriesLost`. `ReplicaFinding` lists the remedies.
 struct LogSurvey: Sendable {
     enum Row: Sendable {
         case absent(hasEntries: Bool)
@@ -46,6 +54,8 @@ struct LogSurvey: Sendable {
     var finding: ReplicaFinding {
         switch self.row {
         case .absent(let hasEntries):
+            // Any trace of an earlier replica means that it may have voted. Starting as a new one
+            // could then give a second vote in the same term.
             return hasEntries || self.applied > .zero || self.stateError != nil
                 ? .rowMissing : .new
         case .unreadable(let reason):
@@ -57,10 +67,13 @@ struct LogSurvey: Sendable {
 
     private func finding(by metadata: RaftLogTables.Metadata) -> ReplicaFinding {
         let end = metadata.last
+        // The row and the entries are written in one batch. If the log goes further or ends in
+        // another entry, the row is stale, and so may be its term and vote.
         if self.hasEntriesBeyondEnd || self.first.end.index == end.index && self.first.end != end {
             return .rowOlderThanLog(end: end.position)
         }
         if let error = self.stateError {
+            // Only a log that begins at index 1 and has no gap can rebuild the state.
             let isLogComplete = self.first.end == end && metadata.truncated == .zero
             return .stateUnreadable(error, isLogComplete: isLogComplete)
         }
@@ -198,6 +211,7 @@ extension RaftLogTables {
         guard let anchor else { return (nil, false) }
         var run = LogSurvey.Run(from: anchor)
         let isStoreCorrupt = try self.read(&run, of: group, through: last, applied: applied)
+        // The applied entry counts only if the next one continues its chain hash.
         return (run.count > 0 ? run : nil, isStoreCorrupt)
     }
 }

@@ -12,6 +12,13 @@ extension MetaNode {
     private static let probeKey: [UInt8] = [0xff]
 
     /// Writes one synced batch for all groups, unless a write is already in flight.
+    ///
+    /// A sync is slow, so whatever is queued during one write goes into the next. Each group's
+    /// token and messages are handed back only after the sync, by `.written`: a vote or an
+    /// acknowledgement that was sent earlier could be forgotten in a crash.
+    ///
+    /// An idle log is written too, to record the commit index (see `addHistory`) and to notice a
+    /// disk that has failed.
     func writeIfIdle() {
         let now = self.environment.now
         if self.logQueue.lastSync == nil { self.logQueue.lastSync = now }
@@ -21,6 +28,7 @@ extension MetaNode {
         let recordsCommit =
             self.logQueue.isCommitDue(at: now)
             && self.groups.values.contains(where: \.hasUnrecordedCommit)
+        // These writes are optional, so they are left out when the disk is short of space.
         let probes = (isDue || recordsCommit) && self.disk.space == .ample
         guard self.logQueue.writingSince == nil, probes || !self.logQueue.isEmpty else { return }
         var batch = WriteBatch()
@@ -56,7 +64,9 @@ extension MetaNode {
         let (finished, synced, store) = (done, batch, self.tables.store)
         self.loop.spawn {
             defer { for change in changed { change.resume(returning: true) } }
+            // With nothing to write, the messages can go at once: all earlier batches are synced.
             guard !synced.isEmpty else { return self.post(.written(finished)) }
+            // A failure stops the node, because the replicas have already moved on in memory.
             do throws(StoreError) {
                 try await self.environment.blocking(.log) { () throws(StoreError) in
                     try store.write(synced, PlantedBug.unsyncedLog.isPlanted ? .buffered : .synced)
@@ -91,6 +101,7 @@ extension MetaNode {
         }
     }
 
+    /// Reads entries from the disk for a follower, and posts the result to the group.
     func load(_ request: LoadRequest, _ driver: GroupDriver) {
         let tables = self.tables
         let group = driver.group

@@ -55,16 +55,16 @@ package struct RelayTable: Sendable {
     /// How long an edge may take to pass a batch on to its client.
     package static let gracePeriod: Duration = .seconds(10)
     /// A tenant may send 1 MB a second, and be ahead of that by `maxBurst`.
-    private static let timePerByte: Duration = .microseconds(1)
+    private static let bytesPerSecond = 1_000_000
     private static let maxBurst: Duration = .seconds(20)
     /// What the rate limit charges for a batch, and for each member who may read a message.
     private static let batchOverheadBytes = 4 << 10
     private static let readerOverheadBytes = 64
 
     private let limits: Limits
-    /// When the rate limit will have paid for what was sent, by tenant and division. It outlasts
+    /// What has been sent against the rate limit, by tenant and division. A bucket outlasts
     /// the members, so that reconnecting buys nothing.
-    private var paidUntil: [String: [Tenant: Instant]] = [:]
+    private var buckets: [String: [Tenant: TokenBucket]] = [:]
     private var channels: [Key: Channel] = [:]
     private var members: [UInt64: Member] = [:]
     private var messages: [UInt64: (message: RelayMessage, readers: Int)] = [:]
@@ -175,7 +175,7 @@ package struct RelayTable: Sendable {
         for ticket in self.members.filter({ $0.value.expires <= now }).keys.sorted() {
             self.remove(ticket)
         }
-        self.paidUntil = self.paidUntil.filter { $0.value.values.contains { $0 > now } }
+        self.buckets = self.buckets.filter { $0.value.values.contains { !$0.isFull(at: now) } }
     }
 
     private mutating func announceList(of key: Key) {
@@ -220,16 +220,15 @@ package struct RelayTable: Sendable {
     ) -> Duration? {
         let fanOut = Self.readerOverheadBytes * (self.channels[key]?.tickets.count ?? 0)
         let cost = batch.reduce(Self.batchOverheadBytes) { $0 + $1.costBytes + fanOut }
-        var debts = self.paidUntil[tenant.name, default: [:]].filter { $0.value > now }
-        let start = debts.removeValue(forKey: tenant) ?? now
+        var sending = self.buckets[tenant.name, default: [:]].filter { !$0.value.isFull(at: now) }
+        var bucket = sending.removeValue(forKey: tenant) ?? TokenBucket(capacity: Self.maxBurst)
         // The divisions that are sending split the tenant's rate.
-        let shares = min(debts.count + 1, self.limits.tenantMembers)
-        let end = start + Self.timePerByte * (cost * shares)
-        let ahead: Duration = end - now
-        guard ahead < Self.maxBurst + Self.gracePeriod else { return nil }
-        debts[tenant] = end
-        self.paidUntil[tenant.name] = debts
-        return max(ahead - Self.maxBurst, .zero)
+        let shares = min(sending.count + 1, self.limits.tenantMembers)
+        let wait = bucket.take(cost * shares, perSecond: Self.bytesPerSecond, at: now)
+        guard wait < Self.gracePeriod else { return nil }
+        sending[tenant] = bucket
+        self.buckets[tenant.name] = sending
+        return wait
     }
 
     private mutating func queue(_ message: RelayMessage, for readers: [UInt64], in key: Key) {

@@ -38,7 +38,7 @@ struct MasterKeyRotation: Sendable {
                 return
             }
             guard await self.meta.isRunning else { return }
-            await self.takeSteps()
+            if !self.meta.cluster.isWaitingForUpgrade { await self.takeSteps() }
         }
     }
 
@@ -134,12 +134,13 @@ struct MasterKeyRotation: Sendable {
         var start: [UInt8]?
         repeat {
             let from = start
-            let page: CatalogView.SecretPage
+            let page: Page<StoredSecret, [UInt8]>
             do throws(StoreError) {
                 page = try await self.environment.blocking(.disk) {
-                    () throws(StoreError) -> CatalogView.SecretPage in
-                    try CatalogView(state.store.snapshot()).secrets(
-                        notUnder: wrapping, from: from, rows: Self.rowsPerPage)
+                    () throws(StoreError) -> Page<StoredSecret, [UInt8]> in
+                    try StoredSecret.page(
+                        notUnder: wrapping, from: from, rows: Self.rowsPerPage,
+                        in: CatalogView(state.store.snapshot()))
                 }
             } catch {
                 return self.logger.error(

@@ -24,7 +24,7 @@ struct SnapshotFetch: Sendable {
     let abortReason: @Sendable () async -> SnapshotError?
 
     /// The earliest time at which the rate limit allows the next request.
-    private var nextPiece: Instant
+    private var bucket = TokenBucket(capacity: .zero)
 
     init(
         _ group: GroupID, _ offered: OfferedSnapshot, into directory: String, _ meta: MetaNode,
@@ -39,7 +39,6 @@ struct SnapshotFetch: Sendable {
         self.settings = meta.settings.log.snapshots
         self.counters = meta.counters.snapshots
         self.abortReason = abortReason
-        self.nextPiece = meta.environment.now
     }
 
     /// Returns once every file is complete, verified and durable.
@@ -141,11 +140,9 @@ struct SnapshotFetch: Sendable {
     /// Sleeps to keep the rate limit. Idle time does not allow a later burst.
     private mutating func keepRate(_ count: Int) async throws {
         let now = self.environment.now
-        if self.nextPiece > now {
-            try await self.loop.sleep(for: self.nextPiece - now)
-        }
-        let time = Int64(count) * 1_000_000_000 / Int64(max(self.settings.bytesPerSecond, 1))
-        self.nextPiece = max(self.nextPiece, now) + .nanoseconds(time)
+        let start = self.bucket.repaidAt
+        self.bucket.take(count, perSecond: max(self.settings.bytesPerSecond, 1), at: now)
+        if start > now { try await self.loop.sleep(for: start - now) }
     }
 
     // MARK: Calls and files

@@ -26,7 +26,8 @@ package struct SyncNoteTables {
         _ request: SyncNotesRequest, of tenant: Tenant, in epoch: Epoch, at now: Instant
     ) -> SyncNotesPage {
         let key = Key(drive: request.drive, device: request.device)
-        // The requests of earlier terms and dropped tables have lower numbers, so count as lost.
+        // A new table's numbers begin above those of all earlier terms and dropped tables. A run
+        // that began in one of those therefore counts as lost.
         var table =
             self.tables.remove(key)
             ?? SyncNoteTable(after: self.term.rawValue << 40 + self.requestCount)
@@ -39,10 +40,28 @@ package struct SyncNoteTables {
 
 /// What a sync client has listed and transferred in a drive, as a leader has noted it in one term.
 ///
-/// This is soft state, in at most 20 MiB. A folder that a run has *not* listed counts as complete
-/// on the device, so a run with a gap would let a client delete files that it has never seen. The
-/// table therefore reports a run only while it has every listing since the run's start. Losing
-/// anything else makes an item count as unseen.
+/// Nextcloud's desktop client deletes without a condition, so it could delete a file that another
+/// user has just added. Edges therefore delete only what the device has seen. Its requests may go
+/// to any edge, so they keep their notes here. `SyncEvidence` draws the conclusions, and
+/// ops/design/webdav.md has the design.
+///
+/// A client works in *runs*. It lists its root, then each folder whose ETag has changed, and then
+/// transfers and deletes. So a folder that a run has *not* listed counts as complete on the device,
+/// up to the change at which the run began.
+///
+/// This is soft state, in at most 20 MiB. Invariants:
+///
+/// - A run is reported only while the table has every listing since its start. With a gap, a listed
+///   folder would count as complete, and a client could delete files that it has never seen. Losing
+///   anything else only makes an item count as unseen.
+/// - Notes may arrive late or twice, so an older run never replaces a newer one, and an item's
+///   revision only grows.
+///
+/// For example, ada's laptop begins a run at change 70. It doesn't list Docs, and uploads
+/// Docs/a.txt as change 75. That changes the folder's ETag, so the next run does list Docs, which
+/// then no longer counts as complete by the rule above. But the upload has left a note that Docs is
+/// complete up to 70, and a.txt is known at 75. If ben adds Docs/b.txt as change 80, neither note
+/// covers it.
 package struct SyncNoteTable: Sendable {
     /// The slot's epoch is part of the key, so notes don't survive a move of the drive.
     private struct Key: Hashable, Sendable {
@@ -51,6 +70,7 @@ package struct SyncNoteTable: Sendable {
     }
 
     private struct Listing {
+        /// The request that reported it.
         let sequence: UInt64
         let folder: ItemState
     }
@@ -65,12 +85,15 @@ package struct SyncNoteTable: Sendable {
     private struct Copy: Sendable {
         var revision = VersionID(rawValue: 0)
         var complete = VersionID(rawValue: 0)
-        /// The last run that transferred something below the folder without having listed it.
+        /// The last run that transferred something below the folder without having listed it. The
+        /// folder is complete up to that run's change. This is kept apart from `complete`, which
+        /// only grows, because a listing in the same run takes it back.
         var unlistedIn: SyncRun?
         var refusal: UInt64?
     }
 
-    /// The number of folders in a generation. Two generations are kept.
+    /// The number of folders in a generation. Two generations are kept. Dropping a whole one,
+    /// instead of single folders, lets one number say what is lost: `lostThrough`.
     package static let generationCount = 16_384
     /// The estimated size of a copy, which counts against the cache's capacity.
     private static let copyBytes = 192
@@ -84,6 +107,7 @@ package struct SyncNoteTable: Sendable {
     private var olderThrough: UInt64
     /// The last request whose listings may be missing.
     private var lostThrough: UInt64
+    /// These may be evicted one by one, since a missing copy only counts as unseen.
     private var copies = SieveCache<Key, Copy>(capacityBytes: 12 << 20)
 
     fileprivate init(after sequence: UInt64) {
@@ -123,6 +147,7 @@ package struct SyncNoteTable: Sendable {
 
     private mutating func start(_ run: SyncRun, at key: Key) {
         let latest = self.folder(key)?.run?.start.sequence ?? 0
+        // Positions of different epochs can't be compared, and a move loses the listings.
         guard run.start.epoch == key.epoch, run.start.sequence > latest else { return }
         self.updateFolder(key) { $0.run = run }
     }
@@ -136,6 +161,10 @@ package struct SyncNoteTable: Sendable {
         }
     }
 
+    /// Notes what a transfer shows about the device's copies of an item and of the folders above
+    /// it.
+    ///
+    /// - Parameter ancestors: The path from the top down, including the item.
     private mutating func noteTransfer(of item: ItemState, at ancestors: [Key]) {
         let run = self.run(ancestors)
         for key in ancestors {
@@ -143,8 +172,11 @@ package struct SyncNoteTable: Sendable {
             self.updateCopy(key) { copy in
                 if isItem { copy.revision = max(copy.revision, item.revision) }
                 if let listing {
+                    // The device has something in this folder, so it has the folder as listed.
                     copy.revision = max(copy.revision, listing.folder.revision)
                 } else if let run, item.isFolder || !isItem, copy.unlistedIn != run {
+                    // The run has skipped this folder, so the device had all of it. What an earlier
+                    // run has shown can't be taken back any more, and moves to `complete`.
                     copy.complete = max(copy.complete, copy.unlistedIn?.change ?? copy.complete)
                     copy.unlistedIn = run
                 }
@@ -156,6 +188,7 @@ package struct SyncNoteTable: Sendable {
         var folder = self.folder(key) ?? Folder()
         change(&folder)
         if self.recent.count == Self.generationCount {
+            // This drops `older`, and with it every run that may have had a listing there.
             (self.lostThrough, self.olderThrough) = (self.olderThrough, self.sequence)
             (self.older, self.recent) = (self.recent, [:])
         }
@@ -172,12 +205,15 @@ package struct SyncNoteTable: Sendable {
 
     private func folder(_ key: Key) -> Folder? { self.recent[key] ?? self.older[key] }
 
+    /// Returns the latest run that began at one of these folders, among those that have lost no
+    /// listing.
     private func run(_ ancestors: [Key]) -> SyncRun? {
         ancestors.compactMap { self.folder($0)?.run }
             .filter { $0.start.sequence > self.lostThrough }
             .max { $0.start.sequence < $1.start.sequence }
     }
 
+    /// Returns a folder's listing, unless it is from before the run.
     private func listing(_ key: Key, in run: SyncRun?) -> Listing? {
         guard let run, let listing = self.folder(key)?.listing else { return nil }
         return listing.sequence >= run.start.sequence ? listing : nil

@@ -46,7 +46,8 @@ final class SystemPlanner {
     private var logger: Logger { self.services.logger }
 
     func planIfLeading(on meta: isolated MetaNode) {
-        guard meta.groups[.system]?.replica.role == .leader else {
+        guard meta.groups[.system]?.replica.role == .leader, !self.cluster.isWaitingForUpgrade
+        else {
             self.listening = nil
             return
         }

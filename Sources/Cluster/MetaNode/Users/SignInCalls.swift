@@ -39,7 +39,7 @@ final class SignInCalls: Sendable {
             return .wrongPassword
         }
         var options = Self.options(for: request)
-        if meta.cluster.isKnownToHaveReached(.secondRelease) { options.network = network }
+        options.network = network
         let factor: TwoFactor?
         do {
             if let account, !account.isDisabled,

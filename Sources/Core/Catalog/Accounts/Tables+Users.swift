@@ -4,39 +4,35 @@ import Primitives
 /// The rows of users and teams. A key that begins with a bucket names their own drive.
 extension Tables {
     static let users = Table<ByName<UserName>, User>(
-        0x4e, section: 22, paidBy: .perUser(1), listed: { $0.globalEntries })
+        0x4e, section: 22, paidBy: .perUser(1), restore: .withListedTeams,
+        observer: .listed { $0.globalEntries })
     static let teams = Table<ByName<UserName>, Team>(
-        0x69, section: 31, paidBy: .perUser(1), listed: { $0.globalEntries })
-    static let accountPolicy = Table<Slot, AccountPolicy>(0x84, section: 46, paidBy: .cluster)
+        0x69, section: 31, paidBy: .perUser(1), restore: .withConfirmedMembers,
+        observer: .listed { $0.globalEntries })
+    static let accountPolicy = Table<Slot, AccountPolicy>(
+        0x84, section: 46, paidBy: .cluster, restore: .unchanged)
     /// The one row is in `AccountPolicy.slot`.
-    static let branding = Table<Slot, Branding>(0xb8, section: 51, paidBy: .cluster)
-    /// The rows are in `AccountPolicy.slot`, by the name of their `ConfigSection`.
-    static let configSections = Table<Key2<Slot, TrailingBytes>, ConfigRow>(
-        0xb9, section: 52, paidBy: .cluster,
-        secret: { key, row in
-            let name = String(repairing: key.1)
-            return row.wrappedSecret.map { StoredSecret(place: .config(name), envelope: $0) }
-        })
-    static func config(_ section: String) -> RowKey<ConfigRow> {
-        Self.configSections[AccountPolicy.slot, Array(section.utf8)]
-    }
+    static let branding = Table<Slot, Branding>(
+        0xb8, section: 51, paidBy: .cluster, restore: .unchanged)
     /// The user who last claimed each email address. A claim counts only while that user's row has
     /// the address as its `confirmedEmail`, so it is never deleted, only replaced.
     static let emailClaims = Table<ByName<EmailAddress>, UserName>(
-        0x83, section: 45, paidBy: .rateLimit)
+        0x83, section: 45, paidBy: .rateLimit, restore: .unchanged)
 
     // MARK: Credentials
 
     static let accessKeys = Table<ByName<AccessKeyID>, AccessKey>(
         0x42, section: 2, paidBy: .perUser(CatalogLimits.accessKeysPerUser),
-        matches: { $0 == $1.id }, listed: { [$0.globalEntry] },
+        restore: .rewrapped { $0.with(\.wrappedSecret, $1) },
+        matches: { $0 == $1.id }, observer: .listed { [$0.globalEntry] },
         secret: { StoredSecret(place: .accessKey($0), envelope: $1.wrappedSecret) })
     static let twoFactors = Table<ByName<UserName>, TwoFactor>(
         0x6c, section: 30, paidBy: .perUser(1),
+        restore: .rewrapped { $0.with(\.wrappedSecret, $1) },
         secret: { StoredSecret(place: .twoFactor($0), envelope: $1.wrappedSecret) })
     /// The sessions of users, by token hash.
     static let userSessions = Table<Key2<Slot, HashBytes>, UserSession>(
-        0x4f, section: 23, paidBy: .perUser(CatalogLimits.sessionsPerUser), isRestored: false,
+        0x4f, section: 23, paidBy: .perUser(CatalogLimits.sessionsPerUser), restore: .omitted,
         matches: { $0 == ($1.user.slot, $1.token.sha256) },
         indexes: { IndexEntries(keys: [Self.sessionsByUser[$1.user.drive, $0.1]]) },
         lifespan: { $0.lifespan }, restamp: UserSession.restamp)
@@ -44,7 +40,7 @@ extension Tables {
         0x66, paidBy: .each(userSessions))
     /// The users of the provider's identities, by `LinkedIdentity.id`.
     static let identityClaims = Table<Key2<Slot, HashBytes>, IdentityClaim>(
-        0xc0, section: 58, paidBy: .perUser(1),
+        0xc0, section: 58, paidBy: .perUser(1), restore: .unchanged,
         indexes: { key, claim in
             let sessions = claim.signIns.compactMap(\.session)
             return IndexEntries(
@@ -54,7 +50,7 @@ extension Tables {
         0xc1, paidBy: .each(identityClaims, IdentityClaim.maxSignIns))
     /// The approvals of sign-ins, by ID.
     static let loginApprovals = Table<Key2<Slot, HashBytes>, LoginApproval>(
-        0x73, section: 38, paidBy: .rateLimit, isRestored: false,
+        0x73, section: 38, paidBy: .rateLimit, restore: .omitted,
         lifespan: { Lifespan(until: $0.expires, for: .seconds(LoginApproval.lifetimeSeconds)) })
 
     // MARK: Mail
@@ -62,46 +58,24 @@ extension Tables {
     /// The mail that hasn't been sent yet, by user, queue and ID.
     static let outbox = Table<Key3<InBucket, UInt8, UInt64>, QueuedMail>(
         0xc8, section: 55, paidBy: .perUser(MailOutbox.maxQueues * MailOutbox.maxPerQueue),
-        isRestored: false,
+        restore: .omitted,
         lifespan: { Lifespan(from: $0.queued, for: $0.lifetime).stamped() },
         restamp: { (mail, key, entry) throws(StoreError) in
             try entry.set(key, to: mail.with(\.queued, entry.now))
         })
     static let mailCounts = Table<Key2<InBucket, EscapedBytes>, MailCount>(
-        0xc9, section: 56, paidBy: .perUser(MailOutbox.maxCounters), isRestored: false,
+        0xc9, section: 56, paidBy: .perUser(MailOutbox.maxCounters), restore: .omitted,
         lifespan: { Lifespan(start: $0.start, end: $0.end).stamped() })
     /// The tokens that were sent by mail, by hash.
     static let mailTokens = Table<Key2<Slot, HashBytes>, MailToken>(
-        0xca, section: 57, paidBy: .perUser(MailToken.maxPerUser), isRestored: false,
+        0xca, section: 57, paidBy: .perUser(MailToken.maxPerUser), restore: .omitted,
         lifespan: { Lifespan(until: $0.expires, for: $0.purpose.lifetime).stamped() })
 
-    // MARK: Lists
+    // MARK: Notifications
 
-    /// The items shared with each user or team.
-    static let shares = Table<Key3<InBucket, Escaped<BucketName>, ItemNumber>, Share>(
-        0x5b, section: 26, paidBy: [.auxiliary, .audit],
-        indexes: { IndexEntries(keys: [$1.indexKey(in: $0.0)]) },
-        lifespan: {
-            $0.revoked.map { Lifespan(from: $0, for: CatalogLimits.itemTombstoneLifetime) }
-        })
-    static let sharesBySender = IndexTable<
-        Key3<InBucket, Key2<Share.Stage, Escaped<UserName>>, NewestItem>
-    >(0x92, paidBy: .each(shares))
-    typealias NewestItem = Key3<Descending<Timestamp>, Escaped<BucketName>, ItemNumber>
-    static let mounts = Table<ByName<UserName>, MountTable>(0x6e, section: 34, paidBy: .perUser(1))
-    static let favorites = Table<ByName<UserName>, Favorites>(
-        0x87, section: 42, paidBy: .perUser(1))
-    /// The running and recent jobs. Correcting a stamp lets a stalled job be resumed.
-    static let jobs = Table<Key2<InBucket, UInt64>, DriveJob>(
-        0x6d, section: 33, paidBy: .perUser(CatalogLimits.jobsPerUser),
-        lifespan: { Lifespan(from: $0.updated, for: CatalogLimits.jobLifetime).stamped() },
-        restamp: { (job, key, entry) throws(StoreError) in
-            try entry.set(key, to: job.recorded(at: entry.now))
-        })
-    static let inboxes = Table<InBucket, Inbox>(0x81, section: 44, paidBy: .perUser(1))
     /// The notifications that haven't reached all their recipients yet, by origin and recipient.
     static let notifications = Table<Key3<InBucket, Escaped<UserName>, Topic>, UserNotification>(
-        0x80, section: 43, paidBy: [.changes, .audit])
+        0x80, section: 43, paidBy: [.changes, .audit], restore: .unchanged)
     typealias Topic = Key3<UserNotification.Kind, Escaped<BucketName>, ItemNumber>
 }
 

@@ -2,48 +2,7 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Which derived results the files of a drive should have.
-@Wire public struct Coverage: WireMessage, Equatable {
-    /// The version of the decoders and of `FileFormat`. Raising it retries all failures. Other
-    /// results are replaced only below `textRevision` or `FileFormat.thumbnailRevision`.
-    public static let currentRevision: UInt16 = 2
-    /// The first revision under which a successful result is replaced. Replicas of release 0.2.0
-    /// would keep the old one, so it needs `ClusterVersion.thirdRelease`.
-    static let firstReplacingRevision: UInt16 = 2
-    /// The latest revision that has improved the extraction of text, or its terms.
-    public static let textRevision: UInt16 = 2
-
-    /// 0 until the first `CoverDrive`. Till then, work adds only rows that release 0.1.0 can read.
-    public var revision: UInt16 = 0
-    public var indexesText = false
-    /// Whether every file gets a fingerprint and a `HashState`. It is never turned off, and needs
-    /// `ClusterVersion.thirdRelease`.
-    public var checksHashes = false
-    /// `nil` if scanning was never on. It needs `ClusterVersion.thirdRelease`.
-    public var scan: ScanPolicy?
-
-    /// Returns the revision for drives and new results. Until `ClusterVersion.thirdRelease` is
-    /// confirmed, it is that of release 0.2.0.
-    public static func usableRevision(isConfirmed: Bool) -> UInt16 {
-        isConfirmed ? Self.currentRevision : Self.firstReplacingRevision - 1
-    }
-
-    /// Returns whether a result lacks what a revision has improved, and is due to be replaced.
-    func replaces(_ result: Derivation, improvedIn improved: UInt16) -> Bool {
-        result.revision < improved && improved <= self.revision
-    }
-
-    /// Returns the coverage of a drive that has this one, and is given `wanted`.
-    fileprivate func updated(to wanted: Coverage) -> Coverage {
-        Coverage(
-            revision: max(self.revision, wanted.revision), indexesText: wanted.indexesText,
-            checksHashes: self.checksHashes || wanted.checksHashes,
-            scan: wanted.scan ?? self.scan)
-    }
-}
-
-/// Sets a drive's `Coverage`, and has background work go over its existing files. It needs
-/// `ClusterVersion.secondRelease`.
+/// Sets a drive's `Coverage`, and has background work go over its existing files.
 @Wire public struct CoverDrive: Command {
     public static let rules = CommandRules(
         tag: 248, scope: .dataGroups, proposer: .leader, isIdempotent: true, grows: true)
@@ -119,5 +78,15 @@ import Wire
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         entry.put(Tables.coverage.key, self.coverage)
         return .workRecorded
+    }
+}
+
+extension Coverage {
+    /// Returns the coverage of a drive that has this one, and is given `wanted`.
+    fileprivate func updated(to wanted: Coverage) -> Coverage {
+        Coverage(
+            revision: max(self.revision, wanted.revision), indexesText: wanted.indexesText,
+            checksHashes: self.checksHashes || wanted.checksHashes,
+            scan: wanted.scan ?? self.scan)
     }
 }

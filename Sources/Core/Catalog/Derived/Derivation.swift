@@ -2,8 +2,7 @@ import Formats
 import Primitives
 import Wire
 
-/// How a result was derived from a file's content. Anything but the default needs
-/// `ClusterVersion.secondRelease`.
+/// How a result was derived from a file's content.
 @Wire public struct Derivation: WireMessage, Equatable {
     /// The `Coverage.currentRevision` of the decoders, or 0 for a result from before it existed.
     public var revision: UInt16 = 0
@@ -22,4 +21,11 @@ import Wire
 public enum DecodeFailure: UInt8, CaseIterable, WireMessage {
     case damaged = 1
     case password, tooLarge, tooComplex
+}
+
+extension Coverage {
+    /// Returns whether a result lacks what a revision has improved, and is due to be replaced.
+    func replaces(_ result: Derivation, improvedIn improved: UInt16) -> Bool {
+        result.revision < improved && improved <= self.revision
+    }
 }

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Returns a `DerivedKind` of a file's content. The edge has checked the right to read the
-/// file. It needs `ClusterVersion.secondRelease`.
+/// file.
 @Wire public struct DerivedQuery: Query {
     public static let rules = QueryRules(tag: 247, mayAnswerFromMemory: true)
 

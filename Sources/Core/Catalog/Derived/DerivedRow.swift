@@ -2,24 +2,6 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// What is derived from a file's content, besides thumbnails.
-public enum DerivedKind: UInt8, CaseIterable, WireMessage, KeyNumber {
-    /// An office file, converted.
-    case pdf = 1
-    /// A document's text, and the filter of its words.
-    case text = 2
-    /// A spreadsheet's cells, as JSON. It needs `ClusterVersion.thirdRelease`.
-    case grid = 5
-
-    var contentType: String {
-        switch self {
-        case .pdf: "application/pdf"
-        case .text: "text/plain"
-        case .grid: "application/json"
-        }
-    }
-}
-
 /// One `DerivedKind` of a file's content, or why there is none.
 @Wire struct DerivedRow: WireMessage, Equatable {
     /// The bytes, or `nil` after a failure, without any text, or if the file itself is the text.
@@ -38,35 +20,6 @@ public enum DerivedKind: UInt8, CaseIterable, WireMessage, KeyNumber {
     }
 }
 
-/// A drive's state concerning derived results.
-@Wire struct DerivedState: WireMessage, Equatable {
-    var coverage = Coverage()
-    /// When work last started over. Files from before then wait behind newer ones.
-    var coveredAt: VersionID?
-    /// The bytes of PDFs and grids, which share one allowance.
-    var pdfBytes: UInt64 = 0
-    var textBytes: UInt64 = 0
-    /// It needs `ClusterVersion.thirdRelease`, like the remaining fields.
-    var census: FileCensus?
-    /// Whether the drive has ever had an `EditingRow`. If not, writes look for none.
-    var wasEdited = false
-    /// The bytes of editing states.
-    var editingBytes: UInt64 = 0
-    /// The changes that `SaveText` may make before it is charged like other commands.
-    var saves = RowBudget()
-
-    mutating func charge(editing bytes: Int64) {
-        self.editingBytes = self.editingBytes.adding(bytes)
-    }
-
-    mutating func add(_ bytes: Int64, of kind: DerivedKind) {
-        switch kind {
-        case .pdf, .grid: self.pdfBytes = self.pdfBytes.adding(bytes)
-        case .text: self.textBytes = self.textBytes.adding(bytes)
-        }
-    }
-}
-
 extension DriveView {
     /// Returns a derived result, unless it is a failure of older decoders or an outdated text.
     func currentResult(_ kind: DerivedKind, of id: ManifestID) throws(StoreError) -> DerivedRow? {
@@ -75,11 +28,6 @@ extension DriveView {
         if old.failure != nil { return try self.coverage().revision > old.revision ? nil : row }
         guard kind == .text else { return row }
         return try self.coverage().replaces(old, improvedIn: Coverage.textRevision) ? nil : row
-    }
-
-    /// Returns the drive's coverage, which is the default if the drive doesn't exist.
-    func coverage() throws(StoreError) -> Coverage {
-        try self.row()?.derived.coverage ?? Coverage()
     }
 }
 

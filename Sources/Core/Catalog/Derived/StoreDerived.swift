@@ -4,7 +4,7 @@ import Wire
 
 /// Stores a `DerivedKind` of a file's content, or why there is none. The first result is kept,
 /// unless it is a failure of older decoders, or a text that is outdated or whose encoding a user
-/// has corrected. It needs `ClusterVersion.secondRelease`.
+/// has corrected.
 @Wire public struct StoreDerived: Command {
     public static let rules = CommandRules(
         tag: 247, scope: .dataGroups, proposer: .edge, isIdempotent: true, grows: true)

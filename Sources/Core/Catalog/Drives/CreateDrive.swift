@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Creates an additional drive for a team.
-@Wire public struct CreateDrive: Command {
+@Wire public struct CreateDrive: DelegatedCommand {
     public static let rules = CommandRules(
         tag: 78, scope: .dataGroups, proposer: .operator, isIdempotent: true, grows: true)
 
@@ -40,7 +40,7 @@ import Wire
 }
 
 /// Transfers a drive to another user or team, or deletes it with all its contents.
-@Wire public struct TransferDrive: Command {
+@Wire public struct TransferDrive: DelegatedCommand {
     public static let rules = CommandRules(
         tag: 79, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 

@@ -68,7 +68,7 @@ import Wire
     /// The limit on the weight of the files, or `nil` without a quota. History and auxiliary rows
     /// may each have the same again.
     var maxItems: UInt64? {
-        self.quotaBytes.map { max($0 / ItemQuota.bytesPerItem, ItemQuota.minItems) }
+        self.quotaBytes.map { max($0 / ItemWeight.bytesPerItem, ItemQuota.minItems) }
     }
 
     /// Returns the weight that can still be added, or `UInt64.max` without a quota.

@@ -38,7 +38,7 @@ public enum DriveRefusal: UInt8, Error, CaseIterable, WireMessage {
     /// A lock whose token the subject doesn't present forbids the change.
     case locked = 200
     case noSuchLock = 201
-    /// An upload's chunks don't have the content hash that it declared. The upload was aborted.
+    /// An upload's parts don't have the content hash that it declared. The upload was aborted.
     case contentMismatch = 226
     /// A file's media type exceeds `CatalogLimits.mediaTypeBytes`.
     case mediaTypeTooLong = 227

@@ -4,6 +4,13 @@ import Primitives
 /// Read-only access to the items and permissions of one drive.
 ///
 /// Reads throw a `StoreError` if the store fails or a row is corrupt.
+///
+/// A user's access to an item is the strongest role that they or their teams have on the drive, on
+/// the item or on any folder above it, capped by the scope of their session or link. It also has a
+/// starting point in time: a share doesn't reveal what was deleted or overwritten earlier.
+///
+/// For example, Anna deletes `/Plans/old.txt` and then shares `/Plans` with Ben. Ben can read the
+/// folder, but doesn't see `old.txt` in its trash.
 @Memberwise public struct DriveView {
     @Label("_") let view: CatalogView
     @Label("_") let name: BucketName
@@ -54,6 +61,8 @@ import Primitives
         let recipients = subject.recipients
         var firstDeletion: VersionID?
         for item in items {
+            // An item that was moved into a shared folder doesn't bring its earlier history along.
+            // This comes before the item's own grants, which may reach further back.
             if let moved = item.shared { rights?.narrow(to: moved) }
             for grant in try self.grants(on: item.number, to: recipients) {
                 if rights == nil {
@@ -62,6 +71,7 @@ import Primitives
                     rights?.add(grant, on: item.number, belowDeletionAt: firstDeletion)
                 }
             }
+            // Remember the deletion, so that an older grant below it doesn't reveal this folder.
             if case .deleted = item.state {
                 firstDeletion = min(item.placedChange, firstDeletion ?? item.placedChange)
             }
@@ -152,6 +162,7 @@ import Primitives
         if let folder = try self.folders?.presentFolder(number) { return folder }
         guard let location = try self.location(of: number) else { return nil }
         if case .purged = location { return nil }
+        // Returning `nil` here would report a damaged drive's item as deleted.
         guard let item = try self.item(at: location) else {
             throw .corrupt("item \(number) of drive \(self.name) is missing from its location")
         }
@@ -267,5 +278,12 @@ extension DriveView {
         guard policy != nil, var file = item.file else { return }
         file.scan = try self.scanStatus(of: file, under: policy)
         item.content = .file(file)
+    }
+}
+
+extension DriveView {
+    /// Returns the drive's coverage, which is the default if the drive doesn't exist.
+    func coverage() throws(StoreError) -> Coverage {
+        try self.row()?.derived.coverage ?? Coverage()
     }
 }

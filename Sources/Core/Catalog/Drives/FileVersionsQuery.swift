@@ -13,6 +13,9 @@ import Wire
     /// Whether to fill in each version's `readers`, for a move to another drive.
     public private(set) var includesReaders = false
     public var after: KeySuffix?
+    /// Whether to add the versions that the subject may not read, to find out what a deletion would
+    /// destroy. They must not be shown to anyone. It needs `ClusterVersion.thirdRelease`.
+    public var includesHidden = false
 
     public func answer(
         in drive: DriveView, from view: CatalogView
@@ -27,7 +30,8 @@ import Wire
         return try PageBudget(self.limit, in: view).page(at: prefix, after: self.after?.bytes) {
             (row) throws(StoreError) in
             var version = try row.value()
-            guard version.isReadable(by: self.subject, with: target.access) else { return nil }
+            guard self.includesHidden || version.isReadable(by: self.subject, with: target.access)
+            else { return nil }
             version.file.scan = try drive.scanStatus(of: version.file, under: policy)
             guard let others, version.readers.isEmpty else { return version }
             let replaced = version.replacedChange

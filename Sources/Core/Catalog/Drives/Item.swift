@@ -37,7 +37,7 @@ import Wire
     @Limit(CatalogLimits.folderPropertyBytes) public internal(set) var properties: [UInt8] = []
     /// How long the item stays in the trash, or `nil` if it was never deleted.
     var retentionDays: UInt16?
-    /// Like `FileDetails.isOwnerOnly`, for a folder. It needs `ClusterVersion.secondRelease`.
+    /// Like `FileDetails.isOwnerOnly`, for a folder.
     public internal(set) var isOwnerOnly: Bool = false
 
     /// The data specific to a folder or a file.
@@ -106,7 +106,7 @@ import Wire
     public var weight: UInt64 {
         switch self.content {
         case .folder(let sums):
-            sums.weight &+ ItemQuota.weight(metadataBytes: self.properties.count)
+            sums.weight &+ ItemWeight.of(metadataBytes: self.properties.count)
         case .file(let file): file.head.attributes.weight()
         }
     }
@@ -255,11 +255,11 @@ extension UInt64 {
     public var author: UserName?
     /// When the file was created on the client, in seconds since 1970, if it has said so.
     public var createdSeconds: Int64?
-    /// See `StoredFile.fingerprintStatus`. It needs `ClusterVersion.secondRelease`.
+    /// See `StoredFile.fingerprintStatus`.
     public var fingerprint: DeclaredFingerprint?
-    /// The SHA-256 of the SHA-256s of the chunks that the file was uploaded in, as edges computed
-    /// them. It needs `ClusterVersion.secondRelease`.
-    @Limit(32...32) public var chunkListHash: [UInt8]?
+    /// The SHA-256 of the SHA-256s of the parts that the file was uploaded in, as edges computed
+    /// them.
+    @Limit(32...32) public var partListHash: [UInt8]?
     /// Whether the hashes above, and those of the file's parts, are right.
     public var hashState: HashState = .unchecked
     /// How the client has compressed the content, such as `gzip`. The drive stores and serves it as
@@ -269,13 +269,16 @@ extension UInt64 {
     public internal(set) var hashProgress: HashProgress?
     /// How a text is decoded, or `nil` if that is left to `DecodedText`.
     public var encoding: ChosenEncoding?
+    /// Whether the uploader has asked that virus scanning treat the content as a stranger's. It
+    /// needs `ClusterVersion.thirdRelease`.
+    public var isUntrusted = false
 
     public static let maxSenderBytes = 100
     public static let maxCompressionBytes = 32
 
     /// Takes what describes the bytes from a file that has the same ones.
     public mutating func describeContent(as other: FileDetails) {
-        (self.contentHash, self.chunkListHash) = (other.contentHash, other.chunkListHash)
+        (self.contentHash, self.partListHash) = (other.contentHash, other.partListHash)
         (self.hashState, self.compression) = (other.hashState, other.compression)
         (self.fingerprint, self.hashProgress) = (other.fingerprint, other.hashProgress)
         self.encoding = other.encoding

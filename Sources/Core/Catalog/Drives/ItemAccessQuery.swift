@@ -39,6 +39,8 @@ public enum DriveAction: UInt8, CaseIterable, WireMessage {
             guard found.item != nil || isNew, found.isVisible(with: access) else {
                 throw DriveRefusal.noSuchItem
             }
+            // The inquirer may manage only a shared folder. The names of the folders above it, and
+            // with whom those are shared, are none of their business.
             items = items.drop { $0.number != access.top }
             drive.itemsWithoutGrants = found.items.dropLast(items.count).map(\.number)
         }

@@ -27,7 +27,7 @@ import Wire
     /// Whether to also report folders that have only a changed descendant.
     public private(set) var includesAncestors = false
     public var snapshot: UInt64?
-    /// See `SnapshotQuery.filtered(page:current:)`. It needs `ClusterVersion.secondRelease`.
+    /// See `SnapshotQuery.filtered(page:current:)`.
     public private(set) var acceptsPlaceholders = false
     public static let maxSeen = 66
 

@@ -4,11 +4,8 @@ import Wire
 
 /// Keeps the metadata of a drive in proportion to its quota.
 ///
-/// The unit is the *item*: a file, folder or object with less than 1 KiB of client-defined
-/// metadata. A *weight* is a number of items.
+/// It counts in items: see `ItemWeight`.
 struct ItemQuota {
-    /// The quota that pays for one item.
-    static let bytesPerItem: UInt64 = 4 << 10
     static let minItems: UInt64 = 1_000
     /// Tombstones and change records outlive their items, so changes have a `RowBudget`.
     private static let changesPerItem: UInt64 = 5
@@ -21,8 +18,6 @@ struct ItemQuota {
     private static let linkDivisor: UInt64 = 10
 
     let tree: DriveTree
-
-    static func weight(metadataBytes: Int) -> UInt64 { 1 + UInt64(metadataBytes >> 10) }
 
     /// Charges the write of an item, or returns why it exceeds the quota. Deleting is free.
     func charge(writing item: Item, over before: Item?) throws(StoreError) -> DriveRefusal? {
@@ -52,7 +47,7 @@ struct ItemQuota {
         let subject = tree.subject
         let isAdmitted = tree.drive.changes.take(
             of: changes, leaving: reserve, minRation: Self.minChangeRation, at: tree.entry.now,
-            for: Self.sender(subject?.user, kind: subject?.link == nil ? 0 : 1))
+            for: ItemWeight.sender(subject?.user, kind: subject?.link == nil ? 0 : 1))
         guard isAdmitted else { return .changeQuotaExceeded }
         return try self.chargeLink(growth, limit: limit / Self.linkDivisor)
     }
@@ -65,7 +60,7 @@ struct ItemQuota {
         let reserve = event.action == .read || event.action == .signInFailed ? entries / 2 : 0
         return self.tree.drive.audited.take(
             of: entries, leaving: reserve, minRation: Self.minAuditRation, at: now,
-            for: Self.sender(event.user, kind: event.action.rawValue))
+            for: ItemWeight.sender(event.user, kind: event.action.rawValue))
     }
 
     /// Charges the history that announcing a lock adds, or returns `false` if there is no space.
@@ -75,18 +70,13 @@ struct ItemQuota {
         let changes = limit * Self.changesPerItem
         return self.tree.drive.changes.take(
             of: changes, leaving: changes, minRation: Self.minChangeRation, at: self.tree.entry.now,
-            for: Self.sender(nil, kind: 2))
-    }
-
-    /// Identifies one kind of a user's activity.
-    static func sender(_ user: UserName?, kind: UInt8) -> UInt64 {
-        StableHash.of([kind] + Array((user?.text ?? "").utf8))
+            for: ItemWeight.sender(nil, kind: 2))
     }
 
     /// Who pays for the auxiliary rows that the command adds, or `nil` for the owner.
     var payer: UInt64? {
         guard let subject = self.tree.subject, !self.isByOwner else { return nil }
-        return Self.sender(subject.user, kind: subject.link == nil ? 0 : 1)
+        return ItemWeight.sender(subject.user, kind: subject.link == nil ? 0 : 1)
     }
 
     /// Checks `Drive.auxiliaryItems`. No user can keep another from sharing or uploading.

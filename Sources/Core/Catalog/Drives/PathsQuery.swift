@@ -21,6 +21,10 @@ import Wire
 }
 
 /// Walks a drive in the byte order of paths, although folders store their children by folded name.
+///
+/// For example, the children `a/`, `a.txt` and `B` are stored in that order, but S3 lists `B`,
+/// `a.txt`, `a/…`. No cursor gives that order, so each batch scans the whole folder and keeps the
+/// smallest paths that follow the previous batch.
 private struct PathListing {
     private let drive: DriveView
     private let list: ListObjects
@@ -137,6 +141,7 @@ private struct PathListing {
                 self.lastCommonPrefix.map({ !path.starts(with: $0) }) ?? true
             else { continue }
             children.append(Child(path: path, item: item))
+            // Sorting only when the list has doubled spreads its cost over many children.
             if children.count > 2 * maxCount { shorten() }
         }
         shorten()

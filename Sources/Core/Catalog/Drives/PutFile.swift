@@ -3,6 +3,11 @@ import Primitives
 import Wire
 
 /// Creates or overwrites a file in a drive. Overwritten content is kept as an old version.
+///
+/// The content was stored before this command was proposed, and anything may have changed since. So
+/// permissions, the precondition, locks and the quota are checked here, in the same log entry that
+/// writes the file. Of two clients that save over the same version with a precondition, the second
+/// gets `changed`.
 @Wire public struct PutFile: ItemCommand {
     public static let rules = CommandRules(
         tag: 64, scope: .dataGroups, proposer: .edge, grows: true)
@@ -34,6 +39,7 @@ import Wire
     /// - Parameter mayBeAtomicSave: Whether the file may complete an editor's save.
     func apply(to tree: DriveTree, mayBeAtomicSave: Bool) throws -> DriveOutcome {
         let entry = tree.entry
+        // The edge used the key of an earlier drive with this name, so nobody could read the file.
         if case .object(let content) = self.content, content.sealedFor != tree.sealedFor {
             return .bucketReplaced
         }
@@ -42,6 +48,8 @@ import Wire
         let free = try tree.uploaderDestination(
             for: self.path, found, createsParents: self.missingFolders != .refused,
             sentBy: self.subject)
+        // An uploader may add files, but neither see nor replace any. If the name is taken, the
+        // file gets a numbered one.
         if let free {
             tree.skipNumbers(for: self.path, to: free)
             found = free
@@ -55,6 +63,7 @@ import Wire
         var upload: Upload?
         switch self.content {
         case .object(let content):
+            // Stores may already be deleting such a chunk, so no new file may refer to it.
             if let chunk = try entry.chunks.markedChunk(in: content, of: self.drive.slot) {
                 return .chunkMarkedForDeletion(chunk)
             }
@@ -91,10 +100,11 @@ import Wire
     private func mayComplete(
         _ name: UploadName, at revision: UInt64, _ view: CatalogView
     ) throws(StoreError) -> Bool {
+        // If the upload has changed since the edge listed its parts, that list may be wrong.
         guard try view.progress(of: name)?.revision == revision else { return false }
         guard let upload = try view.fileUpload(name) else { return true }
         // Only `CompleteFileUpload` checks a plan.
-        return upload.plan.isOpenEnded && upload.user == self.subject.user
+        return upload.plan.mode == .openEnded && upload.user == self.subject.user
     }
 
     private func stored(
@@ -104,20 +114,18 @@ import Wire
         if self.conditions != nil, let before = replaced?.file?.head.attributes {
             attributes.metadata = before.metadata.filter { $0.name == Self.propertiesHeader }
         }
-        let head = ObjectHead(
-            version: tree.entry.version, manifest: manifest, isInline: self.content.isInline,
-            sealedFor: tree.sealedFor, size: self.file.size, modified: tree.entry.now,
-            etag: self.file.etag, sha256: self.file.sha256, checksums: self.file.checksums,
-            attributes: attributes)
-        return StoredFile(head: head, details: self.file.details)
+        return self.file.stored(
+            as: manifest, isInline: self.content.isInline, attributes: attributes, in: tree)
     }
 
     private func checkLocksAndSpace(at found: FoundPath, in tree: DriveTree) throws {
-        // `WriteRules` would refuse too, but by rolling back a whole `PutFiles`.
+        // `WriteRules` would refuse too, but by rolling back the whole command. In a `PutFiles`,
+        // one locked file would then fail all the others.
         guard try tree.locks.allowsWriting(found.items, by: self.subject) else {
             throw DriveRefusal.locked
         }
         if let imported { return try imported.check(size: self.file.size, at: found, in: tree) }
+        // An upload already holds quota for its bytes, which must not be counted twice.
         var held: UInt64 = 0
         if case .upload(let id, _, _, _) = self.content {
             held = try tree.entry.view.heldBytes(of: UploadName(bucket: self.drive, id: id))
@@ -171,6 +179,21 @@ extension FoundPath {
     public var checksums: [ObjectChecksum] = []
     public private(set) var attributes = ObjectAttributes()
     public private(set) var details = FileDetails()
+
+    /// Returns the file as the version that the current log entry writes.
+    ///
+    /// - Parameter attributes: Replaces the file's own, for a command that keeps older ones.
+    func stored(
+        as manifest: ManifestID, isInline: Bool, attributes: ObjectAttributes? = nil,
+        in tree: DriveTree
+    ) -> StoredFile {
+        let head = ObjectHead(
+            version: tree.entry.version, manifest: manifest, isInline: isInline,
+            sealedFor: tree.sealedFor, size: self.size, modified: tree.entry.now, etag: self.etag,
+            sha256: self.sha256, checksums: self.checksums,
+            attributes: attributes ?? self.attributes)
+        return StoredFile(head: head, details: self.details)
+    }
 }
 
 extension DriveTree {

@@ -12,7 +12,7 @@ import Wire
     /// edge has taken over the job.
     public let known: Timestamp
     /// Whether a request waits for the result. If such a job ends quickly, its record is deleted,
-    /// so that it doesn't count against the user's limit. It needs `ClusterVersion.secondRelease`.
+    /// so that it doesn't count against the user's limit.
     public private(set) var isAwaited: Bool = false
 
     /// Too short for another edge to consider the job stalled, which would record it again.

@@ -1,6 +1,6 @@
-/// A command that a session or link may cause. `OpenEntry` runs it only if the subject's scope
+/// A command that a session or link may cause. `CommandRunner` runs it only if the subject's scope
 /// allows this kind of command. `DriveView.rights` then confines it to the scope's folder.
-public protocol ScopedCommand: Command {
+public protocol ScopedCommand: Command, ItemLimitRefusing {
     var subject: Subject { get }
 
     /// Returns the command's outcome if it is refused or rolled back for `reason`.
@@ -8,6 +8,10 @@ public protocol ScopedCommand: Command {
 }
 
 extension ScopedCommand {
+    public var resultAtItemLimit: CommandResult {
+        CommandResult(self.outcome(refusedFor: .limitReached))
+    }
+
     /// Whether the scope allows the command. One that isn't listed is refused to every scope.
     private var isInScope: Bool {
         guard let role = self.subject.scope?.role else { return true }
@@ -17,7 +21,7 @@ extension ScopedCommand {
         case is FenceWriter: return role >= .viewer
         case is CopyFile, is CreateFolder, is DeleteItem, is MoveItem, is SetFileMetadata,
             is SetProperties, is LockItem, is UnlockItem, is KeepParts, is ExtendAllowance,
-            is RevokeNestedShareLinks, is SaveText:
+            is RevokeNestedShareLinks, is SaveText, is AdmitVisitor:
             return role >= .editor
         case is SetGrant, is CreateShareLink, is ChangeShareLink, is DeleteShareLink, is PurgeItem,
             is EmptyTrash, is DeleteFileVersions:

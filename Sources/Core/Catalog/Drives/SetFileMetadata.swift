@@ -17,8 +17,7 @@ import Wire
     public let precondition: ItemPrecondition
     /// If set, only the time, flags and encoding that it states change.
     public private(set) var details: FileDetails?
-    /// Whether the item may be a folder, if `details` has nothing but `isOwnerOnly`. It needs
-    /// `ClusterVersion.secondRelease`.
+    /// Whether the item may be a folder, if `details` has nothing but `isOwnerOnly`.
     public private(set) var acceptsFolder: Bool = false
 
     public init(

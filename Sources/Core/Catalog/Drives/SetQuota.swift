@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Sets a drive's quota. Existing files are kept even if they exceed it.
-@Wire public struct SetQuota: Command {
+@Wire public struct SetQuota: DelegatedCommand {
     public static let rules = CommandRules(
         tag: 70, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 

@@ -14,7 +14,7 @@ import Wire
     @Limit(CatalogLimits.itemDepth) public private(set) var start: [TreePosition] = []
     @Limit(CatalogLimits.itemPage) public private(set) var limit: Int = CatalogLimits.itemPage
     public var snapshot: UInt64?
-    /// See `SnapshotQuery.filtered(page:current:)`. It needs `ClusterVersion.secondRelease`.
+    /// See `SnapshotQuery.filtered(page:current:)`.
     public private(set) var acceptsPlaceholders = false
 
     public func answer(in drive: DriveView, from view: CatalogView) throws -> TreePage {

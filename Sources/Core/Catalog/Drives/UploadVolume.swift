@@ -63,7 +63,7 @@ import Wire
     }
 }
 
-/// Adds an edge's counts to a drive's `UploadVolume`. It needs `ClusterVersion.secondRelease`.
+/// Adds an edge's counts to a drive's `UploadVolume`.
 @Wire public struct RecordUploadVolume: Command {
     public static let rules = CommandRules(tag: 228, scope: .dataGroups, proposer: .edge)
 

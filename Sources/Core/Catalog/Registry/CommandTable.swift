@@ -1,4 +1,5 @@
 import Primitives
+import Wire
 
 /// The registry of all command types that a leader evaluates.
 public enum CommandTable {
@@ -112,6 +113,7 @@ public enum CommandTable {
         PutFile.self,
         PutFiles.self,
         SaveText.self,
+        AdmitVisitor.self,
         CreateFolder.self,
         SetProperties.self,
         ChangeFavorites.self,
@@ -246,4 +248,19 @@ public enum CommandTable {
         }
         return types
     }()
+}
+
+extension AnyCommand: WireMessage {
+    public func encode(into writer: inout ByteWriter) {
+        CommandTag.write(self.rules.tag, into: &writer)
+        self.command.encode(into: &writer)
+    }
+
+    public init(from reader: inout ByteReader) throws(FormatError) {
+        let at = reader.offset
+        guard let type = CommandTable.type(of: try CommandTag.read(from: &reader)) else {
+            throw .invalid(field: "operation", offset: at)
+        }
+        self.init(try type.init(from: &reader))
+    }
 }

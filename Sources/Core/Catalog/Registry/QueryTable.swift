@@ -1,4 +1,5 @@
 import Primitives
+import Wire
 
 /// The registry of all query types that a group answers.
 public enum QueryTable {
@@ -65,7 +66,7 @@ public enum QueryTable {
         FileUploadsQuery.self,
         FingerprintQuery.self,
         ChunkIDsQuery.self,
-        AnnouncedChunksQuery.self,
+        AnnouncedPartsQuery.self,
         AuditQuery.self,
         ThumbnailQuery.self,
         DerivedQuery.self,
@@ -105,7 +106,6 @@ public enum QueryTable {
 
         // Chunks.
         ChunkStatesQuery.self,
-        DeduplicatedChunksQuery.self,
         DeletionsQuery.self,
         PendingCopiesQuery.self,
         HoldingsQuery.self,
@@ -155,4 +155,19 @@ public enum QueryTable {
         }
         return types
     }()
+}
+
+extension AnyQuery: WireMessage {
+    public func encode(into writer: inout ByteWriter) {
+        writer.write(self.rules.tag)
+        self.query.encode(into: &writer)
+    }
+
+    public init(from reader: inout ByteReader) throws(FormatError) {
+        let at = reader.offset
+        guard let type = QueryTable.type(of: try reader.read()) else {
+            throw .invalid(field: "query", offset: at)
+        }
+        self.init(try type.init(from: &reader))
+    }
 }

@@ -22,11 +22,9 @@ import Wire
     public var allowsForwarding = false
     /// Whether all of its clients can reach the node, so edges may redirect downloads to it.
     public var redirectsLinks = false
-    /// Where a public node is. Clients near it are sent there for links and public objects. It
-    /// needs `ClusterVersion.secondRelease`.
+    /// Where a public node is. Clients near it are sent there for links and public objects.
     public var location: GeoLocation?
-    /// Whether `location` also attracts signed-in users, whose private files the node then sees. It
-    /// needs `ClusterVersion.secondRelease`.
+    /// Whether `location` also attracts signed-in users, whose private files the node then sees.
     public var attractsUsers = false
 
     /// Returns the length of the longest prefix that contains an address, or `nil` if none does.

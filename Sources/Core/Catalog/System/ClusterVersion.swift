@@ -16,8 +16,11 @@ import Wire
     /// Adds the formats of release 0.3.0.
     public static let thirdRelease = Self(4)
 
-    /// The versions of a cluster in which this release can run.
+    /// The versions of a cluster whose data this release can open, and whose logs it can replicate.
     public static let supported = Self.first...Self.thirdRelease
+    /// The oldest version at which this release serves. It has no code for running beside older
+    /// releases, so below this version a node only waits for the version to be raised.
+    public static let oldestServed = Self.secondRelease
     /// The release that introduced the newest version. Once it is published, that can't change.
     public static let newestRelease = "0.3.0"
 

@@ -81,6 +81,7 @@ enum HTMLText {
     private static func popTag(from rest: inout ArraySlice<UInt8>) -> (
         name: ArraySlice<UInt8>, isEnd: Bool
     )? {
+        // Any other `<` is text, as in "a < b".
         guard let first = rest.first, Self.isLetter(first) || "/!?".utf8.contains(first) else {
             return nil
         }
@@ -97,11 +98,13 @@ enum HTMLText {
             .prefix { $0 > 0x20 && $0 != UInt8(ascii: "/") && $0 != UInt8(ascii: ">") }.lowercased
         var previous: UInt8 = 0
         while let byte = rest.popFirst(), byte != UInt8(ascii: ">") {
+            // A quoted attribute value may contain `>`, which doesn't end the tag.
             if previous == UInt8(ascii: "="), "\"'".utf8.contains(byte) {
                 rest = rest.drop { $0 != byte }.dropFirst()
             }
             if byte > 0x20 { previous = byte }
         }
+        // An element that closes itself has no end tag, so skipping would drop the rest.
         if !isEnd, previous != UInt8(ascii: "/"), Self.unseen.contains(name) {
             skip(to: Array("</".utf8) + name)
         }

@@ -112,11 +112,13 @@ struct SavedMail {
         while let line = rest.popLine() {
             guard line.starts(with: delimiter) else { continue }
             let end = line.dropFirst(delimiter.count).trimming { $0 <= 0x20 }
+            // The line may belong to a nested part whose boundary only begins like this one.
             guard end.isEmpty || end.elementsEqual("--".utf8) else { continue }
             if let start { add(body[start..<line.startIndex]) }
             guard end.isEmpty else { return start == nil ? nil : text }
             start = rest.startIndex
         }
+        // The closing delimiter is missing, as in a truncated file, so the rest is the last part.
         guard let start else { return nil }
         add(body[start...])
         return text

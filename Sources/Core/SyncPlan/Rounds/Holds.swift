@@ -33,7 +33,7 @@ struct Holds {
         var hold = self.holds[id] ?? Hold(until: now)
         let first = Duration.milliseconds(error.isTransient ? 50 : 1_000)
         let limit = error == .inUse ? Self.maxInUseDelay : Self.maxDelay
-        hold.until = now + min(first * (1 << min(hold.failures, 12)), limit)
+        hold.until = now + Backoff(from: first, upTo: limit).delay(afterDoublings: hold.failures)
         hold.failures += 1
         let isReported = !error.isTransient || hold.failures >= Self.maxTransientFailures
         if isReported || hold.problem != .busy { hold.problem = isReported ? error : nil }

@@ -1,5 +1,13 @@
 import Primitives
 
+// The second half of a round: approve deletions, plan, and turn the plan's steps into jobs.
+//
+// - A local deletion is sent only after `approve`, where the `DeletionGuard` can hold it for the
+//   user to confirm.
+// - A plan may be worked off over several rounds. The trees change meanwhile, so `take` checks each
+//   step of an older plan again.
+// - An intent is committed before its job starts. After a crash, the next run can then tell its own
+//   work from another device's change.
 extension SyncCore {
     private func planner(at now: Instant) -> Planner {
         let (trees, confirmed) = (self.trees, self.schedule.confirmedMoves)
@@ -65,11 +73,14 @@ extension SyncCore {
 
     /// Approves the `due` deletions that the scan has confirmed, or does as the user has decided.
     mutating func approve(_ due: [EntryID], _ decision: UserRequests.Decision?) {
+        // The folder is a copy that lacks files. They may just not have been copied, so none is
+        // deleted on the server until the user decides.
         if self.trees.position.mayBeIncomplete, decision == nil {
             let missing = self.deletions(among: self.trees.openIDs)
             self.trees.position.mayBeIncomplete = !missing.isEmpty
             return self.trees.deletionGuard.hold(missing)
         }
+        // While parts of the folder are yet to be scanned, a missing file may have moved there.
         guard decision != nil || (!due.isEmpty && !self.folder.isDirty) else { return }
         let (waiting, now) = (self.deletions(among: self.trees.openIDs), self.now)
         if let decision {
@@ -90,6 +101,8 @@ extension SyncCore {
         let total = self.trees.syncedItemCount
         let packed = self.trees.packedByGit(waiting)
         let due = self.deletions(among: due).filter { !self.holds.contains($0, at: now) }
+        // `git gc` deletes many objects that a pack has replaced. They bypass the guard, which
+        // would otherwise take them for a mass deletion.
         let approved = self.trees.deletionGuard.approve(
             due.filter { packed[$0] == nil }, waiting: waiting.filter { packed[$0] == nil },
             total: total, at: self.author.time)
@@ -180,6 +193,7 @@ extension SyncCore {
     private func freePermits(in lane: JobLane) -> Int {
         let limit = self.limits(of: lane).jobs
         let free = limit - self.schedule.running[lane, default: 0]
+        // In a full lane, a file that is much smaller than all running ones gets an extra permit.
         guard free <= 0, let step = self.schedule.queues[lane]?.first,
             let entry = self.trees[step.id]
         else { return free }
@@ -223,6 +237,7 @@ extension SyncCore {
             let sizeBytes = step.operation.sizeBytes(of: entry)
             // The size comes from the server, so the sum stops at the maximum.
             bytes += min(sizeBytes, .max - bytes)
+            // The first step is always taken, or a file above the limit would never be transferred.
             guard steps.isEmpty || bytes <= limits.bytes else {
                 self.schedule.queues[lane]?.prepend(step)
                 break

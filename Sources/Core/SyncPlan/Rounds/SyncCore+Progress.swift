@@ -40,6 +40,10 @@ extension SyncCore {
     }
 
     /// Sums up a round. Only one that has planned looks at every pending entry.
+    ///
+    /// A folder is `upToDate` only if nothing is pending, skipped, stranded or held back as
+    /// read-only. Having nothing left to do isn't enough: a user who sees that state may delete
+    /// their only copy.
     mutating func summarize(into effects: inout [SyncEffect]) {
         let hasPlanned = self.progress.isPlanFresh
         var wakeAt = hasPlanned ? self.nextFullScan : self.schedule.nextPlan
@@ -54,6 +58,8 @@ extension SyncCore {
                 wakeAt = min(wakeAt, max(time, self.schedule.nextPlan))
             }
             self.countPending()
+            // A deletion that is due needs one more scan to confirm it, so start the next round
+            // now.
             if !self.dueDeletions().isEmpty, !self.folder.isDirty {
                 self.schedule.isOutdated = true
             }

@@ -1,5 +1,12 @@
 import Primitives
 
+// Decides when to scan. File system events normally say which folders to look at. A full scan finds
+// what they miss: every hour with events, and every 30 seconds without, but less often if that
+// would take more than a twentieth of the time.
+//
+// The danger is to take a move for a deletion. If a.txt moves into a folder that a scan has already
+// passed, the scan sees only that it is gone. So a deletion first waits out `LocalChange.delay`,
+// and is approved only after a scan that began later.
 extension SyncCore {
     static let scanInterval = Duration.seconds(3_600)
     private static let unwatchedScanInterval = Duration.seconds(30)
@@ -30,10 +37,13 @@ extension SyncCore {
             }
         }
         self.progress.isPlanFresh = isRequested || self.schedule.isPlanDue(at: self.now)
+        // Only deletions that are due before this scan may be approved after it.
         self.dueBeforeScan = self.progress.isPlanFresh ? self.dueDeletions() : []
         // Without events, a deletion may be a move into a folder that was already scanned.
         var mayMissMove = !self.dueBeforeScan.isEmpty
         self.shares.askedAt = max(self.shares.askedAt, self.round.askedAt ?? self.shares.askedAt)
+        // Another agent of the folder waits for a scan. Without events that must be a full one, so
+        // questions alone cause one no sooner than `nextAnswer`.
         if self.shares.askedAt > self.shares.scannedAsOf {
             if self.folder.isWatching || mayMissMove || isRequested
                 || self.now >= min(self.nextFullScan, self.shares.nextAnswer)
@@ -71,8 +81,10 @@ extension SyncCore {
         self.fullScanDuration = scan.fullDuration ?? self.fullScanDuration
         var interval = self.folder.isWatching ? Self.scanInterval : Self.unwatchedScanInterval
         if isFull { self.hasMissedLinks = false }
+        // An event names only the path that was written, not the file's other hard links.
         if self.hasMissedLinks { interval = Self.hardLinkScanDelay }
         let next = self.now + max(interval, self.fullScanDuration * Self.scanShare)
+        // A partial scan must not postpone the full one, or a busy folder would never get it.
         self.nextFullScan = isFull ? next : min(self.nextFullScan, next)
         if isFull {
             self.progress.hasScannedAll = true

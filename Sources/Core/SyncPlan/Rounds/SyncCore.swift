@@ -78,6 +78,7 @@ public struct SyncCore {
     private var stages: [Stage] = []
 
     public init(_ trees: SyncTrees, _ options: Options, author: Author, now: Instant) {
+        trees.createsPrivateFolders = options.createsPrivateFolders
         self.trees = trees
         self.options = options
         self.author = author

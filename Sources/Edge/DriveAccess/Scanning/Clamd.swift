@@ -51,7 +51,6 @@ struct Clamd: Sendable {
     ///
     /// - Throws: `Failure` for an error, or anything unknown.
     static func verdict(of reply: String) throws -> ScanVerdict {
-        // Known bug: ops/reference/known-bugs.md#joined-zip-files
         if reply == "OK" { return .clean }
         let isAlert = reply.hasByteSuffix(" FOUND")
         if reply.utf8.starts(with: "INSTREAM size limit exceeded".utf8)
@@ -67,7 +66,7 @@ struct Clamd: Sendable {
 
     private func connect() async throws -> any ByteStream {
         let deadline = self.loop.now + Self.connectTimeout
-        do throws(StreamError) {
+        do {
             guard self.address.utf8.first != UInt8(ascii: "/"),
                 let tcp = SocketAddress(self.address)
             else {
@@ -86,7 +85,7 @@ struct Clamd: Sendable {
     private func send(_ bytes: [UInt8], to stream: any ByteStream, _ timeout: Duration) async
         -> Bool
     {
-        do throws(StreamError) {
+        do {
             try await stream.write(bytes, by: self.loop.now + timeout)
             return true
         } catch { return false }

@@ -112,7 +112,12 @@ package final class VirusScanner: Sendable {
         reader.mayStore = false
         let clamd = Clamd(address: address, environment: self.drives.environment, loop: loop)
         let reply = try await clamd.scan(timeout: Self.scanTimeout) { try await reader.next() }
-        return try Clamd.verdict(of: reply)
+        let verdict = try Clamd.verdict(of: reply)
+        guard verdict == .clean else { return verdict }
+        let isPartial = try await ZipAudit.hasUnlistedMember(sizeBytes: Int(object.head.size)) {
+            try await reader.collect(UInt64($0.lowerBound)..<UInt64($0.upperBound))
+        }
+        return isPartial ? .notScanned(.malformedArchive) : .clean
     }
 
     /// Returns the scanner's recent condition, or `nil` if scanning is off or it isn't known yet.

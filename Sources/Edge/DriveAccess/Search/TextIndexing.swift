@@ -9,14 +9,16 @@ enum TextIndexing {
     /// The text, one byte that shows truncation, and the sizes of the records.
     private static let outputBytes = PlainText.maxBytes + 64
     private static let smallTextBytes: UInt64 = 128 << 10
+    /// A text, its conversions, and the terms and tokens of its words, if these all differ.
+    private static let memoryPerTextByte = 64
 
     /// Indexes the current content of a file, if its format has text.
     ///
     /// - Returns: `false` if `onlySmallText` is set, and the file is large or needs a decoder.
-    /// - Throws: `DecodeError`, and the errors of `DriveAccess`.
+    /// - Throws: `DecodeError`, `OverloadError` without memory, and the errors of `DriveAccess`.
     static func index(
         _ item: DriveItem, for owner: UserName, _ drives: DriveAccess, onlySmallText: Bool = false,
-        on loop: any EventLoop
+        reserving pools: MemoryPools, on loop: any EventLoop
     ) async throws -> Bool {
         let drive = drives.drive(item.drive, for: owner.subject)
         let found = try await drive.findEvenIfWithheld(ItemPath(from: item.number))
@@ -37,9 +39,11 @@ enum TextIndexing {
             content.encoding = chosen
             return content
         }
-        // Known bug: ops/reference/known-bugs.md#memory-for-indexing
+        let memory = RequestMemory(pools, on: loop)
+        defer { memory.releaseAll() }
         var start: [UInt8] = []
         if format.text == .plain {
+            try await Self.reserve(memory, forTextOf: Int(clamping: file.head.size))
             let reader = try await drive.read(file, on: loop)
             reader.mayStore = false
             start = try await reader.collect(0..<UInt64(PlainText.maxBytes))
@@ -54,11 +58,15 @@ enum TextIndexing {
             let content = await drives.environment.blocking(.compute) { () -> DerivedContent in
                 Self.content(ofPlainFile: bytes, isComplete: isComplete, chosen, indexed)
             }
+            // The result is small, and other texts needn't wait for its commit.
+            memory.releaseAll()
             try await drives.storeDerived(content, as: .text, of: file, in: item.drive, on: loop)
             return true
         }
         if onlySmallText { return false }
-        try await Self.extract(file, format, in: item.drive, drives, on: loop, indexed)
+        // A decoder may take minutes, and only its output says how much memory is needed.
+        memory.releaseAll()
+        try await Self.extract(file, format, in: item.drive, drives, memory, on: loop, indexed)
         // A document under a plain name has no use for a choice, but its task lasts until the
         // result has it. A failure changes nothing else of a stored text.
         if kind == .plain, chosen != nil {
@@ -69,10 +77,17 @@ enum TextIndexing {
         return true
     }
 
+    /// Waits for the memory to index a text, in the pool that requests use for parsed bodies.
+    private static func reserve(_ memory: RequestMemory, forTextOf sizeBytes: Int) async throws {
+        let total = Self.memoryPerTextByte * min(sizeBytes, PlainText.maxBytes)
+        try await memory.reserve(forDocumentOf: 0, growth: 0, bufferBytes: total)
+    }
+
     /// Stores the text of a document, unless it has a current one.
     private static func extract(
         _ file: FoundObject, _ format: FileFormat, in drive: BucketName, _ drives: DriveAccess,
-        on loop: any EventLoop, _ indexed: @escaping @Sendable ([UInt8]) -> DerivedContent
+        _ memory: RequestMemory, on loop: any EventLoop,
+        _ indexed: @escaping @Sendable ([UInt8]) -> DerivedContent
     ) async throws {
         var source = file
         if format.text == .converted {
@@ -86,7 +101,9 @@ enum TextIndexing {
             .text, of: file, from: source, by: job, in: drive, on: loop,
             startingBy: drives.stepDeadline
         ) { output in
-            await drives.environment.blocking(.compute) { () -> DerivedContent in
+            try await Self.reserve(memory, forTextOf: output.count)
+            defer { memory.releaseAll() }
+            return await drives.environment.blocking(.compute) { () -> DerivedContent in
                 let text = PlainText.repairing(output)
                 var content = indexed(text)
                 (content.bytes, content.isTruncated) = (text, output.count > text.count)
@@ -116,11 +133,16 @@ enum TextIndexing {
         let corrected = chosen?.hint.flatMap {
             DecodedText(bytes, isComplete: isComplete, hint: $0)?.utf8
         }
-        // Known bug: ops/reference/known-bugs.md#encodings-of-copies
         // The byte order mark overrules a charset that the file itself names.
         let source = corrected.map { Array("\u{feff}".utf8) + $0 } ?? bytes
         // Snippets are cut from the stored text, or from the file if there is none.
-        if let readable = ReadableText.utf8(of: source, isComplete: isComplete) {
+        if var readable = ReadableText.utf8(of: source, isComplete: isComplete) {
+            // Copies share this text but not the chosen encoding, so it has both readings.
+            if corrected != nil, let own = ReadableText.utf8(of: bytes, isComplete: isComplete),
+                own != readable
+            {
+                readable += [UInt8(ascii: "\n")] + own
+            }
             let text = PlainText.repairing(readable)
             var content = indexed(text)
             content.bytes = text

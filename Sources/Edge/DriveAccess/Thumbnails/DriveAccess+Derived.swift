@@ -20,11 +20,6 @@ extension DriveAccess {
     static let attemptPollInterval: Duration = .milliseconds(20)
     private static let derivedChunkBytes = 4 << 20
 
-    /// Returns whether the cluster can store a `Derivation`.
-    func canStoreDerivations() async throws -> Bool {
-        try await self.objects.metadata.hasReached(.secondRelease, deadline: self.stepDeadline)
-    }
-
     /// The revision of results that are derived from now on. It never decreases.
     var derivationRevision: UInt16 {
         Coverage.usableRevision(
@@ -43,7 +38,6 @@ extension DriveAccess {
         in drive: BucketName, on loop: any EventLoop, startingBy deadline: Instant,
         finish: @escaping @Sendable ([UInt8]) async throws -> DerivedContent
     ) async throws -> FoundObject? {
-        guard try await self.canStoreDerivations() else { throw DecodeError.upgrading }
         let (shared, manifest) = (self.asSystem, file.head.manifest)
         let query = DerivedQuery(kind, of: manifest, in: drive)
         var found = try await self.query(query, deadline: self.stepDeadline)

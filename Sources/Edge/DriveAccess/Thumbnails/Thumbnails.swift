@@ -18,7 +18,7 @@ extension DriveAccess {
         }
         var query = query
         var found = try await self.query(query, deadline: self.stepDeadline)
-        if case .stored = found, try await self.canStoreDerivations() {
+        if case .stored = found {
             query.refreshes = true
             found = try await self.query(query, deadline: self.stepDeadline)
         }
@@ -74,17 +74,13 @@ extension DriveAccess {
         _ query: ThumbnailQuery, on loop: any EventLoop
     ) async throws {
         let obstacle = result.error?.failure == nil ? result.error : nil
-        var (details, derivation) = (result.details, Derivation())
-        if try await self.canStoreDerivations() {
-            derivation = Derivation(
-                revision: self.derivationRevision, failure: result.error?.failure,
-                isProvisional: obstacle != nil)
-        } else {
-            (details.hasLocation, details.pairID) = (false, 0)
-        }
+        let details = result.details
+        let derivation = Derivation(
+            revision: self.derivationRevision, failure: result.error?.failure,
+            isProvisional: obstacle != nil)
         if let obstacle {
             let known = MediaDetailsQuery(of: query.path, in: query.drive, for: query.subject)
-            guard derivation.isProvisional, details != MediaDetails(),
+            guard details != MediaDetails(),
                 try await self.query(known, deadline: self.stepDeadline) != details
             else { throw obstacle }
         }
@@ -135,9 +131,7 @@ extension DriveHandle {
             try thumbnail.scan?.requireReadable()
             return thumbnail
         }
-        guard explains, found == .unsupported, try await self.access.canStoreDerivations() else {
-            return nil
-        }
+        guard explains, found == .unsupported else { return nil }
         query.refreshes = true
         guard case .failed(let failure) = try await self.query(query) else { return nil }
         throw DecodeError.failed(failure)

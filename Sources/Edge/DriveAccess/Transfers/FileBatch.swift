@@ -6,6 +6,11 @@ import Primitives
 import Wire
 
 /// Small files that are stored in one drive by one query, one call per store and one command.
+///
+/// For a small file, the round trips cost more than the bytes. A batch has three steps: a query
+/// finds the files that would be refused, the others' chunks are written, and `PutFiles` commits
+/// them. The query only saves work; the command checks everything again. Each file succeeds or
+/// fails by itself.
 package struct FileBatch: Sendable {
     package struct File: Sendable {
         package var path: ItemPath
@@ -131,6 +136,8 @@ extension DriveAccess {
         for index in known.indices where known[index] == nil {
             known[index] = results.removeFirst()
         }
+        // A file still has no result if the group has refused one of its chunks, as it does when it
+        // and this edge disagree about a drain. Write those files once more.
         let refused = known.indices.filter { known[$0] == nil }
         if !refused.isEmpty, !isRetry {
             var rest = FileBatch(for: self)
@@ -194,6 +201,7 @@ extension DriveAccess {
     ) async throws -> [Result<FileBatch.Outcome, any Error>?] {
         guard !sent.isEmpty else { return [] }
         let drive = bucket.bucket.name
+        // Bytes that were written but end up in no file are charged to the tenant as discarded.
         var unused = files.map { $0.file.size > self.objects.bodies.inlineBytes ? $0.file.size : 0 }
         defer { self.objects.bodies.discard(unused.reduce(0, +), sentTo: bucket.bucket) }
         let subject = try await sender.current(deadline: deadline)
@@ -206,6 +214,7 @@ extension DriveAccess {
             case .stored(let stored):
                 unused[index] = 0
                 results.append(.success(.stored(stored, file)))
+            // This may be a retry of a write whose response was lost, which is no conflict.
             case .refused(.changed):
                 results.append(
                     await self.findSame(
@@ -232,6 +241,8 @@ extension DriveAccess {
                 file.path, in: drive, for: subject, deadline: deadline
             )
             .located
+            // Copy what the server adds to a stored file, so that only the client's part is
+            // compared.
             details.author = located.item.author
             details.inheritFlags(from: located.item.file?.details)
             guard let stored = located.item.file, stored.hasTrustedHashes else {

@@ -76,7 +76,7 @@ package struct FileHashing: Sendable {
     }
 
     /// Returns whether a file that was read to its end has its content hash, and each of its parts
-    /// its SHA-256. The `FileDetails.chunkListHash` follows from those.
+    /// its SHA-256. The `FileDetails.partListHash` follows from those.
     private func hasTrueHashes(
         _ file: StoredFile, _ hasher: ResumableHasher, _ item: DriveItem, _ reader: ObjectReader
     ) async throws -> Bool {

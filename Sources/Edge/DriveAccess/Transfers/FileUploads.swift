@@ -55,7 +55,8 @@ package struct FileUploads: Sendable {
     ) async throws -> FileUpload {
         do {
             let upload = try await self.drives.query(FileUploadQuery(name), deadline: deadline)
-            let isMatch = label.map { upload.plan.has(label: $0) } ?? !upload.plan.isOpenEnded
+            let isMatch =
+                label.map { upload.plan.has(label: $0) } ?? (upload.plan.mode != .openEnded)
             guard upload.user == subject.user, isMatch else { throw DriveRefusal.noSuchUpload }
             let owner = try await self.owner(of: name.bucket, deadline: deadline)
             guard owner != subject.user.owner || subject.scope != nil else { return upload }
@@ -108,10 +109,10 @@ package struct FileUploads: Sendable {
         declared.sizeBytes = upload.plan.size(of: number) ?? declared.sizeBytes
         // A client that resumes compares it with its file.
         declared.wantsSHA256 = true
-        let start = UInt64(number.rawValue - 1) * upload.plan.chunkBytes
+        let start = UInt64(number.rawValue - 1) * upload.plan.partBytes
         // Where an uneven part starts is known only once all before it have arrived.
         let isAligned =
-            upload.plan.isUneven && number != .min
+            upload.plan.mode == .uneven && number != .min
             ? nil : start.isMultiple(of: CatalogLimits.blockBytes)
         let stored: StoredPart
         var received: [UInt8]?
@@ -249,7 +250,7 @@ package struct FileUploads: Sendable {
             deadline: deadline)
     }
 
-    // MARK: Open-ended uploads (see `FileUpload.Plan.isOpenEnded`)
+    // MARK: Open-ended uploads (see `FileUpload.Plan.Mode`)
 
     /// Stores a part of any size, which is cut off at the drive's free quota.
     ///
@@ -299,17 +300,12 @@ package struct FileUploads: Sendable {
         // Hashing may read gigabytes. The parts count against the quota already.
         target.declared.sizeBytes = nil
         try await self.drives.preflight(for: &target, deadline: self.drives.objects.callDeadline)
-        let hashes = try await parts.hashes(from: self.drives, on: loop)
         var details = target.details
-        details.contentHash = hashes.content
-        details.chunkListHash = try await parts.chunkListHash(unless: hashes.content, self.drives)
         // These parts were all sent. Only a planned upload can reuse any.
         details.hashState = self.drives.newHashState
-        let hasCRC = checksums.contains { $0.algorithm == .crc32 }
-        let file = NewFile(
-            size: table.sizeBytes, etag: .combining(parts.kept), sha256: hashes.sha256,
-            checksums: checksums + (hasCRC ? [] : parts.checksums), attributes: target.attributes,
-            details: details)
+        let (file, blocks) = try await parts.describe(
+            attributes: target.attributes, details: details, verified: checksums, self.drives,
+            on: loop)
         let subject = try await sender.current(deadline: self.drives.objects.callDeadline)
         while true {
             var put = PutFile(
@@ -317,7 +313,7 @@ package struct FileUploads: Sendable {
                 .upload(parts.name.id, revision: parts.revision, table, leftOut: parts.leftOut),
                 to: target.path, in: drive, by: subject, missingFolders: target.missingFolders,
                 precondition: target.precondition)
-            put.blocks = hashes.spanning
+            put.blocks = blocks
             do {
                 return try await self.drives.change(put, deadline: self.drives.objects.callDeadline)
             } catch {
@@ -371,16 +367,18 @@ package struct FileUploads: Sendable {
     ) async throws -> CompleteFileUpload {
         // If another edge has already completed the upload, the group returns the file anyway.
         let parts = try await self.parts(of: name, deadline: deadline) ?? UploadParts(name: name)
-        let hashes = try await parts.hashes(from: self.drives, on: loop)
+        let plan = upload.plan
+        let (file, spanning) = try await parts.describe(
+            attributes: plan.attributes, details: plan.details, namesParts: plan.namesParts,
+            self.drives, on: loop)
+        // The group has the plan, so the command carries only what follows from the parts.
         var complete = CompleteFileUpload(
-            name.id, try parts.table(), revision: parts.revision, etag: .combining(parts.kept),
-            contentHash: hashes.content, checksums: parts.checksums, to: path, in: name.bucket,
-            by: subject)
-        complete.blocks = hashes.spanning
-        if upload.plan.details.hashState == .sound { complete.sha256 = hashes.sha256 }
-        // A small file is indexed only if it has this hash, so naming parts always records it.
-        complete.chunkListHash = try await parts.chunkListHash(
-            unless: upload.plan.namesChunks ? nil : hashes.content, self.drives)
+            name.id, try parts.table(), revision: parts.revision, etag: file.etag,
+            contentHash: file.details.contentHash, checksums: file.checksums, to: path,
+            in: name.bucket, by: subject)
+        complete.blocks = spanning
+        complete.partListHash = file.details.partListHash
+        if plan.details.hashState == .sound { complete.sha256 = file.sha256 }
         if !parts.kept.isEmpty, upload.baseItem == upload.item,
             let base = try await UploadBase(of: upload, name, for: subject, self.drives, on: loop)
         {
@@ -397,15 +395,15 @@ extension FileUpload.Plan {
     /// - Parameters:
     ///   - label: The name by which the client's later requests refer to the upload.
     ///   - sizeBytes: The size that the client has announced, or 0. It isn't enforced.
-    ///   - chunkBytes: The smallest part that the API expects. It isn't enforced.
-    package init(label: String, sizeBytes: UInt64 = 0, chunkBytes: UInt64 = 1) {
+    ///   - partBytes: The smallest part that the API expects. It isn't enforced.
+    package init(label: String, sizeBytes: UInt64 = 0, partBytes: UInt64 = 1) {
         self.init(
-            sizeBytes: min(sizeBytes, CatalogLimits.objectBytes), chunkBytes: chunkBytes,
+            sizeBytes: min(sizeBytes, CatalogLimits.objectBytes), partBytes: partBytes,
             resumeKey: SHA256.hash(Array(label.utf8)),
             isOpenEnded: true)
     }
 
     package func has(label: String) -> Bool {
-        self.isOpenEnded && self.resumeKey == SHA256.hash(Array(label.utf8))
+        self.mode == .openEnded && self.resumeKey == SHA256.hash(Array(label.utf8))
     }
 }

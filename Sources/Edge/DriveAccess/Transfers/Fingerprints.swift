@@ -27,7 +27,7 @@ package struct Fingerprints: Sendable {
         /// A verified file comes first.
         case content
         /// The user's latest upload comes first, finished or not. Earlier ones may be abandoned.
-        case chunks
+        case parts
         /// Only a file that `ownFiles` returns as the only one will do.
         case sharing
     }
@@ -49,8 +49,6 @@ package struct Fingerprints: Sendable {
     package func find(
         _ sha256: [UInt8], for purpose: Purpose, in drive: BucketName?, deadline: Instant
     ) async throws -> Match? {
-        guard try await self.drives.objects.metadata.hasReached(.secondRelease, deadline: deadline)
-        else { return nil }
         let only = drive ?? self.subject.scope?.item?.drive
         let first = only ?? self.subject.user.drive
         var found = try await self.matches(sha256, in: [first], deadline: deadline)[0].get()
@@ -61,7 +59,7 @@ package struct Fingerprints: Sendable {
             for case .success(let matches) in results { found += matches }
             for case .failure(let error) in results where found.isEmpty { throw error }
         }
-        if purpose == .chunks {
+        if purpose == .parts {
             let own = found.filter { self.rank($0, purpose) <= 1 }
             if let latest = own.max(by: { $0.time < $1.time }) { return latest }
         }
@@ -87,12 +85,12 @@ package struct Fingerprints: Sendable {
 
     /// Returns 0 for the best kind of match.
     private func rank(_ match: Match, _ purpose: Purpose) -> Int {
-        guard case .file(let file, _) = match else { return purpose == .chunks ? 0 : 2 }
+        guard case .file(let file, _) = match else { return purpose == .parts ? 0 : 2 }
         let isOwn = file.item.author == self.subject.user
         switch purpose {
         case .metadata: return isOwn ? 0 : 3
         case .content, .sharing: return file.item.file?.head.sha256 != nil ? 0 : 1
-        case .chunks: return isOwn ? 1 : 3
+        case .parts: return isOwn ? 1 : 3
         }
     }
 
@@ -108,10 +106,10 @@ package struct Fingerprints: Sendable {
     // MARK: The parts of an unfinished upload
 
     /// Stores the hashes by which the client has named the parts.
-    package func recordChunkIDs(
+    package func recordPartIDs(
         _ hashes: [[UInt8]]?, of upload: FileUpload, _ name: UploadName
     ) async throws {
-        let batches = (hashes ?? []).batches(of: ChunkIDs.chunksPerPage)
+        let batches = (hashes ?? []).batches(of: ChunkIDs.partsPerPage)
         for (page, batch) in zip(ChunkIDs.pages(of: upload), batches) {
             let record = RecordChunkIDs(ChunkIDs(Array(batch.joined())), page: page, of: name)
             _ = try await self.drives.submit(record, deadline: self.drives.objects.callDeadline)
@@ -120,14 +118,14 @@ package struct Fingerprints: Sendable {
 
     /// Returns the announced hashes of an upload's parts by their numbers from 1, as far as they
     /// were recorded.
-    package func chunkIDs(
+    package func partIDs(
         of upload: FileUpload, _ name: UploadName, deadline: Instant
     ) async throws -> [Int: [UInt8]] {
         var ids: [Int: [UInt8]] = [:]
-        for page in ChunkIDs.pages(of: upload) where upload.plan.namesChunks {
+        for page in ChunkIDs.pages(of: upload) where upload.plan.namesParts {
             let query = ChunkIDsQuery(page: page, of: name)
             let hashes = try await self.drives.query(query, deadline: deadline).hashes
-            let first = Int(page) * ChunkIDs.chunksPerPage + 1
+            let first = Int(page) * ChunkIDs.partsPerPage + 1
             for (number, id) in zip(first..., hashes.batches(of: SHA256.sizeBytes)) {
                 ids[number] = id
             }

@@ -5,7 +5,7 @@ import ObjectAccess
 import Primitives
 
 /// Gives an upload the missing parts that the drive already has, at any position: in the upload's
-/// base, or among the `AnnouncedChunks`. Their chunks get another reference, so no data is read,
+/// base, or among the `AnnouncedParts`. Their chunks get another reference, so no data is read,
 /// written or taken away.
 ///
 /// Declared hashes are compared only with hashes that an edge computed from those very bytes, and
@@ -58,7 +58,7 @@ struct PartReuse {
             let source: Source = (base.base, base.reader.head.sealedFor)
             try await self.keepParts(of: base, source)
             // Every API records blocks, so these are found however the base was uploaded.
-            let areBlocks = self.upload.plan.chunkBytes == CatalogLimits.blockBytes
+            let areBlocks = self.upload.plan.partBytes == CatalogLimits.blockBytes
             if let hashes = blockHashes ?? (areBlocks ? partHashes : nil) {
                 try await self.keepBlocks(hashes, of: FileBlocks(base.reader), source)
             }
@@ -95,17 +95,17 @@ struct PartReuse {
         var rest = ArraySlice(missing.sorted { $0.value[0] < $1.value[0] }.map(\.key))
         var sourcesLeft = Self.maxSources
         while !rest.isEmpty, sourcesLeft > 0 {
-            let query = AnnouncedChunksQuery(
-                Array(rest.prefix(AnnouncedChunksQuery.maxHashes)), in: self.name.bucket,
+            let query = AnnouncedPartsQuery(
+                Array(rest.prefix(AnnouncedPartsQuery.maxHashes)), in: self.name.bucket,
                 for: self.subject)
             let found = try await self.drives.objects.metadata.query(query, deadline: self.deadline)
             guard let found = found.found else { return }
             rest = rest.dropFirst(max(1, found.examinedCount))
-            let byVersion = Dictionary(grouping: found.chunks, by: \.base.version)
-            for (_, chunks) in byVersion.sorted(by: { $0.key < $1.key }).prefix(sourcesLeft) {
+            let byVersion = Dictionary(grouping: found.matches, by: \.base.version)
+            for (_, matches) in byVersion.sorted(by: { $0.key < $1.key }).prefix(sourcesLeft) {
                 let drive = try await self.drives.open(self.name.bucket, deadline: self.deadline)
-                let source: Source = (chunks[0].base, drive.bucket.version)
-                for chunk in chunks { try await self.keep(chunk.part, from: source) }
+                let source: Source = (matches[0].base, drive.bucket.version)
+                for match in matches { try await self.keep(match.part, from: source) }
                 try await self.flush(from: source)
                 sourcesLeft -= 1
             }
@@ -161,7 +161,7 @@ struct PartReuse {
         _ hashes: [[UInt8]], of file: FileBlocks, _ source: Source
     ) async throws {
         let plan = self.upload.plan
-        guard plan.chunkBytes.isMultiple(of: CatalogLimits.blockBytes), !plan.isUneven else {
+        guard plan.partBytes.isMultiple(of: CatalogLimits.blockBytes), plan.mode != .uneven else {
             return
         }
         let wanted = Set(hashes)
@@ -169,7 +169,7 @@ struct PartReuse {
         try await file.forEachRecorded { block in
             if wanted.contains(block.digest.sha256) { known[block.digest.sha256] = block }
         }
-        let blocksPerPart = Int(plan.chunkBytes / CatalogLimits.blockBytes)
+        let blocksPerPart = Int(plan.partBytes / CatalogLimits.blockBytes)
         for first in stride(from: 0, to: hashes.count, by: blocksPerPart) {
             let blocks = hashes[first...].prefix(blocksPerPart).compactMap { known[$0] }
             guard let number = PartNumber(first / blocksPerPart + 1), !blocks.isEmpty

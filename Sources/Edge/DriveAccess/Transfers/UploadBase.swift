@@ -59,6 +59,6 @@ package struct UploadBase {
 extension FileUpload {
     /// The file that `UploadBase` opens.
     var baseItem: ItemNumber? {
-        self.base?.item ?? (self.plan.namesChunks && !self.isNewItem ? self.item : nil)
+        self.base?.item ?? (self.plan.namesParts && !self.isNewItem ? self.item : nil)
     }
 }

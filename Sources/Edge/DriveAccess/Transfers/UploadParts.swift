@@ -23,7 +23,9 @@ package struct UploadParts {
         self.kept.removeAll { !numbers.contains($0.number) }
     }
 
-    var checksums: [ObjectChecksum] { ObjectChecksum.crc32(ofParts: self.kept).map { [$0] } ?? [] }
+    private var checksums: [ObjectChecksum] {
+        ObjectChecksum.crc32(ofParts: self.kept).map { [$0] } ?? []
+    }
 
     func table() throws -> PartTable {
         try self.kept.reduce(into: PartTable()) { table, part in
@@ -31,6 +33,30 @@ package struct UploadParts {
                 throw AccessError.bodyTooLarge(limitBytes: CatalogLimits.objectBytes)
             }
         }
+    }
+
+    /// Describes the file that the parts add up to, for either command that ends an upload.
+    ///
+    /// - Parameters:
+    ///   - verified: Checksums of the whole file that the caller has verified.
+    ///   - namesParts: Whether to record the `FileDetails.partListHash` even if it equals the
+    ///     content hash. A small file is indexed only if it has that hash.
+    /// - Returns: The file, with the hashes that edges have computed in place of any declared ones,
+    ///   and the digests of the blocks that span parts.
+    func describe(
+        attributes: ObjectAttributes, details: FileDetails, verified: [ObjectChecksum] = [],
+        namesParts: Bool = false, _ drives: DriveAccess, on loop: any EventLoop
+    ) async throws -> (file: NewFile, blocks: SpanningBlocks) {
+        let hashes = try await self.hashes(from: drives, on: loop)
+        var details = details
+        details.contentHash = hashes.content
+        details.partListHash = try self.partListHash(unless: namesParts ? nil : hashes.content)
+        let hasCRC = verified.contains { $0.algorithm == .crc32 }
+        let file = NewFile(
+            size: try self.table().sizeBytes, etag: .combining(self.kept), sha256: hashes.sha256,
+            checksums: verified + (hasCRC ? [] : self.checksums), attributes: attributes,
+            details: details)
+        return (file, hashes.spanning)
     }
 
     struct Hashes: Sendable {
@@ -69,15 +95,13 @@ package struct UploadParts {
         return hashes
     }
 
-    /// Returns the `FileDetails.chunkListHash` to record, or `nil` if the file is small, a part
-    /// wasn't hashed, the result equals `known`, or the cluster can't store it yet.
-    func chunkListHash(unless known: [UInt8]?, _ drives: DriveAccess) async throws -> [UInt8]? {
+    /// Returns the `FileDetails.partListHash` to record, or `nil` if the file is small, a part
+    /// wasn't hashed, or the result equals `known`.
+    func partListHash(unless known: [UInt8]?) throws -> [UInt8]? {
         let hashes: [[UInt8]] = self.kept.compactMap(\.sha256)
         let hash = SHA256.hash(hashes.flatMap { $0 })
         guard hashes.count == self.kept.count, hash != known,
-            try self.table().sizeBytes >= FileUploads.minPartBytes,
-            try await drives.objects.metadata.hasReached(
-                .secondRelease, deadline: drives.objects.callDeadline)
+            try self.table().sizeBytes >= FileUploads.minPartBytes
         else { return nil }
         return hash
     }

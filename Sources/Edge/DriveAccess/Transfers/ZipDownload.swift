@@ -7,6 +7,10 @@ import Wire
 
 /// Generates a zip archive of a folder. The layout is computed before any file is sent, so an
 /// interrupted download can resume at any edge.
+///
+/// Every header and offset follows from the files' names, sizes and CRC-32s, so any byte range can
+/// be produced without the bytes before it. A download may last for hours, so the permission is
+/// checked again for each group of files: a revoked share must stop it.
 @Memberwise package final class ZipDownload {
     /// The maximum number of files, since their list is kept in memory.
     private static let maxFiles = 200_000
@@ -90,7 +94,8 @@ import Wire
             } catch DriveRefusal.noSuchItem where restarts < Self.maxRestarts {
                 restarts += 1
             } catch let error as ListingMemoryError {
-                // A request that holds nothing may wait, and may use the whole reserve.
+                // Waiting for more memory while holding some could deadlock with other requests. So
+                // release it all, wait for a larger amount, and list again.
                 memory.release(.buffers)
                 sizeBytes = 2 * error.neededBytes
             }
@@ -156,6 +161,7 @@ import Wire
 
     /// Returns the stored CRC-32, or reads the file if it has none.
     private static func crc32(of object: FoundObject, _ files: SmallFiles) async throws -> UInt32 {
+        // A checksum with parts is one of the parts' checksums, not of the content.
         let known = object.head.checksums.first { $0.algorithm == .crc32 && $0.partCount == 0 }
         if let known { return known.value.reduce(0) { $0 << 8 | UInt32($1) } }
         let reader = try await files.open(object)
@@ -224,6 +230,7 @@ import Wire
             self.open = reader
         }
         let bytes = try await self.open?.next()
+        // The headers have promised this size, so ending early would shift all that follows.
         guard let bytes else {
             throw AccessError.broken("a file is shorter than its recorded size")
         }

@@ -28,8 +28,8 @@ extension Accounts {
         return self.events(.userChanged, name: text, details, in: account.map { [$0.drive] })
     }
 
-    /// Submits a command that carries its events, so that a crash keeps both or neither. Before
-    /// `ClusterVersion.secondRelease` they are sent afterwards.
+    /// Submits a command that carries its events, so that a crash keeps both or neither.
+    /// Those of a command for group 0 are sent afterwards.
     ///
     /// It returns when they are in their logs, so no secret is handed out earlier.
     ///
@@ -37,10 +37,7 @@ extension Accounts {
     func submit<C: Command>(_ command: C, recording events: [Event], on success: C.Outcome?)
         async throws -> C.Outcome
     {
-        // Not `hasReached`, because a revocation must not depend on group 0.
-        guard self.cluster.isKnownToHaveReached(.secondRelease), !events.isEmpty,
-            let slot = command.slot
-        else {
+        guard !events.isEmpty, let slot = command.slot else {
             let outcome = try await self.submit(command)
             if success ?? outcome == outcome { try await self.record(events) }
             return outcome

@@ -31,7 +31,6 @@ extension Accounts {
         for key in keys where key.isRevoked(by: user) {
             _ = try await self.submit(DeleteOwnAccessKey(key.id, of: owner))
         }
-        // Known bug: ops/reference/known-bugs.md#too-many-access-keys
         guard keys.count(where: { !$0.isRevoked(by: user) }) < Self.maxKeys else {
             throw AccountError.tooManyKeys(Self.maxKeys)
         }
@@ -50,12 +49,25 @@ extension Accounts {
                 .accessKeyCreated, name: name, [.scope: scope?.summary, .expires: expires])
             let create = CreateAccessKey(key)
             switch try await self.submit(create, recording: events, on: .accessKeyCreated) {
-            case .accessKeyCreated: return (id, String(repairing: made.revealed))
+            case .accessKeyCreated:
+                try await self.enforceKeyLimit(of: owner, afterCreating: id)
+                return (id, String(repairing: made.revealed))
             case .wrongMasterKey: continue
             case .accessKeyTaken, .limitReached: throw AccountError.masterKeyRotating
             }
         }
         throw AccountError.masterKeyRotating
+    }
+
+    /// Deletes a new key again if simultaneous requests have exceeded the limit.
+    ///
+    /// An owner's keys are in different slots, so no command can count them. But of the requests
+    /// that pass this check, the last to create its key has counted those of all the others. A
+    /// request that fails here may leave its key behind, but never reveals the secret.
+    private func enforceKeyLimit(of owner: OwnerID, afterCreating id: AccessKeyID) async throws {
+        guard try await self.accessKeys(of: owner).count > Self.maxKeys else { return }
+        try await self.deleteAccessKey(id, of: owner)
+        throw AccountError.tooManyKeys(Self.maxKeys)
     }
 
     /// Deletes an access key.

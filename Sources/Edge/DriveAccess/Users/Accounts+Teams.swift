@@ -201,10 +201,8 @@ extension Accounts {
 
     /// Returns whether a team's managers are notified of the roles that the caller gives.
     private func notifiesManagers() async throws -> Bool {
-        guard let user, try await self.find(UserQuery(user))?.isAdministrator == true else {
-            return false
-        }
-        return try await self.cluster.hasReached(.secondRelease, by: self.deadline)
+        guard let user else { return false }
+        return try await self.find(UserQuery(user))?.isAdministrator == true
     }
 
     private func list(_ user: UserName, as role: DriveRole?, in team: UserName) async throws {

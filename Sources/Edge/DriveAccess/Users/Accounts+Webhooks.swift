@@ -50,18 +50,15 @@ extension Accounts {
         let number = self.environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
         let id = WebhookID(number, in: folder.drive)
         let secret = self.environment.randomBytes(Self.webhookSecretBytes)
-        var encrypted: [UInt8]?
-        if try await self.cluster.hasReached(.secondRelease, by: self.deadline) {
-            guard let cipher = try await self.cipher(for: id) else { throw DriveRefusal.noSuchItem }
-            encrypted = cipher.encrypt(url)
-        }
+        guard let cipher = try await self.cipher(for: id) else { throw DriveRefusal.noSuchItem }
+        let encrypted = cipher.encrypt(url)
         for _ in 0..<Self.wrappingAttempts {
             let wrapped = try await self.cluster.generate(
                 .existing(.webhook(id), secret: secret), deadline: self.deadline
             ).wrapped
             let create = CreateWebhook(
                 id, on: folder.number, by: subject, epoch: epoch,
-                url: encrypted == nil ? url : Webhook.origin(of: url), wrappedSecret: wrapped,
+                url: Webhook.origin(of: url), wrappedSecret: wrapped,
                 encryptedURL: encrypted)
             let events = self.events(.webhookCreated, of: id, to: url, by: subject.user)
             switch try await self.submit(create, recording: events, on: .webhookCreated) {

@@ -56,6 +56,8 @@ struct BatchChange: Sendable {
             throw Refusal.invalid("action", "action must be one of \(verbs)")
         }
         let fields = verb.fields
+        // Refuse a field that this action would ignore, or the client would believe that it had
+        // taken effect. `precondition(in:)` checks the `if_` fields.
         for name in change.json.names ?? []
         where name != "action" && !name.hasBytePrefix("if_") && !fields.contains(name) {
             throw Refusal.invalid(name, "\(verb.rawValue) doesn't support \(name)")

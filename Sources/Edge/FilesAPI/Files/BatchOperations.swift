@@ -29,6 +29,7 @@ struct BatchOperations: Sendable {
         let parsed = try await self.changes(of: request)
         let loop = request.exchange.loop
         let deadline = loop.now + Self.timeout
+        // The client chooses how long the body takes, and may have lost access meanwhile.
         let subject = try await sender.current(deadline: deadline)
         let batch = Self(drives: request.drives, subject: subject, loop: loop, deadline: deadline)
         let changes = parsed.compactMap {
@@ -60,6 +61,7 @@ struct BatchOperations: Sendable {
         var sizes: [Int] = []
         var checkedDrive: BucketName?
         for (member, result) in zip(members, results) {
+            // A change that fails still has its bytes in the body, ahead of the later ones'.
             sizes.append(try self.contentSize(of: member))
             do {
                 let change = try result.get()
@@ -192,6 +194,7 @@ struct BatchOperations: Sendable {
             return try await drive.move(
                 path, to: change.target, replaces: change.replaces, precondition: precondition)
         case .copy:
+            // A copy replaces a file only if the client asks for that, or names the file's state.
             let needsFreeName = precondition == .none && !change.replaces
             do {
                 return try await drive.copyFile(

@@ -42,7 +42,7 @@ enum ChangeOperations {
                 below: folder.path, since: cursor.since, seen: [cursor.since, cursor.seen] + seen,
                 in: folder.drive, for: subject, start: cursor.places, limit: limit,
                 includesAncestors: ancestors, snapshot: try self.snapshot(request),
-                acceptsPlaceholders: try self.acceptsPlaceholders(request))
+                acceptsPlaceholders: try request.flag("placeholders"))
             if let changes = try await self.changes(query, request),
                 cursor.driveCreated == changes.driveCreated,
                 cursor.since <= changes.folder.item.change
@@ -72,12 +72,6 @@ enum ChangeOperations {
             throw Refusal.invalid("snapshot", "snapshot must be 0 or come from a response")
         }
         return id
-    }
-
-    /// Returns whether to ask for placeholders. They are optional, so it doesn't wait for group 0.
-    static func acceptsPlaceholders(_ request: FilesRequest) throws -> Bool {
-        let version = request.drives.objects.metadata.cluster.versions?.current ?? .first
-        return try request.flag("placeholders") && version >= .secondRelease
     }
 
     /// Returns the change numbers that the client has got from other requests, such as its writes.

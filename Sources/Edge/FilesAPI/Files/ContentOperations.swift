@@ -89,6 +89,11 @@ enum ContentOperations {
             try await metadata.require(.thirdRelease, deadline: request.deadline)
             upload.details.encoding = ChosenEncoding(encoding.name)
         }
+        if try request.flag("untrusted") {
+            let metadata = request.drives.objects.metadata
+            try await metadata.require(.thirdRelease, deadline: request.deadline)
+            upload.details.isUntrusted = true
+        }
         upload.details.modifiedNanoseconds = try RequestValue.time(
             request.parameter("modified_at"), "modified_at")
         let stored = try await request.perform(as: .editor, on: file) {

@@ -61,7 +61,7 @@ final class PatchedBody: BodySource {
             self.input = (Array(self.input) + more)[...]
         }
         var reader = ByteReader(Array(self.input.prefix(Patch.Parser.maxCommandBytes + 1)))
-        do throws(FormatError) {
+        do {
             switch try self.parser.next(from: &reader) {
             case .copy(let range):
                 self.reader.restrict(to: range)

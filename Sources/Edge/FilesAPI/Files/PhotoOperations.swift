@@ -39,17 +39,14 @@ enum PhotoOperations {
         let item = try await request.findPresent(file).item
         var document = PhotoLocationsDocument(withLocation: 0, complete: true)
         if item.isFolder || item.format.type.isPhoto {
-            let isUpgraded = try await request.drives.objects.metadata.hasReached(
-                .secondRelease, deadline: request.deadline)
             var search = DriveSearch(
                 SearchOptions(order: .taken), for: try request.subject, request.drives)
             search.limit = 1
             let page = try await search.page(
                 below: DriveItem(item.number, in: file.drive), deadline: request.deadline)
-            let isExamined = isUpgraded ? page.undecoded == 0 : item.isFolder && page.total == 0
             document = PhotoLocationsDocument(
                 withLocation: Int(clamping: page.withLocation),
-                complete: isExamined && page.unavailable.isEmpty)
+                complete: page.undecoded == 0 && page.unavailable.isEmpty)
         }
         await request.respond(.ok, document)
     }

@@ -18,7 +18,7 @@ enum TreeOperations {
             start: try request.parameter("cursor").map { try TreeCursor(cursor: $0).next } ?? [],
             limit: try request.number("limit", in: 1...CatalogLimits.itemPage, default: 1_000),
             snapshot: try ChangeOperations.snapshot(request),
-            acceptsPlaceholders: try ChangeOperations.acceptsPlaceholders(request))
+            acceptsPlaceholders: try request.flag("placeholders"))
         let wantsDigest = try request.flag("digest")
         try await request.checkRestoreGeneration(
             request.parameter("restore_generation"), of: folder.drive)

@@ -25,7 +25,7 @@ enum UploadOperations {
 
     static func create(_ request: FilesRequest, _ body: Requests.NewUpload) async throws {
         var wanted = try UploadRequest(body, request)
-        wanted.plan.details.fingerprint = try await request.declaredFingerprint(body.fingerprint)
+        wanted.plan.details.fingerprint = try request.declaredFingerprint(body.fingerprint)
         wanted.plan.details.compression = try await request.declaredCompression(body.compression)
         let (target, subject) = (wanted.target, try request.subject)
         try await request.checkRestoreGeneration(wanted.restoreGeneration, of: target.drive)
@@ -37,7 +37,7 @@ enum UploadOperations {
                 createsParents: wanted.createsParents, base: wanted.base, on: loop)
         }
         let name = UploadName(bucket: target.drive, id: upload.id)
-        try await request.fingerprints.recordChunkIDs(wanted.partHashes, of: upload, name)
+        try await request.fingerprints.recordPartIDs(wanted.partHashes, of: upload, name)
         var progress = self.progress(of: upload, name, file: file)
         if wanted.includesURLs {
             progress.chunks = try await self.partList(
@@ -70,7 +70,7 @@ enum UploadOperations {
             let lists: [[FileUpload]] = try await user.elements(
                 of: drives.map { FileUploadsQuery(of: subject.user, in: $0) })
             for (drive, uploads) in zip(drives, lists) {
-                listed += self.listed(uploads.filter { !$0.plan.isOpenEnded }, in: drive)
+                listed += self.listed(uploads.filter { $0.plan.mode != .openEnded }, in: drive)
             }
             // The senders of a file request upload in the name of its creator.
             listed.removeAll { $0.upload.plan.details.sender != nil }
@@ -140,7 +140,7 @@ enum UploadOperations {
         var uploads = try await self.resumable(among: self.listed(own, in: file.drive), request)
             .map { $0.upload }
         // An open-ended upload names the file that it replaces, or else a folder.
-        if uploads.contains(where: \.plan.isOpenEnded),
+        if uploads.contains(where: { $0.plan.mode == .openEnded }),
             try await request.drive(file.drive).find(file.path).item.isFolder
         {
             uploads = []
@@ -155,8 +155,9 @@ enum UploadOperations {
     ) async throws {
         let (upload, name) = (found.upload, UploadName(bucket: drive, id: found.upload.id))
         let planned =
-            upload.plan.isOpenEnded ? nil : try await self.reservePartList(of: upload, request)
-        let ids = try await request.fingerprints.chunkIDs(
+            upload.plan.mode == .openEnded
+            ? nil : try await self.reservePartList(of: upload, request)
+        let ids = try await request.fingerprints.partIDs(
             of: upload, name, deadline: request.deadline)
         guard let parts = try await request.uploads.parts(of: name, deadline: request.deadline)
         else {
@@ -182,14 +183,14 @@ enum UploadOperations {
         }
         if let text = upload.plan.details.compression { document.add(.compression, .text(text)) }
         document.add(.uploadID, .text(self.id(name)))
-        document.add(.chunkSize, self.chunkSize(of: upload))
+        document.add(.chunkSize, self.partSize(of: upload))
         document.add(.chunks, .array(described))
         await request.respond(.ok, document)
     }
 
     /// Returns the size of all parts but the last, or null if they are uneven.
-    static func chunkSize(of upload: FileUpload) -> JSONValue {
-        upload.plan.isUneven || upload.plan.isOpenEnded ? .null : upload.plan.chunkBytes.json
+    static func partSize(of upload: FileUpload) -> JSONValue {
+        upload.plan.mode == .even ? upload.plan.partBytes.json : .null
     }
 
     static func get(_ request: FilesRequest) async throws {
@@ -197,10 +198,10 @@ enum UploadOperations {
         let upload = try await self.upload(name, request)
         var progress = self.progress(of: upload, name, file: nil)
         // The URLs accept only the announced parts, like those that the upload began with.
-        let ids = try await request.fingerprints.chunkIDs(
+        let ids = try await request.fingerprints.partIDs(
             of: upload, name, deadline: request.deadline)
         let hashes =
-            ids.count == upload.plan.chunkCount ? ids.keys.sorted().compactMap { ids[$0] } : nil
+            ids.count == upload.plan.partCount ? ids.keys.sorted().compactMap { ids[$0] } : nil
         progress.chunks = try await self.partList(of: upload, name, hashes: hashes, request)
         await request.respond(.ok, progress)
     }
@@ -225,9 +226,9 @@ enum UploadOperations {
         let isPatch = request.exchange.head.headers.text("content-type") == Patch.mediaType
         let declared = try self.declaredBody(isPatch: isPatch, request)
         if let sent = declared.sizeBytes,
-            upload.plan.isUneven ? !sizes.contains(sent) : sent != size
+            upload.plan.mode == .uneven ? !sizes.contains(sent) : sent != size
         {
-            let length = upload.plan.isUneven ? "1 to \(size)" : "\(size)"
+            let length = upload.plan.mode == .uneven ? "1 to \(size)" : "\(size)"
             throw Refusal.invalid(
                 "chunk", "Chunk \(number) must be \(length) bytes long, but is \(sent)")
         }
@@ -243,7 +244,7 @@ enum UploadOperations {
         let (offset, file) = try await self.partStore(request).append(
             range, to: number, of: upload, name, body, sha256: declared.sha256, by: subject,
             on: request.exchange.loop, deadline: request.deadline)
-        let response = StoredChunkDocument(
+        let response = StoredPartDocument(
             status: offset < sizes.upperBound ? "uploading" : "uploaded", offset: offset,
             file: file.map { .make($0, in: name.bucket) })
         await request.respond(.ok, response)
@@ -280,7 +281,7 @@ enum UploadOperations {
             stored = try await self.partStore(request).store(
                 number, of: upload, name, body, declared: declared, by: request.subject,
                 on: request.exchange.loop, deadline: request.deadline)
-        } catch AccessError.preconditionFailed where upload.plan.isUneven {
+        } catch AccessError.preconditionFailed where upload.plan.mode == .uneven {
             throw Refusal.invalid(
                 "chunk",
                 "With chunk \(number), the file would exceed its size of \(upload.plan.sizeBytes) "
@@ -294,7 +295,7 @@ enum UploadOperations {
             )
         }
         let file = stored.file.map { FileDocument.make($0, in: name.bucket) }
-        let response = StoredChunkDocument(status: "uploaded", offset: stored.sizeBytes, file: file)
+        let response = StoredPartDocument(status: "uploaded", offset: stored.sizeBytes, file: file)
         await request.respond(.ok, response) { $0.add(etag: stored.etag) }
     }
 
@@ -303,7 +304,8 @@ enum UploadOperations {
         throws -> Range<UInt64>
     {
         let isDivisible =
-            request.signedURL == nil && !upload.plan.isUneven && Self.rangeBytes.contains(size)
+            request.signedURL == nil && upload.plan.mode != .uneven
+            && Self.rangeBytes.contains(size)
         let offset = try request.number("offset", in: 0...(isDivisible ? size - 1 : 0), default: 0)
         let rest = size - offset
         let minLength = isDivisible ? min(Self.rangeBytes.lowerBound, rest) : rest
@@ -332,10 +334,10 @@ enum UploadOperations {
         let (name, subject) = (try self.name(request), try request.subject)
         let upload = try await self.upload(name, request)
         guard upload.isComplete else {
-            let missing = upload.plan.chunkCount - upload.received.count
+            let missing = upload.plan.partCount - upload.received.count
             throw Refusal(
                 .conflict, code: "incomplete",
-                "\(missing) of \(upload.plan.chunkCount) chunks are missing")
+                "\(missing) of \(upload.plan.partCount) chunks are missing")
         }
         var path: ItemPath?
         if body.path ?? body.parentID ?? body.name != nil {
@@ -377,8 +379,8 @@ enum UploadOperations {
             id: self.id(name), username: upload.user.text,
             fileID: FileDocument.id(file, in: name.bucket), name: upload.name.description,
             parentID: FileDocument.id(upload.folder, in: name.bucket), size: plan.sizeBytes,
-            chunkSize: plan.chunkBytes, chunkCount: plan.chunkCount,
-            received: upload.isComplete ? plan.chunkCount : upload.received.count,
+            chunkSize: plan.partBytes, chunkCount: plan.partCount,
+            received: upload.isComplete ? plan.partCount : upload.received.count,
             status: upload.finished == nil ? "uploading" : "uploaded",
             createdAt: ISOTime.text(upload.opened),
             modifiedAt: plan.details.modifiedNanoseconds.map { ISOTime.text(nanoseconds: $0) })
@@ -393,7 +395,7 @@ enum UploadOperations {
         let stored = upload.received.ranges.map {
             (Int($0.lowerBound.rawValue), Int($0.upperBound.rawValue))
         }
-        for (start, last) in stored + [(upload.plan.chunkCount + 1, 0)] where !upload.isComplete {
+        for (start, last) in stored + [(upload.plan.partCount + 1, 0)] where !upload.isComplete {
             if first < start { missing.append([first, start - 1]) }
             first = last + 1
         }
@@ -406,13 +408,13 @@ enum UploadOperations {
     /// one.
     private static func partList(
         of upload: FileUpload, _ name: UploadName, hashes: [[UInt8]]?, _ request: FilesRequest
-    ) async throws -> [UploadProgressDocument.Chunk] {
+    ) async throws -> [UploadProgressDocument.Part] {
         var stored: [Int: [UInt8]] = [:]
         if upload.received.count > 0 {
             stored = try await request.uploads.hashes(of: name, deadline: request.deadline) ?? [:]
         }
         return try await self.plannedParts(of: upload, name, hashes: hashes, request).map { part in
-            UploadProgressDocument.Chunk(
+            UploadProgressDocument.Part(
                 number: part.number, size: part.size,
                 status: part.url == nil ? "uploaded" : "not-uploaded", url: part.url,
                 sha256: stored[part.number].map { Hex.encode($0) })
@@ -453,7 +455,7 @@ enum UploadOperations {
     private static func reservePartList(
         of upload: FileUpload, _ request: FilesRequest
     ) async throws -> [PartNumber] {
-        let numbers = (1...upload.plan.chunkCount).compactMap { PartNumber($0) }
+        let numbers = (1...upload.plan.partCount).compactMap { PartNumber($0) }
         // A request of a few bytes can ask for 10,000 URLs.
         if numbers.count > Self.maxUnreservedParts {
             request.exchange.memory.release(.response)

@@ -23,7 +23,7 @@ struct UploadRequest {
     init(_ body: Requests.NewUpload, _ request: FilesRequest) throws {
         self.target = try FileReference(target: body, orID: body.fileID, field: "file_id")
         self.partHashes = try Self.partHashes(in: body)
-        var plan = try Self.plan(body, chunkCount: self.partHashes?.count)
+        var plan = try Self.plan(body, partCount: self.partHashes?.count)
         plan.precondition = try Self.precondition(body, request)
         self.blockHashes = try Self.blockHashes(in: body, sizeBytes: plan.sizeBytes)
         plan.details.contentHash =
@@ -31,7 +31,7 @@ struct UploadRequest {
             ?? self.blockHashes.map { SHA256.hash($0.flatMap { $0 }) }
         plan.resumeKey =
             plan.details.contentHash ?? self.partHashes.map { SHA256.hash($0.flatMap { $0 }) }
-        plan.namesChunks = self.partHashes != nil
+        plan.namesParts = self.partHashes != nil
         self.plan = plan
         self.base = try Self.base(in: body, drive: self.target.drive)
         self.restoreGeneration = body.restoreGeneration
@@ -49,18 +49,18 @@ struct UploadRequest {
         }
     }
 
-    private static func plan(_ body: Requests.NewUpload, chunkCount: Int?) throws -> FileUpload.Plan
+    private static func plan(_ body: Requests.NewUpload, partCount: Int?) throws -> FileUpload.Plan
     {
         let size = try UploadOperations.size(body.size, field: "size")
-        let chunkBytes = body.chunkSize ?? FileUploads.partBytes(for: size)
-        guard (FileUploads.minPartBytes...FileUploads.maxBytes).contains(chunkBytes) else {
+        let partBytes = body.chunkSize ?? FileUploads.partBytes(for: size)
+        guard (FileUploads.minPartBytes...FileUploads.maxBytes).contains(partBytes) else {
             throw Refusal.invalid(
                 "chunk_size", "chunk_size must be from 256 KiB to \(FileUploads.maxBytes) bytes")
         }
         // Verifying a content hash means reading every block that spans parts.
         let hasContentHash = body.contentHash != nil || body.blocks != nil
         guard
-            !hasContentHash || chunkBytes.isMultiple(of: CatalogLimits.blockBytes)
+            !hasContentHash || partBytes.isMultiple(of: CatalogLimits.blockBytes)
                 || size <= UInt64(SpanningBlocks.maxCount) * CatalogLimits.blockBytes
         else {
             throw Refusal.invalid(
@@ -68,12 +68,12 @@ struct UploadRequest {
                 "Over 4 GiB, content_hash and blocks need a chunk_size that is a multiple of "
                     + "4 MiB. Declare chunks or a fingerprint instead")
         }
-        var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: chunkBytes)
-        guard plan.chunkCount <= Int(CatalogLimits.partsPerUpload) else {
+        var plan = FileUpload.Plan(sizeBytes: size, partBytes: partBytes)
+        guard plan.partCount <= Int(CatalogLimits.partsPerUpload) else {
             throw Refusal.invalid("chunk_size", "chunk_size must result in at most 10,000 chunks")
         }
-        guard chunkCount ?? plan.chunkCount == plan.chunkCount else {
-            throw Refusal.invalid("chunks", "A file of this size has \(plan.chunkCount) chunks")
+        guard partCount ?? plan.partCount == plan.partCount else {
+            throw Refusal.invalid("chunks", "A file of this size has \(plan.partCount) chunks")
         }
         plan.attributes.contentType = try RequestValue.mediaType(body.mimeType, "mime_type")
         plan.details.isExecutable = body.executable

@@ -23,24 +23,24 @@ struct Announcement {
     let hashes: [[UInt8]]?
 
     /// - Throws: 400 if the parts can't make up a file of the given size.
-    init(_ body: Requests.ChunkedUpload) throws {
+    init(_ body: Requests.UploadInParts) throws {
         let size = try UploadOperations.size(body.size, field: "size")
         // Cutting an empty file yields an empty list, which otherwise stands for no list.
-        guard let chunks = body.chunks, !chunks.isEmpty || size == 0 else {
+        guard let parts = body.chunks, !parts.isEmpty || size == 0 else {
             let split = max(Self.minSplitBytes, FileUploads.partBytes(for: size))
             self.plan = .init(
-                sizeBytes: size, chunkBytes: size > Self.maxSingleBytes ? split : max(size, 1))
+                sizeBytes: size, partBytes: size > Self.maxSingleBytes ? split : max(size, 1))
             self.hashes = nil
             return
         }
-        let hashes = try chunks.map { try Self.hash(ofPart: $0.id) }
+        let hashes = try parts.map { try Self.hash(ofPart: $0.id) }
         self.hashes = hashes
-        self.plan = try Self.plan(for: chunks.map(\.size), totalBytes: size)
-        self.plan.namesChunks = true
+        self.plan = try Self.plan(for: parts.map(\.size), totalBytes: size)
+        self.plan.namesParts = true
         let list = hashes.isEmpty ? SHA256.hash([UInt8]()) : hashes.flatMap { $0 }
         self.plan.resumeKey = SHA256.hash(list)
         // If the parts are blocks, this is the hash by which the drive finds content that it has.
-        if self.plan.chunkBytes == CatalogLimits.blockBytes, !self.plan.isUneven {
+        if self.plan.partBytes == CatalogLimits.blockBytes, self.plan.mode != .uneven {
             self.plan.details.contentHash = self.plan.resumeKey
         }
     }
@@ -59,15 +59,17 @@ struct Announcement {
         guard fits else {
             throw Refusal.invalid("size", "size must be the sum of the sizes of all chunks")
         }
-        var plan = FileUpload.Plan(sizeBytes: totalBytes, chunkBytes: max(totalBytes, 1))
-        guard sizes.count > 1 else { return plan }
+        let wholeBytes = max(totalBytes, 1)
+        guard sizes.count > 1 else {
+            return FileUpload.Plan(sizeBytes: totalBytes, partBytes: wholeBytes)
+        }
         if unknownCount == 0, let first = known.first, let last = known.last, last <= first,
             known.dropLast().allSatisfy({ $0 == first })
         {
-            return FileUpload.Plan(sizeBytes: totalBytes, chunkBytes: first)
+            return FileUpload.Plan(sizeBytes: totalBytes, partBytes: first)
         }
-        plan.unevenChunkCount = UInt16(sizes.count)
-        return plan
+        return FileUpload.Plan(
+            sizeBytes: totalBytes, partBytes: wholeBytes, unevenPartCount: UInt16(sizes.count))
     }
 
     /// Parses a part's `id`.

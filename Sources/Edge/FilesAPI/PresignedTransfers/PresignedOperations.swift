@@ -34,7 +34,7 @@ enum PresignedOperations {
             createsParents: true, on: request.exchange.loop
         ).upload
         let name = UploadName(bucket: target.drive, id: upload.id)
-        try await request.fingerprints.recordChunkIDs(hashes, of: upload, name)
+        try await request.fingerprints.recordPartIDs(hashes, of: upload, name)
         var (parts, isStored) = ([UploadOperations.PlannedPart](), upload.finished != nil)
         // A client that has cut an empty file into no parts will send none.
         if hashes?.isEmpty == true, upload.finished == nil {
@@ -51,7 +51,7 @@ enum PresignedOperations {
             .init("file_id", .text(FileDocument.id(item, in: name.bucket))),
             .init("upload_id", .text(UploadOperations.id(name))),
             .init("status", isStored ? "uploaded" : "uploading"),
-            .init("chunk_size", UploadOperations.chunkSize(of: upload)),
+            .init("chunk_size", UploadOperations.partSize(of: upload)),
             .init("upload_urls", parts.map(\.url).json),
         ]
         if parts.count == 1 { members.append(.init("url", parts[0].url.json)) }
@@ -72,26 +72,26 @@ enum PresignedOperations {
     {
         let metadata = body.metadata
         let size = try UploadOperations.size(metadata.size, field: "metadata.size")
-        var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: FileUploads.partBytes(for: size))
+        var plan = FileUpload.Plan(sizeBytes: size, partBytes: FileUploads.partBytes(for: size))
         plan.attributes.contentType = try RequestValue.mediaType(metadata.type, "type")
-        plan.details.fingerprint = try await request.declaredFingerprint(metadata.fingerprint)
+        plan.details.fingerprint = try request.declaredFingerprint(metadata.fingerprint)
         plan.details.compression = try await request.declaredCompression(metadata.compression)
         try await self.open(plan, named: metadata.name, hashes: nil, request)
     }
 
     /// `POST /files/presigned-url {name, size, mimeType, id, chunks: [{id, size}]}`, where each ID
     /// is a SHA-256. Repeating a call with parts returns the same unfinished upload.
-    static func announce(_ request: FilesRequest, _ body: Requests.ChunkedUpload) async throws {
+    static func announce(_ request: FilesRequest, _ body: Requests.UploadInParts) async throws {
         let announcement = try Announcement(body)
         var plan = announcement.plan
-        if plan.isUneven {
+        if plan.mode == .uneven {
             try await request.drives.objects.metadata.require(
                 .thirdRelease, deadline: request.deadline)
         }
         plan.attributes.contentType = try RequestValue.mediaType(body.mimeType, "mimeType")
-        let declared = try await request.declaredFingerprint(body.fingerprint)
+        let declared = try request.declaredFingerprint(body.fingerprint)
         plan.details.fingerprint =
-            try await request.declaredFingerprint(body.id, field: "id") ?? declared
+            try request.declaredFingerprint(body.id, field: "id") ?? declared
         guard plan.details.fingerprint == declared ?? plan.details.fingerprint else {
             throw Refusal.invalid("id", "id and fingerprint are the same SHA-256. Send only one")
         }
@@ -101,7 +101,7 @@ enum PresignedOperations {
 
     /// `PATCH /files/{id}/chunks {chunks: [{id, status}]}` verifies that the parts which are
     /// reported as uploaded are stored. Programs call it after each part, so it lists none.
-    static func checkChunks(_ request: FilesRequest, _ body: Requests.ChunkReport) async throws {
+    static func checkParts(_ request: FilesRequest, _ body: Requests.PartReport) async throws {
         let file = try request.file
         let reported = try self.uploadedHashes(in: body)
         if let found = try await UploadOperations.unfinishedUpload(of: file, request),
@@ -142,8 +142,8 @@ enum PresignedOperations {
             UploadName(bucket: file.drive, id: UploadID(stored.head.version)))
         let upload = try await request.drives.objects.metadata.query(
             query, deadline: request.deadline)
-        if let plan = upload.found?.plan, plan.namesChunks, plan.details.fingerprint != nil,
-            plan.resumeKey != stored.details.chunkListHash ?? stored.details.contentHash
+        if let plan = upload.found?.plan, plan.namesParts, plan.details.fingerprint != nil,
+            plan.resumeKey != stored.details.partListHash ?? stored.details.contentHash
         {
             return nil
         }
@@ -159,17 +159,17 @@ enum PresignedOperations {
         return hashes
     }
 
-    private static let chunkStatuses = ["not-uploaded", "uploading", "uploaded"]
+    private static let partStatuses = ["not-uploaded", "uploading", "uploaded"]
 
     /// Returns the IDs of the parts with the status `uploaded`, which are SHA-256s.
-    private static func uploadedHashes(in body: Requests.ChunkReport) throws -> [[UInt8]] {
+    private static func uploadedHashes(in body: Requests.PartReport) throws -> [[UInt8]] {
         guard !body.chunks.isEmpty else { throw Refusal.invalid("chunks", "chunks is empty") }
         return try body.chunks.compactMap { part -> [UInt8]? in
             let hash = try Announcement.hash(ofPart: part.id)
-            guard self.chunkStatuses.contains(part.status) else {
+            guard self.partStatuses.contains(part.status) else {
                 throw Refusal.invalid(
                     "chunks",
-                    "Each chunk needs a status: \(self.chunkStatuses.joined(separator: ", "))")
+                    "Each chunk needs a status: \(self.partStatuses.joined(separator: ", "))")
             }
             return part.status == "uploaded" ? hash : nil
         }

@@ -21,11 +21,11 @@ extension FilesRoute {
         .init(.get, "files/metadata/{}", lookup: .metadata, PresignedOperations.metadata),
         .init(.get, "files/download/{}", lookup: .content, PresignedOperations.download),
         .init(.get, "files/{}", lookup: .metadata, PresignedOperations.get),
-        .init(.delete, "files/{}", conditional: true, lookup: .chunks, PresignedOperations.delete),
+        .init(.delete, "files/{}", conditional: true, lookup: .parts, PresignedOperations.delete),
         .init(.get, "files/{}/presigned-url", lookup: .content, PresignedOperations.download),
         .init(
-            .patch, "files/{}/chunks", maxBytes: PresignedOperations.maxBodyBytes, lookup: .chunks,
-            PresignedOperations.checkChunks),
+            .patch, "files/{}/chunks", maxBytes: PresignedOperations.maxBodyBytes, lookup: .parts,
+            PresignedOperations.checkParts),
         // A multipart upload can write anywhere in the user's drive, so scoped sessions can't use
         // it.
         .init(.post, "api/initiate-upload", for: .allFiles, PartOperations.begin),

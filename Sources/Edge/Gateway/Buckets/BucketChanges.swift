@@ -7,6 +7,8 @@ import Primitives
 
 /// Carries out authorized changes to who may use a bucket and how long its objects last. It applies
 /// the administrators' rules to them, and records them in the owner's audit log.
+///
+/// Each command carries its audit entries, so that a crash keeps both or neither.
 @Memberwise package struct BucketChanges {
     package let authorizer: BucketAuthorizer
     package let directory: UserDirectory
@@ -26,10 +28,8 @@ import Primitives
     package func apply(_ change: ConfigureBucket.Change, to bucket: Bucket) async throws {
         try await self.check(change, from: bucket.settings)
         let entries = self.entries([change.summary], in: bucket.name, ownedBy: bucket.owner)
-        try await self.recording(entries, for: bucket.owner) { audit in
-            try await self.handle(bucket).configure(change, ownedBy: bucket.owner, audit: audit)
-            self.exchange.accessChanged(in: bucket.name)
-        }
+        try await self.handle(bucket).configure(change, ownedBy: bucket.owner, audit: entries)
+        self.exchange.accessChanged(in: bucket.name)
     }
 
     /// Applies all or none of the changes that were derived from a bucket's settings.
@@ -38,10 +38,7 @@ import Primitives
     package func apply(_ changes: [ConfigureBucket.Change], derivedFrom bucket: Bucket) async throws
     {
         for change in changes { try await self.check(change, from: bucket.settings) }
-        guard let first = changes.first, try await self.commandsRecord() else {
-            for change in changes { try await self.apply(change, to: bucket) }
-            return
-        }
+        guard let first = changes.first else { return }
         // The log is newest first, but keeps the order of one command's entries.
         let summaries = changes.reversed().map(\.summary)
         try await self.handle(bucket).configure(
@@ -54,15 +51,9 @@ import Primitives
     package func apply(
         _ change: ChangeObject.Change, to key: ObjectKey, _ version: VersionID, in bucket: Bucket
     ) async throws {
-        var summaries = change.summary.map { [$0] } ?? []
-        // Only the command can tell whether a bypass is needed, so without it we must assume so.
-        if case .retention(_, bypassesGovernance: true) = change, try await !self.commandsRecord() {
-            summaries = summaries.map { $0 + ChangeObject.bypassNote }
-        }
+        let summaries = change.summary.map { [$0] } ?? []
         let entries = self.entries(summaries, of: key, in: bucket.name, ownedBy: bucket.owner)
-        try await self.recording(entries, for: bucket.owner) { audit in
-            try await self.handle(bucket).change(key, version: version, change, audit: audit.first)
-        }
+        try await self.handle(bucket).change(key, version: version, change, audit: entries.first)
     }
 
     /// Throws 403 if an administrator's rule forbids a change.
@@ -154,39 +145,6 @@ import Primitives
         self.entries(
             ["version deleted" + ChangeObject.bypassNote], of: key, in: bucket.name,
             ownedBy: bucket.owner)
-    }
-
-    /// Makes a change, and records it in the audit log of the owner's drive, if they have one.
-    ///
-    /// - Parameter change: Submits commands that carry the entries, so that a crash keeps both or
-    ///   neither. Before `ClusterVersion.secondRelease` it gets none, and they are sent afterwards.
-    /// - Throws: The error of `change`, or `ClusterError`.
-    package func recording<Value>(
-        _ entries: [AuditEntry], for owner: OwnerID, _ change: ([AuditEntry]) async throws -> Value
-    ) async throws -> Value {
-        guard !entries.isEmpty, try await !self.commandsRecord()
-        else { return try await change(entries) }
-        let value = try await change([])
-        try await self.record(entries, for: owner)
-        return value
-    }
-
-    /// Records entries with a command of their own.
-    ///
-    /// - Throws: `ClusterError` if the owner's group is unavailable.
-    package func record(_ entries: [AuditEntry], for owner: OwnerID) async throws {
-        guard !entries.isEmpty, let owner = UserName(owner.text) else { return }
-        // The change may have ended the request's own authorization.
-        _ = try await self.authorizer.access.metadata.cluster.submit(
-            RecordAudit(entries, in: owner.drive), deadline: self.exchange.deadline)
-    }
-
-    /// Returns whether commands may carry audit entries and preconditions.
-    ///
-    /// - Throws: `ClusterError` if the cluster's version is unknown.
-    package func commandsRecord() async throws -> Bool {
-        try await self.authorizer.access.metadata.hasReached(
-            .secondRelease, deadline: self.exchange.deadline)
     }
 }
 

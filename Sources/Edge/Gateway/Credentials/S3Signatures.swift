@@ -7,8 +7,11 @@ import ObjectAccess
 import Primitives
 import Signing
 
-/// The signer of a request, and what the signature says about the body.
-package struct Requester: Sendable {
+/// A `Principal`, and what their S3 signature says about one request and its body.
+///
+/// Who sent the request is only in `principal`, which is cached with the access key. The rest
+/// differs for each request. A session that stands in for a signature leaves it at its defaults.
+package struct S3Signer: Sendable {
     package var principal: Principal
     package internal(set) var payload = SigV4Payload.unsigned
     /// Verifies the chunks of a signed `aws-chunked` body. It is `nil` if the signature doesn't
@@ -35,8 +38,8 @@ private struct SigV4Signature: Credential {
     let signed: Signed
     let isInHeader: Bool
 
-    func verify(_ lookups: Lookups, since earlier: Identity<Requester>?) async throws
-        -> Identity<Requester>
+    func verify(_ lookups: Lookups, since earlier: Identity<S3Signer>?) async throws
+        -> Identity<S3Signer>
     {
         let known = try await self.keys.key(self.accessKey, self.scope, deadline: lookups.deadline)
         guard let earlier else { return try self.identity(by: known) }
@@ -47,9 +50,9 @@ private struct SigV4Signature: Credential {
         return earlier
     }
 
-    func identity(by known: RequestAuthenticator.KnownKey) throws -> Identity<Requester> {
+    func identity(by known: RequestAuthenticator.KnownKey) throws -> Identity<S3Signer> {
         let now = self.keys.environment.wallClock
-        var requester = Requester(principal: known.principal, key: known.key)
+        var requester = S3Signer(principal: known.principal, key: known.key)
         switch self.signed {
         case .request(let parsed, let request):
             switch parsed.verdict(on: request, key: known.key, now: now, using: OpenSSLPrimitives())
@@ -82,14 +85,14 @@ private struct SigV2Signature: Credential {
     /// The request's parsed signature, or `nil` for a form.
     let parsed: ParsedSigV2?
 
-    func verify(_ lookups: Lookups, since _: Identity<Requester>?) async throws
-        -> Identity<Requester>
+    func verify(_ lookups: Lookups, since _: Identity<S3Signer>?) async throws
+        -> Identity<S3Signer>
     {
         for text in self.texts {
             let signer = try await self.keys.signer(
                 self.accessKey, of: text, self.signature, deadline: lookups.deadline)
             guard let signer else { continue }
-            var requester = Requester(principal: signer, isSigV2: true)
+            var requester = S3Signer(principal: signer, isSigV2: true)
             if let parsed {
                 requester.principal.presignedUntil = parsed.isPresigned ? parsed.time : nil
                 requester.payload = parsed.payload
@@ -104,8 +107,8 @@ private struct SigV2Signature: Credential {
     }
 }
 
-extension Identity<Requester> {
-    fileprivate init(_ requester: Requester, isInHeader: Bool, at now: Timestamp) {
+extension Identity<S3Signer> {
+    fileprivate init(_ requester: S3Signer, isInHeader: Bool, at now: Timestamp) {
         let signer = requester.principal
         // Version 2 allows an expiry too distant for a lease to encode.
         let expires = signer.presignedUntil.map {
@@ -128,7 +131,7 @@ extension Gateway {
     ///   unavailable.
     package func authorizeSignature(
         of exchange: APIExchange, allowingSigV2Header: Bool = false
-    ) async throws -> Authorized<Requester> {
+    ) async throws -> Authorized<S3Signer> {
         var request = SignableRequest(exchange.head)
         request.bucketPrefix = Array(exchange.bucketPrefix)
         do {
@@ -145,7 +148,7 @@ extension Gateway {
 
     private func authorizeSigV4(
         _ request: SignableRequest, _ exchange: APIExchange
-    ) async throws -> Authorized<Requester> {
+    ) async throws -> Authorized<S3Signer> {
         guard let parsed = try self.signatures.parse(request) else { throw Denial.noCredential }
         try self.cluster.clock.requireSynchronized()
         let signature = SigV4Signature(
@@ -173,7 +176,7 @@ extension Gateway {
     /// - Throws: The errors of `authorizeSignature`.
     package func authorize(
         policy: String, _ field: (String) -> String?, for exchange: APIExchange
-    ) async throws -> Authorized<Requester> {
+    ) async throws -> Authorized<S3Signer> {
         do {
             try self.cluster.clock.requireSynchronized()
             guard let accessKey = field("awsaccesskeyid") else {

@@ -66,7 +66,7 @@ extension Gateway {
     /// Authorizes an S3 request by a bearer token. Returns `nil` if it has none.
     ///
     /// - Throws: 403 if the session is invalid or scoped.
-    package func authorizeBearer(of exchange: APIExchange) async throws -> Authorized<Requester>? {
+    package func authorizeBearer(of exchange: APIExchange) async throws -> Authorized<S3Signer>? {
         guard let header = exchange.head.headers.text("authorization"),
             header.lowercased().hasPrefix("bearer ")
         else { return nil }
@@ -75,7 +75,7 @@ extension Gateway {
                 guard signedIn.session.mayManageAccount else {
                     throw Refusal(.outsideScope, "A scoped session can't be used with this API")
                 }
-                return Requester(principal: Principal(of: signedIn))
+                return S3Signer(principal: Principal(of: signedIn))
             }
         } catch let denial as Denial {
             throw Refusal(denial, "The session has expired or was revoked; sign in again")

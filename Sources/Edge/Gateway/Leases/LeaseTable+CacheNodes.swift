@@ -100,7 +100,7 @@ extension LeaseTable {
         _ exchange: APIExchange
     ) async throws -> Message {
         let bytes = try await exchange.collectBody(limitBytes: Self.maxRequestBytes)
-        do throws(FormatError) { return try Message(decoding: bytes) } catch {
+        do { return try Message(decoding: bytes) } catch {
             throw Refusal(.invalidRequest, "The request body is malformed")
         }
     }

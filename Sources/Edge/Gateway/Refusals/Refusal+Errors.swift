@@ -175,7 +175,7 @@ extension Refusal {
         case .quotaExceeded: self.init(.quotaExceeded)
         case .itemQuotaExceeded(let message): self.init(.quotaExceeded, message)
         case .diskFull(let reason): self.init(.diskFull, cause: reason)
-        case .unreadable(let reason, _): self.init(.unavailable, cause: reason)
+        case .unreadable(let reason): self.init(.unavailable, cause: reason)
         // Never 412 or 409: the write may have been applied.
         case .outcomeUnknown(let reason): self.init(.internalError, cause: reason)
         case .broken(let reason): self.init(.internalError, cause: reason)

@@ -102,7 +102,7 @@ package struct DriveURLs: Sendable {
         return zip(targets, queries).map { "\($0.path)?\($1)" }
     }
 
-    /// Returns whether the `LinkRules` apply to a URL. One for a chunk reveals nothing, and stores
+    /// Returns whether the `LinkRules` apply to a URL. One for a part reveals nothing, and stores
     /// nothing until its user completes the upload.
     func isLink(_ methods: SignedURLMethods, until end: Timestamp, isBound: Bool) -> Bool {
         methods != .write && (!isBound || end - self.drives.clusterTime > LinkRules.maxTransferTime)

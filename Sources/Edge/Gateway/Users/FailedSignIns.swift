@@ -1,6 +1,7 @@
 import Catalog
 import DriveAccess
 import IORuntime
+import ObjectAccess
 import Primitives
 import Synchronization
 import Telemetry
@@ -10,19 +11,6 @@ import Telemetry
 /// Anyone can cause them, so each window has a budget of lines and entries. The failures beyond it
 /// are recorded as counts when the window ends.
 package final class FailedSignIns: Sendable {
-    package enum Reason: String, Sendable {
-        case wrongPassword = "wrong password"
-        /// The account is disabled, whatever the password was.
-        case disabled = "account disabled"
-        case wrongCode = "wrong two-factor code"
-        case throttled = "too many attempts"
-        /// There is no such user, or they have no password yet.
-        case unknownUser = "unknown user"
-        case singleSignOn = "single sign-on refused"
-        case invalidAppPassword = "invalid app password"
-        case invalidSignature = "invalid S3 key or signature"
-    }
-
     private struct Window: Sendable {
         var isOpen = false
         /// The lines logged for each `ClientNetwork.site`.
@@ -59,7 +47,7 @@ package final class FailedSignIns: Sendable {
     /// Records a failure without waiting, so that timing doesn't reveal which accounts exist.
     ///
     /// - Parameter user: The account, if it exists. Any other name may be a misplaced password.
-    package func note(_ reason: Reason, of user: UserName? = nil, from address: String) {
+    package func note(_ reason: SignInFailure, of user: UserName? = nil, from address: String) {
         self.counter.add()
         let network = ClientNetwork(address).site
         let (opens, isLogged, isAudited) = self.state.withLock { window in

@@ -4,6 +4,7 @@ import DriveAccess
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
+import ObjectAccess
 import Primitives
 import Wire
 

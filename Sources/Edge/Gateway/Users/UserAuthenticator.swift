@@ -65,7 +65,7 @@ package final class UserAuthenticator: Sendable {
             bypassCache: lookups.freshness == .current
         ) { try await self.load(token, in: slot, deadline: lookups.deadline) }
         guard let found = try known?.get() else { throw Denial.unknown(.session) }
-        // The request's queries and commands still claim the membership. Its retry won't.
+        // The request's queries and commands still assume the membership. Its retry won't.
         if lookups.freshness == .recent, let teams = earlier?.user.teams,
             !teams.allSatisfy(found.user.teams.contains)
         {
@@ -236,7 +236,7 @@ package final class UserAuthenticator: Sendable {
         // Hash even for unknown users, so that timing doesn't reveal which exist.
         let (user, account) = (found?.name, found?.user)
         let record = account?.password
-        func fail(_ reason: FailedSignIns.Reason) {
+        func fail(_ reason: SignInFailure) {
             let known = record == nil ? nil : user
             self.failures.note(
                 known == nil ? .unknownUser : reason, of: known, from: wanted.address)
@@ -264,10 +264,9 @@ package final class UserAuthenticator: Sendable {
         switch outcome {
         case .signedIn: return user
         case .wrongPassword:
-            let isDisabled = account?.isDisabled == true
-            fail(isDisabled ? .disabled : .wrongPassword)
-            throw Self.wrongPassword(
-                record == nil ? .unknownUser : isDisabled ? .userDisabled : .wrongPassword)
+            let reason: SignInFailure = account?.isDisabled == true ? .disabled : .wrongPassword
+            fail(reason)
+            throw Self.wrongPassword(record == nil ? .unknownUser : reason)
         case .codeNeeded:
             // Every sign-in with two-factor authentication begins without a code.
             let isWrong = wanted.code?.isEmpty == false
@@ -286,7 +285,7 @@ package final class UserAuthenticator: Sendable {
         }
     }
 
-    private static func wrongPassword(_ reason: Denial.SignIn) -> Refusal {
+    private static func wrongPassword(_ reason: SignInFailure) -> Refusal {
         .unauthenticated(.signIn(reason), "Incorrect username or password")
     }
 

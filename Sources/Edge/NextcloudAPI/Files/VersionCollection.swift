@@ -38,22 +38,20 @@ struct VersionCollection {
             guard let id = UInt128(name) else { throw DAVProblem.notFound }
             return VersionID(rawValue: id)
         }
-        let match = try await self.versions(of: item).first { $0.seconds == seconds }
-        guard let match else { throw DAVProblem.notFound }
-        return match.head.version
+        // Giving the versions of one second different times wouldn't help. Those would shift when
+        // one expires, and a list from before then would restore the wrong version.
+        let matches = try await self.versions(of: item).filter { $0.modified.seconds == seconds }
+        guard let match = matches.first else { throw DAVProblem.notFound }
+        guard matches.count == 1 else {
+            throw DAVProblem(.conflict, "Several versions have this time. Use the web app")
+        }
+        return match.version
     }
 
-    /// Returns the old versions, newest first, each with a time of its own. Of two in the same
-    /// second the newer one is dated later, so that a new version changes no other's time.
-    private func versions(of item: DriveItem) async throws -> [(head: ObjectHead, seconds: Int64)] {
-        let all = try await self.request.drive(item.drive).versions(of: ItemPath(from: item.number))
-        let heads: [ObjectHead] = all.reversed().map(\.file.head)
-        var dated: [(head: ObjectHead, seconds: Int64)] = []
-        for head in heads.sorted(by: { $0.modified < $1.modified }) {
-            let earliest: Int64 = dated.last.map { $0.seconds + 1 } ?? Int64.min
-            dated.append((head, max(head.modified.seconds, earliest)))
-        }
-        return dated.reversed()
+    /// Returns the old versions, newest first.
+    private func versions(of item: DriveItem) async throws -> [ObjectHead] {
+        try await self.request.drive(item.drive).versions(of: ItemPath(from: item.number))
+            .map(\.file.head)
     }
 
     private func list(_ item: DriveItem, as name: String) async throws {
@@ -64,13 +62,12 @@ struct VersionCollection {
         var response = MultiStatus()
         let top = "\(self.base)/versions/\(name)/"
         wanted.describe([.resourceType(isFolder: true)], at: top, in: &response)
-        for (head, seconds) in versions {
-            let modified = Timestamp(milliseconds: seconds * 1_000)
+        for head in versions {
             let type = fileName.mediaType(with: head.attributes)
             wanted.describe(
                 [
                     .resourceType(isFolder: false),
-                    DAVProperty(.dav("getlastmodified"), HTTPDate.text(modified)),
+                    DAVProperty(.dav("getlastmodified"), HTTPDate.text(head.modified)),
                     DAVProperty(.dav("getcontentlength"), "\(head.size)"),
                     DAVProperty(.dav("getcontenttype"), type),
                     DAVProperty(.dav("getetag"), "\"\(item.number)-\(head.version)\""),

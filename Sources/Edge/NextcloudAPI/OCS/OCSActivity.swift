@@ -29,6 +29,8 @@ import WebDAV
 
     @Label("_") private let request: DAVRequest
 
+    /// Returns a page of activity: of one item if the path ends in `filter`, or else of the drives
+    /// that the user manages.
     func call(_ path: [String]) async throws -> JSONValue {
         let form = try await RequestParameters(self.request.exchange)
         let isDesktop = ClientQuirks(self.request.head).isDesktopSync
@@ -46,6 +48,8 @@ import WebDAV
             guard form["object_type"] == "files", var id = UInt64(form["object_id"] ?? "") else {
                 throw DAVProblem.malformed("object_type must be files, and object_id a file's ID")
             }
+            // The desktop client sends 0 for an ID of more than 31 bits. `DetailsDialog` finds the
+            // item from the dialog's other request. Failing that, show advice in place of activity.
             if isDesktop, id == 0 {
                 guard let shown = try await DetailsDialog(self.request).claimFileID() else {
                     return .array([Self.hint(at: now)])
@@ -57,7 +61,10 @@ import WebDAV
         default: throw DAVProblem.unknownEndpoint
         }
         let activities = page.activities
+        // Any reader may ask about one item, and its former names may be from before they had
+        // access. The drives' logs answer only managers.
         let documents = try await self.describe(activities, showsFormerNames: filter != "filter")
+        // Nextcloud's API marks the end of the list with 304, not with an empty page.
         guard !documents.isEmpty else { throw DAVProblem(.notModified, "No more activity") }
         if let last = activities.last { self.addPagingHeaders(after: self.id(of: last)) }
         return .array(documents)
@@ -69,6 +76,7 @@ import WebDAV
         let found = try await self.request.find(ItemPath(from: target.number), in: target.drive)
         let entries = try await self.request.query(
             ActivityQuery(of: target, for: self.request.subject))
+        // Add the upload only if it is the item's last change, and the log has nothing that new.
         guard let item = found?.located.item, item.file?.head.modified == item.updated,
             entries.allSatisfy({ $0.time < item.updated })
         else { return entries }
@@ -118,6 +126,7 @@ import WebDAV
         self.request.linkNextPage(with: "since", String(id))
     }
 
+    /// Returns an entry that is no activity, but carries a message to the user.
     private static func hint(at time: Timestamp) -> JSONValue {
         [
             "activity_id": .integer(1), "datetime": .text(ISOTime.textInSeconds(time)),
@@ -180,6 +189,9 @@ import WebDAV
         if located.item.number != located.top { names.append(located.item.name.description) }
         guard drive != self.request.user.drive else { return names }
         for mount in mounts where mount.item.drive == drive {
+            // The mount's name replaces the path down to it. If Team/Plans is mounted as Shared,
+            // Team/Plans/a.txt is Shared/a.txt. `names` omits the top, which `ancestors` has, so
+            // dropping `depth` names also drops the mounted item's own.
             guard let depth = located.ancestors.firstIndex(of: mount.item.number) else { continue }
             return [mount.name.description] + Array(names.dropFirst(depth))
         }

@@ -90,10 +90,8 @@ enum OCSOperations {
         switch (request.head.method.description, words.joined(separator: "/")) {
         case ("GET", "cloud/capabilities"):
             let rules = try await request.drive(request.user.drive).linkRules()
-            let hasLocks = try await request.drives.objects.metadata.hasReached(
-                .secondRelease, deadline: request.deadline)
             let brand = await request.directory.brand()
-            return self.capabilities(for: request.exchange, rules, brand, hasLocks: hasLocks)
+            return self.capabilities(for: request.exchange, rules, brand)
         case ("GET", _) where OCSAccount.handles(words):
             return try await OCSAccount.call(words, request)
         case ("DELETE", "core/apppassword"):
@@ -127,17 +125,17 @@ enum OCSOperations {
     /// Returns the capabilities. Clients enable features from this list alone, so it has only
     /// features that are tested.
     private static func capabilities(
-        for exchange: APIExchange, _ rules: LinkRules, _ brand: PageBrand, hasLocks: Bool
+        for exchange: APIExchange, _ rules: LinkRules, _ brand: PageBrand
     ) -> JSONValue {
         let numbers = self.version(for: exchange.head)
         // http becomes ws, and https becomes wss.
         let push = "ws" + exchange.url(of: PushConnection.path).dropFirst("http".count)
         var dav: [JSONValue.Member] = [.init("chunking", "1.0")]
         if BulkUpload.isSupported(by: exchange.head) { dav.append(.init("bulkupload", "1.0")) }
-        var files: [JSONValue.Member] = [
+        let files: [JSONValue.Member] = [
             .init("bigfilechunking", true), .init("undelete", true), .init("versioning", true),
+            .init("locking", "1.0"), .init("api-feature-lock-type", "1.0"),
         ]
-        if hasLocks { files += [.init("locking", "1.0"), .init("api-feature-lock-type", "1.0")] }
         return [
             "version": [
                 "major": .integer(numbers[0]), "minor": .integer(numbers[1]),

@@ -36,8 +36,10 @@ import WebDAV
     private func answer(_ id: String, isDeclined: Bool) async throws {
         let notifications = OCSNotifications(self.request)
         let gone = DAVProblem(.notFound, "This is no longer shared with you")
-        guard let share = try await self.share(UInt64(id)) else {
-            return try notifications.refuseAction(gone)
+        let shares = try await self.shares(UInt64(id))
+        guard let share = shares.first else { return try notifications.refuseAction(gone) }
+        guard shares.count == 1 else {
+            return try notifications.refuseAction(OCSShareOperations.ambiguousID)
         }
         // An outdated notification must not remove a folder that was accepted on another device.
         guard share.state != .accepted else { return }
@@ -51,17 +53,20 @@ import WebDAV
         }
     }
 
-    /// Finds a share by an ID, which is too short to name its item. A client has it from a
+    /// Returns a share for each item that a short ID may mean. A client has the ID from a
     /// notification, or from the page of the list that the request's parameters name.
-    private func share(_ id: UInt64?) async throws -> Share? {
+    private func shares(_ id: UInt64?) async throws -> [Share] {
         let inbox = try await self.request.query(InboxQuery(of: self.request.user))
-        let notified = inbox.entries.map(\.notification).first {
-            $0.kind == .shared && Self.id(of: $0.item) == id
+        var (shares, seen) = ([Share](), Set<DriveItem>())
+        for notification in inbox.entries.map(\.notification) where notification.kind == .shared {
+            let item = notification.item
+            guard Self.id(of: item) == id, seen.insert(item).inserted else { continue }
+            shares += try await self.request.userDrives.currentShares(of: item).prefix(1)
         }
-        if let notified {
-            return try await self.request.userDrives.currentShares(of: notified.item).first
+        for share in try await self.page().items where Self.id(of: share.notice.item) == id {
+            if seen.insert(share.notice.item).inserted { shares.append(share) }
         }
-        return try await self.page().items.first { Self.id(of: $0.notice.item) == id }
+        return shares
     }
 
     private func page() async throws -> Page<Share, ShareCursor> {

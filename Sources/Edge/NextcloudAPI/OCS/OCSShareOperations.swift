@@ -33,6 +33,7 @@ import WebDAV
 
     private static let noSuchShare = DAVProblem(.notFound, "The share doesn't exist or has expired")
         .because(.notOwn("share"))
+    static let ambiguousID = DAVProblem(.conflict, "Two shares have this ID. Use the web app")
 
     @Label("_") private let request: DAVRequest
 
@@ -163,21 +164,15 @@ import WebDAV
     }
 
     /// Finds a share that the user may change. Its ID is too short to name the drive.
+    ///
+    /// - Throws: 409 if the ID is ambiguous. Received shares count too, since their URLs are alike.
     private func share(_ id: UInt64) async throws -> ItemShare? {
-        let user = try self.request.userDrives
-        func find(in drives: [BucketName]) async throws -> [ItemShare] {
-            try await user.changeableShares(in: drives, where: { $0.shareID == id }).items
-        }
-        // Most shares are in the user's own drive, and needn't wait for any other.
-        let own = self.request.user.drive
-        var shares = try await find(in: [own])
-        if shares.isEmpty {
-            let mounted = try await self.mounts(bypassCache: true).map(\.item.drive)
-            shares = try await find(in: mounted.filter { $0 != own })
-        }
-        guard shares.count <= 1 else {
-            throw DAVProblem(.conflict, "Two shares have this ID. Use the web app")
-        }
+        let mounts = try await self.mounts(bypassCache: true)
+        let drives = [self.request.user.drive] + mounts.map(\.item.drive)
+        let shares = try await self.request.userDrives
+            .changeableShares(in: drives, where: { $0.shareID == id }).items
+        let received = mounts.filter { $0.origin != .teamDrive && $0.receivedShareID == id }
+        guard shares.count + received.count <= 1 else { throw Self.ambiguousID }
         return shares.first
     }
 

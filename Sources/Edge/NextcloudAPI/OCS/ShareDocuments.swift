@@ -148,8 +148,8 @@ struct ShareDocuments {
     }
 }
 
-// Known bug: ops/reference/known-bugs.md#short-ids-in-nextcloud-apps
-/// Returns a stable ID of 31 bits, which is what the Android app can parse.
+/// Returns a stable ID of 31 bits, which is what the Android app can parse. Two shares may have the
+/// same, so whatever resolves one must look at all candidates, and refuse if several match.
 private func shortID(_ text: String) -> UInt64 { StableHash.of(text.utf8) & 0x7fff_ffff }
 
 extension ItemShare.Access {

@@ -33,7 +33,7 @@ struct PushConnection {
     static func serve(_ exchange: APIExchange, _ dav: WebDAVAPI) async throws {
         try await dav.gateway.admitListener(exchange)
         guard let socket = try await exchange.switchToWebSocket() else { return }
-        do throws(StreamError) {
+        do {
             let deadline = exchange.loop.now + Self.authenticationTimeout
             guard let name = try await socket.nextText(by: deadline),
                 let password = try await socket.nextText(by: deadline)

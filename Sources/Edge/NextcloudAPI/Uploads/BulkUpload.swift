@@ -64,7 +64,7 @@ struct BulkUpload {
         var outage: DAVProblem?
         while true {
             let event: MultipartDecoder.Event
-            do throws(MultipartError) { event = try parts.next() } catch {
+            do { event = try parts.next() } catch {
                 throw error == .tooLarge
                     ? DAVProblem(
                         .contentTooLarge,
@@ -110,8 +110,11 @@ struct BulkUpload {
         }
     }
 
-    /// Reads more of the body. Returns `nil` if there is no memory for it, but files may have been
-    /// stored, which a 429 would deny. The client sends those without a result again.
+    /// Reads more of the body. Returns `nil` if there is no memory for it, but some files have a
+    /// result.
+    ///
+    /// A 429 would tell the client that nothing was stored, although some files may be. So the
+    /// response lists the results so far, and the client sends the other files again.
     private func read(after bufferedBytes: Int, hasResults: Bool) async throws -> [UInt8]? {
         let needed = (min(bufferedBytes / Self.stepBytes, Self.maxSteps - 1) + 1) * Self.stepBytes
         let length = Int(clamping: self.request.head.contentLength ?? .max)
@@ -145,6 +148,7 @@ struct BulkUpload {
         var content = FileBatch.File(part.bytes, to: item)
         content.mayBeAtomicSave = true
         let existing: LocatedItem
+        // A part replaces a file only if it names its ETag. Otherwise the name must be free.
         if let etag = part.headers["if-match"] {
             let target = try await self.request.target(place, withFolder: false)
             guard let present = target.located, "\"\(present.item.davETag)\"" == etag else {
@@ -152,6 +156,7 @@ struct BulkUpload {
             }
             existing = present
             content.precondition = target.precondition
+            // New content keeps the file's WebDAV properties.
             content.attributes.metadata = DeadProperties(of: present.item).headers
         } else {
             existing = try await self.folder(of: item, in: drive, after: previous)

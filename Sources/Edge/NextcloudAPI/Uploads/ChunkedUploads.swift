@@ -26,7 +26,7 @@ struct ChunkedUploads {
         /// What `MKCOL` said about the file.
         let announced: FileUpload.Plan
 
-        var plan: ChunkPlan { ChunkPlan(unit: self.announced.chunkBytes) }
+        var plan: ChunkPlan { ChunkPlan(unit: self.announced.partBytes) }
     }
 
     let request: DAVRequest
@@ -137,7 +137,7 @@ struct ChunkedUploads {
             throw DAVProblem(DriveRefusal.nameTaken)
         }
         let unit = ChunkPlan(for: self.declaredSize ?? self.assumedSize).unit
-        var plan = FileUpload.Plan(label: name, sizeBytes: self.declaredSize ?? 0, chunkBytes: unit)
+        var plan = FileUpload.Plan(label: name, sizeBytes: self.declaredSize ?? 0, partBytes: unit)
         plan.isForAnyDrive = !self.request.head.headers.contains("destination")
         var item = DriveItem(.root, in: self.request.user.drive)
         // `Destination` is only a hint here. `MOVE` reports what is wrong with it.

@@ -13,16 +13,6 @@ package enum Denial: Error, Equatable, Sendable {
         case accessKey(String)
     }
 
-    package enum SignIn: String, Sendable {
-        case unknownUser = "no user has that name, or the user has no password"
-        case wrongPassword = "the password is wrong"
-        case userDisabled = "the user is disabled"
-        case codeMissing = "the two-factor code is missing"
-        case wrongCode = "the two-factor code is wrong"
-        case passwordsOff = "passwords are turned off"
-        case passwordNotEnough = "a password alone is no longer enough for this user"
-    }
-
     package enum Link: String, Sendable {
         case itemDeleted = "its item is in the trash"
         case creatorLostRole = "its creator may no longer share its item"
@@ -43,7 +33,7 @@ package enum Denial: Error, Equatable, Sendable {
     /// An S3 signature doesn't hold. The reason is `nil` if it simply differs.
     case signature(SigV4Refusal?)
     case signedURL(SignedURLRefusal)
-    case signIn(SignIn)
+    case signIn(SignInFailure)
     case link(Link)
     case linkRules(LinkRuleError)
     /// The fields of a form don't satisfy its signed policy, or it has none.
@@ -143,6 +133,8 @@ extension Denial: CustomStringConvertible {
         case .ended(let credential, let user, let end): "\(user)'s \(credential) \(end.phrase)"
         case .signature(let reason): "the S3 signature is invalid (\(reason?.code ?? "mismatch"))"
         case .signedURL(let reason): "the signed URL \(reason.phrase)"
+        case .signIn(.unknownUser):
+            "the sign-in failed: no user has that name, or the user has no password"
         case .signIn(let reason): "the sign-in failed: \(reason.rawValue)"
         case .link(let reason): "the link doesn't work: \(reason.rawValue)"
         case .linkRules(let error): "the rules for links forbid it: \(error.message)"

@@ -40,9 +40,6 @@ package struct BucketHandle {
     ///
     /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
     package func tags() async throws -> [UInt8]? {
-        guard try await self.metadata.hasReached(.bucketTags, deadline: self.deadline) else {
-            return nil
-        }
         let query = BucketTagsQuery(of: self.name)
         switch try await self.metadata.query(query, deadline: self.deadline) {
         case .found(let value): return value
@@ -54,12 +51,8 @@ package struct BucketHandle {
     /// Sets or removes the tags.
     ///
     /// - Parameter value: At most `CatalogLimits.bucketTagsBytes`, or `nil` to remove them.
-    /// - Throws: `.noSuchBucket` if the bucket doesn't exist, or `.upgradeRequired`.
+    /// - Throws: `.noSuchBucket` if the bucket doesn't exist.
     package func setTags(_ value: [UInt8]?) async throws {
-        if value == nil, try await !self.metadata.hasReached(.bucketTags, deadline: self.deadline) {
-            return
-        }
-        try await self.metadata.require(.bucketTags, deadline: self.deadline)
         let set = SetBucketTags(bucket: self.name, value: value)
         switch try await self.metadata.submit(set, deadline: self.deadline) {
         case .bucketTagsSet: return
@@ -86,10 +79,7 @@ package struct BucketHandle {
         var command = ConfigureBucket(
             self.name, change, owner: owner, audit: audit, basis: basis?.digest,
             furtherChanges: further)
-        if case .objectLock = change {
-            command.reservesQuota = try await self.metadata.hasReached(
-                .secondRelease, deadline: self.deadline)
-        }
+        if case .objectLock = change { command.reservesQuota = true }
         switch try await self.metadata.submit(command, deadline: self.deadline) {
         case .bucketConfigured: return
         case .noSuchBucket: throw AccessError.noSuchBucket(self.name)

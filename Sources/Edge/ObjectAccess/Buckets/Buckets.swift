@@ -163,10 +163,7 @@ package struct Buckets: Sendable {
                 name: name, owner: owner, wrappedKey: wrapped.bytes,
                 limitBytes: drive?.limitBytes(for: name),
                 maxItems: drive?.maxItems(for: name) ?? .max, settings: settings, audit: audit)
-            if settings.objectLock != nil {
-                create.reservesQuota = try await self.metadata.hasReached(
-                    .secondRelease, deadline: deadline)
-            }
+            create.reservesQuota = settings.objectLock != nil
             switch try await self.metadata.submit(create, deadline: deadline) {
             case .bucketCreated: return .created
             case .bucketAlreadyOwned: return .alreadyOwned

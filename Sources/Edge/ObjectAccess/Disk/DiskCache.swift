@@ -138,8 +138,8 @@ final class DiskCache: Sendable {
         _ request: FrameRequest, from entry: DiskIndex.Entry
     ) async -> VerifiedFrames? {
         defer { self.state.withLock { $0.readCount -= 1 } }
-        do throws(FileError) {
-            let frames = try await self.withFiles { files throws(FileError) in
+        do {
+            let frames = try await self.withFiles { files in
                 try files.read(request, from: entry)
             }
             if let frames { return frames }
@@ -190,9 +190,7 @@ final class DiskCache: Sendable {
     private func work() async {
         while let (job, done) = self.nextJob() {
             var isDone = false
-            do throws(FileError) { isDone = try await self.perform(job) } catch {
-                self.fail(.write, "\(error)")
-            }
+            do { isDone = try await self.perform(job) } catch { self.fail(.write, "\(error)") }
             if case .write(let entry, _, let ticket) = job {
                 self.state.withLock { $0.unwritten[entry.key] = nil }
                 self.queueBudget.release(ticket)
@@ -210,12 +208,12 @@ final class DiskCache: Sendable {
         }
     }
 
-    private func perform(_ job: Job) async throws(FileError) -> Bool {
+    private func perform(_ job: Job) async throws -> Bool {
         switch job {
         case .load: _ = try await self.prepare()
         case .write(let entry, let sealed, _): return try await self.write(sealed, as: entry)
         case .remove(let entry):
-            try await self.withFiles { files throws(FileError) in try files.remove([entry]) }
+            try await self.withFiles { files in try files.remove([entry]) }
             // The file may have been missing because the whole directory is.
             _ = try await self.prepare()
         case .purge:
@@ -223,27 +221,25 @@ final class DiskCache: Sendable {
                 state.index = DiskIndex(capacityBytes: self.capacityBytes)
                 state.isLoaded = false
             }
-            try await self.withFiles { files throws(FileError) in try files.removeAll() }
+            try await self.withFiles { files in try files.removeAll() }
         }
         return true
     }
 
-    private func write(
-        _ sealed: SealedFrames, as entry: DiskIndex.Entry
-    ) async throws(FileError) -> Bool {
+    private func write(_ sealed: SealedFrames, as entry: DiskIndex.Entry) async throws -> Bool {
         if self.contains(entry.key) { return true }
         let spareBytes = try await self.prepare()
         let (evicted, isAdded) = self.state.withLock {
             $0.index.insert(entry, spareBytes: spareBytes)
         }
-        do throws(FileError) {
-            try await self.withFiles { files throws(FileError) in
+        do {
+            try await self.withFiles { files in
                 try files.remove(evicted)
                 if isAdded { try files.write(sealed, as: entry) }
             }
         } catch {
             self.state.withLock { _ = $0.index.remove(entry.key) }
-            try await self.withFiles { files throws(FileError) in try files.remove([entry]) }
+            try await self.withFiles { files in try files.remove([entry]) }
             throw error
         }
         guard isAdded else {
@@ -257,16 +253,14 @@ final class DiskCache: Sendable {
 
     /// Rebuilds the index if it was never loaded or the directory was deleted, and returns how many
     /// more bytes the file system can spare.
-    private func prepare() async throws(FileError) -> Int {
-        let spareBytes = try await self.withFiles { files throws(FileError) in
-            try files.spareBytes()
-        }
+    private func prepare() async throws -> Int {
+        let spareBytes = try await self.withFiles { files in try files.spareBytes() }
         if let spareBytes, self.state.withLock({ $0.isLoaded }) { return spareBytes }
         self.state.withLock { state in
             state.index.removeAll()
             state.isLoaded = false
         }
-        return try await self.withFiles { files throws(FileError) in
+        return try await self.withFiles { files in
             for shard in try files.shards() {
                 let evicted = try files.entries(in: shard).flatMap { entry in
                     self.state.withLock { $0.index.insert(entry).evicted }
@@ -279,10 +273,9 @@ final class DiskCache: Sendable {
     }
 
     private func withFiles<Value: Sendable>(
-        _ work: @escaping @Sendable (SliceFiles) throws(FileError) -> Value
-    ) async throws(FileError) -> Value {
-        try await self.environment.blocking(
-            .cache, throwing: { () throws(FileError) in try work(self.files) })
+        _ work: @escaping @Sendable (SliceFiles) throws -> Value
+    ) async throws -> Value {
+        try await self.environment.blocking(.cache, throwing: { try work(self.files) })
     }
 
     // MARK: Failures

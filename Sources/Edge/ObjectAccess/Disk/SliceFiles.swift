@@ -30,14 +30,14 @@ package struct SliceFiles: Sendable {
         _ request: FrameRequest, from entry: DiskIndex.Entry
     ) throws(FileError) -> VerifiedFrames? {
         let file: any File
-        do throws(FileError) { file = try self.files.open(self.path(of: entry), .read) } catch {
+        do { file = try self.files.open(self.path(of: entry), .read) } catch {
             guard case .notFound = error else { throw error }
             return nil
         }
         defer { file.close() }
         var header = ByteReader(try file.read(Self.maxHeaderBytes, at: 0))
         let lengths: [Int]
-        do throws(FormatError) {
+        do {
             try header.readVersion(Self.formatVersion)
             lengths = try SealedFrames.readLengths(from: &header)
         } catch { return nil }
@@ -65,7 +65,7 @@ package struct SliceFiles: Sendable {
     func write(_ sealed: SealedFrames, as entry: DiskIndex.Entry) throws(FileError) {
         let file: any File
         let path = self.path(of: entry)
-        do throws(FileError) { file = try self.files.open(path, .openOrCreate) } catch {
+        do { file = try self.files.open(path, .openOrCreate) } catch {
             guard case .notFound = error else { throw error }
             try self.files.makeDirectory(self.root + "/" + Self.shard(of: entry))
             file = try self.files.open(path, .openOrCreate)
@@ -81,7 +81,7 @@ package struct SliceFiles: Sendable {
     /// Deletes the files of slices. They needn't exist.
     func remove(_ entries: [DiskIndex.Entry]) throws(FileError) {
         for entry in entries {
-            do throws(FileError) { try self.files.remove(self.path(of: entry)) } catch {
+            do { try self.files.remove(self.path(of: entry)) } catch {
                 guard case .notFound = error else { throw error }
             }
         }

@@ -34,7 +34,7 @@ enum CurrentObject: Sendable {
         }
     }
 
-    /// The overhead of a cache entry and its hash table slots.
+    /// The overhead of a cache entry and its places in hash tables.
     private static let entryBytes = 256
     private static let stringBytes = 32
 

@@ -298,7 +298,7 @@ package final class HeadCache: Sendable {
     /// Returns `false` if the group doesn't answer or its stream lags.
     package func catchUp(with group: GroupID) async -> Bool {
         let index: LogIndex
-        do throws(ClusterError) {
+        do {
             index = try await self.readIndex(of: group, deadline: self.environment.now)
         } catch { return false }
         guard let waiters = self.state.withLock({ $0.groups[group]?.waiters }) else { return false }
@@ -346,7 +346,7 @@ package final class HeadCache: Sendable {
     private func follow(_ group: GroupID, as follower: UInt64) async {
         while let (node, after) = self.nextPoll(about: group, follower) {
             var isAnswered = false
-            do throws(CallError) {
+            do {
                 let answer = try await self.cluster.follow(
                     group, after: after, at: node,
                     deadline: self.environment.now + Self.followTimeout)

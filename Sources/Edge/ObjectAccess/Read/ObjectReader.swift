@@ -5,18 +5,18 @@ import IORuntime
 import Primitives
 import Telemetry
 
-/// Reads a byte range of one version sequentially. The caller pulls one part at a time, and each
-/// part is authenticated before it is returned.
+/// Reads a byte range of one version sequentially. The caller pulls at most one slice at a time,
+/// and all bytes are authenticated before they are returned.
 ///
-/// A *slice* is 1 MiB of a chunk, the unit of the caches. A
-/// *part* is a slice or some of its frames. A *load* (`SliceLoad`) fetches a part once for all
-/// readers that want it. From its start to its end, it has a *ticket*: its share of the node's read
-/// memory, which is 96 MiB by default.
+/// A *slice* is 1 MiB of a chunk, the unit of the caches. For a short range or a slow client, the
+/// reader fetches only some of a slice's frames. A *load* (`SliceLoad`) fetches a slice, or such
+/// frames, once for all readers that want them. From its start to its end, it has a *ticket*: its
+/// share of the node's read memory, which is 96 MiB by default.
 ///
 /// The problem is that a fast download needs megabytes fetched ahead, but a client can stop reading
 /// at any time. If readers owned their buffers, a few dozen stalled clients would use up the read
-/// memory and stop all other downloads. So a reader refers to its part only weakly, and fetches it
-/// again if it is gone. Four things can keep a part in memory, each for another need:
+/// memory and stop all other downloads. So a reader refers to its slice only weakly, and fetches it
+/// again if it is gone. Four things can keep a slice in memory, each for another need:
 ///
 /// - The slice cache, for later requests. It evicts without asking the reader.
 /// - `held`, for this reader's next calls. A timer empties it if the client is slow.
@@ -29,7 +29,7 @@ import Telemetry
 /// - What the caller has yet to get is `rest`, whichever buffers exist. Losing one costs a second
 ///   fetch, but never skips or repeats a byte.
 /// - A reader never waits for memory while it holds loads that have some.
-/// - A reader isn't refused because another reader of the same part has lost access.
+/// - A reader isn't refused because another reader of the same slice has lost access.
 ///
 /// For example, ada downloads 100 MiB that aren't cached. `fill` fetches slice 0 and starts on
 /// slices 1 and 2, so `held` has 3 MiB. The caller sends 200 KiB of `available` and calls
@@ -50,8 +50,8 @@ package final class ObjectReader {
     package var mayStore = true
     /// Whether the content is likely to be read here again. Otherwise it bypasses the slice cache.
     package var usesCache: Bool
-    /// The tier that served the last part, or `nil` if it had to be fetched. It is `.memory` before
-    /// the first part, and for inline content.
+    /// The tier that served the last slice, or `nil` if it had to be fetched. It is `.memory`
+    /// before the first slice, and for inline content.
     package private(set) var tier: CacheTier? = .memory
     let slices: SliceReader
     private let loop: any EventLoop
@@ -59,18 +59,18 @@ package final class ObjectReader {
     private var rest: Range<UInt64>
     /// The cursor over the current run of chunks, or `nil` before the first run is loaded.
     private var cursor: SliceCursor?
-    /// The bytes of the current part. A strong reference would let a stalled client keep them after
-    /// their ticket was released, so that no budget would count them.
+    /// The fetched frames of the current slice. A strong reference would let a stalled client keep
+    /// them after their ticket was released, so that no budget would count them.
     private weak var slice: CachedSlice?
-    /// The current part's range in the object, and the means to fetch it. It outlives `slice`.
-    private var part: (range: Range<UInt64>, fetch: SliceFetch)?
-    /// The offset up to which parts have been counted as hits or misses. Bytes that are fetched
+    /// The range of those frames in the object, and the means to fetch them. It outlives `slice`.
+    private var current: (range: Range<UInt64>, fetch: SliceFetch)?
+    /// The offset up to which slices have been counted as hits or misses. Bytes that are fetched
     /// again for a slow client must not look like a second request, which would admit them to the
     /// disk tier.
     private var countedEnd: UInt64 = 0
     /// Tells the loads that this reader has started from those that it has joined.
     private let id: UInt64
-    /// The loads of the current part and of the prefetched ones, between calls of `fill`.
+    /// The loads of the current slice and of the prefetched ones, between calls of `fill`.
     private let held = HeldLoads()
     /// The load whose bytes the caller of `next` has.
     private var lent: SliceLoad?
@@ -94,8 +94,8 @@ package final class ObjectReader {
     package func restrict(to range: Range<UInt64>) {
         self.rest = range.clamped(to: 0..<self.head.size)
         self.ahead = ReadAhead(self.rest, of: self.head.size)
-        (self.part, self.countedEnd) = (nil, 0)
-        // The current part may also hold the new range.
+        (self.current, self.countedEnd) = (nil, 0)
+        // The current slice may also hold the new range.
         self.held.keep(Array(self.held.take().prefix(1)), of: self.slices, on: self.loop)
     }
 
@@ -112,7 +112,7 @@ package final class ObjectReader {
 
     package var remainingBytes: UInt64 { UInt64(self.rest.count) }
 
-    /// Returns the next bytes, or `nil` at the end. The caller must be done with the previous part.
+    /// Returns the next bytes, or `nil` at the end. The caller must be done with the previous ones.
     ///
     /// - Throws: `.unreadable` if no copy of a chunk can be read or the version was deleted;
     ///   `OverloadError` if no memory becomes available in time.
@@ -123,7 +123,7 @@ package final class ObjectReader {
             return nil
         }
         var bytes = try await self.fill()
-        if let (range, fetch) = self.part {
+        if let (range, fetch) = self.current {
             // The caller may keep the bytes for long, and an `ArraySlice` retains its whole slice.
             // So the slice must count as a loan, and have a ticket even if it came from the cache,
             // which may evict it meanwhile.
@@ -158,7 +158,7 @@ package final class ObjectReader {
         if case .inline(let bytes) = self.content {
             return bytes.dropFirst(Int(self.rest.lowerBound)).prefix(self.rest.count)
         }
-        guard let range = self.part?.range, let slice = self.slice else { return [] }
+        guard let range = self.current?.range, let slice = self.slice else { return [] }
         return slice.plain.dropFirst(Int(self.rest.lowerBound - range.lowerBound))
             .prefix(self.rest.count)
     }
@@ -180,9 +180,9 @@ package final class ObjectReader {
                 "version \(self.head.version) is shorter than its recorded size")
         }
         let (position, began) = (self.rest.lowerBound, self.loop.now)
-        self.ahead.asked(at: began, isRepeat: self.part?.range.contains(position) == true)
+        self.ahead.asked(at: began, isRepeat: self.current?.range.contains(position) == true)
         // Slices from the page cache never suspend the reader, which must not keep the loop.
-        if self.part != nil { await LoopAccount.awaitTurn() }
+        if self.current != nil { await LoopAccount.awaitTurn() }
         let fetch = self.fetch(try await self.location(at: position, in: source), source)
         // Take the loads away from the timer, since it isn't the client that is slow now. Those
         // that have been read to their end release their memory.
@@ -200,7 +200,7 @@ package final class ObjectReader {
             wanted.count, after: wait, at: self.loop.now,
             maxSlices: self.usesCache ? Self.maxWindow.cached : Self.maxWindow.streamed)
         self.held.keep(loads, of: self.slices, on: self.loop)
-        (self.slice, self.part) = (slice, (range, fetch))
+        (self.slice, self.current) = (slice, (range, fetch))
         // `available` reads the weak reference. If an eviction freed the slice first, the result
         // would be empty although the range hasn't ended.
         return withExtendedLifetime(slice) { self.available }
@@ -211,7 +211,7 @@ package final class ObjectReader {
     package func whileFilled<Value>(_ body: () async throws -> Value) async throws -> Value {
         try await self.fill()
         // The slice keeps the bytes, and its load keeps them charged to the read memory.
-        let kept = (self.slice, self.held.load(endingAt: self.part?.range.upperBound))
+        let kept = (self.slice, self.held.load(endingAt: self.current?.range.upperBound))
         defer { withExtendedLifetime(kept) {} }
         return try await body()
     }
@@ -261,7 +261,7 @@ package final class ObjectReader {
         return location
     }
 
-    // MARK: Parts
+    // MARK: Slices
 
     private func fetch(_ location: SliceCursor.Location, _ source: any ChunkSource) -> SliceFetch {
         SliceFetch(
@@ -269,7 +269,8 @@ package final class ObjectReader {
             reader: self.id, slices: self.slices, loop: self.loop)
     }
 
-    /// Returns the next part and its range. A cache hit needs no read memory.
+    /// Returns the next slice, or some of its frames, with their range in the object. A cache hit
+    /// needs no read memory.
     private func load(
         _ fetch: SliceFetch, _ loads: inout HeldLoads.Loads
     ) async throws -> (CachedSlice, Range<UInt64>) {
@@ -341,7 +342,7 @@ package final class ObjectReader {
         }
     }
 
-    /// Counts a part as a hit or a miss, and offers its slice to the disk tier.
+    /// Counts a read of a slice as a hit or a miss, and offers the slice to the disk tier.
     private func noteRequest(
         for wanted: Range<UInt64>, of slice: CachedSlice, _ fetch: SliceFetch
     ) async {

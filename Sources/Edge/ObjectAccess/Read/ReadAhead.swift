@@ -6,8 +6,8 @@ import Primitives
 /// Neither exceeds what the client has read in sequence, so a client that leaves or stalls wastes
 /// about as much as it has read. Within that, the window grows while the reader has to wait.
 struct ReadAhead {
-    /// A client that takes this long per part gains nothing from prefetching.
-    static let slowPart = Duration.milliseconds(250)
+    /// A client that takes this long per slice gains nothing from prefetching.
+    static let slowSlice = Duration.milliseconds(250)
     /// A wait this long means that the slice should have been prefetched earlier.
     private static let starvation = Duration.milliseconds(1)
     /// A wait this long means that the connection is full, so more requests would only risk
@@ -15,8 +15,8 @@ struct ReadAhead {
     private static let congestion = Duration.seconds(2)
     private static let initialSlices = 2
     private static let seekStepBytes = 256 << 10
-    /// An aligned range up to this size is taken for the last part of a parallel download.
-    private static let maxPartBytes = 16 << 20
+    /// An aligned range up to this size is taken for the last range of a parallel download.
+    private static let maxParallelRangeBytes = 16 << 20
 
     /// Whether the client was so slow that fetched bytes were dropped.
     private(set) var hasStalled = false
@@ -28,10 +28,10 @@ struct ReadAhead {
     /// A player that seeks asks for the rest of the file, and may read little of it. Other clients
     /// want what they ask for.
     init(_ range: Range<UInt64>, of sizeBytes: UInt64) {
-        let isPart =
+        let isParallelRange =
             range.lowerBound.isMultiple(of: UInt64(SliceCache.sliceBytes))
-            && range.count <= Self.maxPartBytes
-        let isSeek = range.lowerBound > 0 && range.upperBound == sizeBytes && !isPart
+            && range.count <= Self.maxParallelRangeBytes
+        let isSeek = range.lowerBound > 0 && range.upperBound == sizeBytes && !isParallelRange
         self.sequentialBytes = isSeek ? 0 : Self.initialSlices * SliceCache.sliceBytes
     }
 
@@ -43,10 +43,10 @@ struct ReadAhead {
         self.isSlow ? 0 : min(self.slices, self.sequentialBytes / SliceCache.sliceBytes)
     }
 
-    /// Records that the reader needs more bytes, or those of the last part again.
+    /// Records that the reader needs more bytes, or the last ones again.
     mutating func asked(at now: Instant, isRepeat: Bool) {
         guard let last = self.last else { return }
-        self.isSlow = now - last.arrival >= Self.slowPart
+        self.isSlow = now - last.arrival >= Self.slowSlice
         guard self.isSlow else { return self.sequentialBytes += last.sizeBytes }
         self.slices = min(self.slices, Self.initialSlices)
         if isRepeat { (self.sequentialBytes, self.hasStalled) = (0, true) }

@@ -4,11 +4,11 @@ import Telemetry
 package struct ReadCounters: Sendable {
     /// What readers got from one place.
     struct Served: Sendable {
-        let parts: Counter
+        let slices: Counter
         let bytes: Counter
 
         var status: SliceCacheStatus.Tier {
-            SliceCacheStatus.Tier(hits: self.parts.value, hitBytes: self.bytes.value)
+            SliceCacheStatus.Tier(hits: self.slices.value, hitBytes: self.bytes.value)
         }
     }
 
@@ -18,12 +18,12 @@ package struct ReadCounters: Sendable {
     package let bytesRead: Counter
     package let sliceMisses: Counter
     package let slicesCoalesced: Counter
-    package let partsFetched: Counter
+    package let partialSlicesFetched: Counter
 
     package init(_ registry: MetricsRegistry) {
         func hits(_ tier: CacheTier) -> Served {
             Served(
-                parts: registry.counter(
+                slices: registry.counter(
                     "holdfast_cache_hits_total", ["tier": tier.rawValue],
                     help: "Slices, or parts of one, served from a cache tier."),
                 bytes: registry.counter(
@@ -33,7 +33,7 @@ package struct ReadCounters: Sendable {
         self.memory = hits(.memory)
         self.disk = hits(.disk)
         self.source = Served(
-            parts: registry.counter(
+            slices: registry.counter(
                 "holdfast_cache_misses_total",
                 help: "Slices, or parts of one, served after fetching them."),
             bytes: registry.counter(
@@ -45,12 +45,12 @@ package struct ReadCounters: Sendable {
         self.slicesCoalesced = registry.counter(
             "holdfast_access_blocks_coalesced_total",
             help: "Slice reads that joined a fetch in progress.")
-        self.partsFetched = registry.counter(
+        self.partialSlicesFetched = registry.counter(
             "holdfast_access_parts_fetched_total",
             help: "Partial slices fetched without caching.")
     }
 
-    /// Counts a part that came from a tier, or from its source if `tier` is `nil`.
+    /// Counts a read of a slice from a tier, or from its source if `tier` is `nil`.
     func count(_ sizeBytes: Int, from tier: CacheTier?) {
         let served =
             switch tier {
@@ -58,7 +58,7 @@ package struct ReadCounters: Sendable {
             case .disk: self.disk
             case nil: self.source
             }
-        served.parts.add()
+        served.slices.add()
         served.bytes.add(UInt64(sizeBytes))
     }
 }

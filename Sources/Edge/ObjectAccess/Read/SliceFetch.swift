@@ -41,6 +41,8 @@ struct SliceFetch: Sendable {
                     self.location.bytes(of: load.key.frames).count, on: self.loop,
                     by: self.slices.deadline)
                 if let ticket { return self.start(load, ticket) }
+                // Only this reader fails. Another tenant's reader may still get memory for the
+                // load.
                 if !load.hasStarted { waiter.send(.failure(OverloadError(.readMemory))) }
             }
         }
@@ -52,8 +54,10 @@ struct SliceFetch: Sendable {
     /// A fetch that must wait has a task of its own, so the reader that began it may leave.
     private func start(_ load: SliceLoad, _ ticket: FairBudget.Ticket) {
         let range = self.location.bytes(of: load.key.frames)
+        // The cache holds only whole slices.
         let isKept = self.isCaching && range == self.location.range
         load.start(ticket, by: self.reader) {
+            // Another load may have brought the slice while this one waited for memory.
             if isKept, let slice = self.cachedSlice {
                 load.finish(.success(slice))
                 return nil

@@ -127,19 +127,19 @@ final class SliceLoad: Sendable {
 ///
 /// A reader that waits for its client runs no code, so it can't release anything itself. It leaves
 /// its loads here with `keep`, and gets back what is left with `take`. In between, a timer drops
-/// them after 10 s, or after 250 ms (`ReadAhead.slowPart`) if memory is low. That loses no data:
+/// them after 10 s, or after 250 ms (`ReadAhead.slowSlice`) if memory is low. That loses no data:
 /// the reader fetches the bytes again.
 final class HeldLoads: Sendable {
     /// Loads, by the offset in the object at which they end.
     typealias Loads = [(end: UInt64, load: SliceLoad)]
 
-    /// How long a client may take for a part while there is plenty of memory.
+    /// How long a client may take for a slice while there is plenty of memory.
     private static let maxHold = Duration.seconds(10)
 
     private struct State {
         var loads: Loads = []
         var since = Instant(nanoseconds: 0)
-        /// One timer serves many parts. It ends when it finds or leaves no loads.
+        /// One timer serves many slices. It ends when it finds or leaves no loads.
         var timer: SpawnedTask?
     }
 
@@ -166,7 +166,7 @@ final class HeldLoads: Sendable {
         guard needsTimer else { return }
         // The reference is weak, so that a reader that ends releases its loads at once.
         let timer = loop.spawn { [weak self] in
-            var wait: Duration? = ReadAhead.slowPart
+            var wait: Duration? = ReadAhead.slowSlice
             while let span = wait {
                 do { try await loop.sleep(for: span) } catch { return }
                 wait = self?.expire(at: loop.now, isLowOnMemory: slices.isLowOnMemory)
@@ -182,7 +182,7 @@ final class HeldLoads: Sendable {
         // The loads are returned so that they are released outside the lock: their deinitializers
         // take the locks of the cache and the budgets.
         let (wait, _) = self.state.withLock { state -> (Duration?, Loads) in
-            let (age, period) = (now - state.since, ReadAhead.slowPart)
+            let (age, period) = (now - state.since, ReadAhead.slowSlice)
             if !state.loads.isEmpty, age < (isLowOnMemory ? period : Self.maxHold) {
                 return (age < period ? period - age : period, [])
             }

@@ -80,7 +80,7 @@ package final class SliceReader: Sendable {
 
     private func countFetch(_ request: FrameRequest) {
         let isSlice = request.frames == request.sliceFrames
-        (isSlice ? self.counters.sliceMisses : self.counters.partsFetched).add()
+        (isSlice ? self.counters.sliceMisses : self.counters.partialSlicesFetched).add()
     }
 
     /// Queues a slice for the disk, and drops its encrypted form from memory.
@@ -176,7 +176,7 @@ package final class SliceReader: Sendable {
     package var status: SliceCacheStatus {
         var status = SliceCacheStatus(
             memory: self.counters.memory.status, disk: self.counters.disk.status,
-            misses: self.counters.source.parts.value, missBytes: self.counters.source.bytes.value)
+            misses: self.counters.source.slices.value, missBytes: self.counters.source.bytes.value)
         self.memory.describe(in: &status)
         self.disk?.describe(in: &status)
         return status
@@ -192,7 +192,7 @@ package final class SliceReader: Sendable {
     }
 }
 
-/// The state of a node's slice caches. Hits and misses count parts of at most one slice.
+/// The state of a node's slice caches. Hits and misses count reads of at most one slice.
 package struct SliceCacheStatus: Equatable, Sendable {
     package struct Tier: Equatable, Sendable {
         package var hits: UInt64

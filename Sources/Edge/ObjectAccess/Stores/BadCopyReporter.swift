@@ -60,7 +60,7 @@ import Telemetry
     private func send(on loop: any EventLoop) async {
         while let copy = self.next() {
             let deadline = loop.now + self.cluster.settings.callTimeout
-            do throws(ClusterError) {
+            do {
                 _ = try await self.cluster.submit(
                     ReportBadCopy(chunk: copy.chunk, node: copy.node), deadline: deadline)
                 self.counters.badCopiesReported.add()

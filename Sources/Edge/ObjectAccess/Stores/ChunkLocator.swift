@@ -41,7 +41,7 @@ import Synchronization
 
     /// Returns a chunk's current row, or `nil` if it has none or metadata is unavailable.
     func currentRow(of key: ChunkKey, deadline: Instant) async -> ChunkRow? {
-        do throws(ClusterError) {
+        do {
             guard case .present(let row) = try await self.cluster.state(of: key, deadline: deadline)
             else { return nil }
             self.insert(row, for: key.name)
@@ -52,7 +52,7 @@ import Synchronization
     /// Gives up early, which leaves time to read a chunk that still has its copies.
     private func load(_ keys: [ChunkKey], _ deadline: Instant) async {
         guard let group = self.cluster.group(owning: keys[0].slot) else { return }
-        do throws(ClusterError) {
+        do {
             let answer = try await self.cluster.query(
                 ChunkStatesQuery(keys), in: group, freshness: .leaderLocal,
                 deadline: min(deadline, self.environment.now + self.cluster.settings.attemptTimeout)

@@ -149,15 +149,6 @@ final class ChunkReader: Sendable {
                 results[index] = ReadResult(
                     frames: again.frames, bad: results[index].bad + again.bad)
             }
-            // Only the row says where copies may be. Decoding doesn't report why it has failed.
-            if case .failure(let error) = results[index].frames,
-                case AccessError.unreadable(let reason, _) = error,
-                let row = rows[index], row.coding == nil,
-                case .copies(let nodes) = self.plans(for: request.chunk, row)[0], !nodes.isEmpty,
-                Set(results[index].bad.map { $0.node }).isSuperset(of: nodes)
-            {
-                results[index].frames = .failure(AccessError.unreadable(reason, isPermanent: true))
-            }
             // The copies of a coded chunk are missing on purpose.
             for copy in results[index].bad
             where copy.chunk.name.fragment != nil || rows[index]?.coding?.phase != .coded {

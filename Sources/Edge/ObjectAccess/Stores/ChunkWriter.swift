@@ -12,6 +12,14 @@ import Wire
 /// Sends chunks to stores. This is the I/O shell of the `ChunkWrite` state machine.
 ///
 /// Each chunk has its own state machine. The copies that are due at one store share a call.
+///
+/// A write shouldn't wait for the slowest store, but replacing every late copy would add load just
+/// when the stores are busy. So a late store that still answers other calls gets a stand-in only if
+/// `ExtraCopies` allows it.
+///
+/// For example, a chunk's homes are nodes 1, 2 and 3. Nodes 1 and 2 store it, and 3 is late, so
+/// node 4 gets a copy. The result names 1, 2 and 4 with the layout version `.none`, which makes the
+/// group's leader repair the placement. No write succeeds with fewer than `Layout.minCopies`.
 package final class ChunkWriter: Sendable {
     private let environment: any Environment
     private let cluster: ClusterClient
@@ -89,7 +97,7 @@ package final class ChunkWriter: Sendable {
         var isOpen = true
     }
 
-    /// Whether writes are waiting for a line that is slow but works.
+    /// Whether writes are waiting for a network that is slow but works.
     var hasSlowNetwork: Bool {
         let now = self.environment.now
         return self.extraCopies.withLock { $0.hasSlowNetwork(at: now) }
@@ -136,6 +144,7 @@ package final class ChunkWriter: Sendable {
         }
         var results = [Result<Placed, any Error>?](repeating: nil, count: chunks.count)
         let whole = CallProgress(at: self.environment.now, deadline: deadline)
+        // Probing costs extra round trips, so it begins only once a write was refused for space.
         if self.counters.refusedFull.value > 0, HealthMonitor(self.cluster).isNearlyFull {
             results = await chunks.indices.concurrentMap(tryFullest)
         }
@@ -170,9 +179,7 @@ package final class ChunkWriter: Sendable {
         }
         guard isDue else { return }
         cluster.loop.spawn {
-            do throws(ClusterError) {
-                try await cluster.refreshTables(by: now + cluster.settings.callTimeout)
-            } catch {}
+            do { try await cluster.refreshTables(by: now + cluster.settings.callTimeout) } catch {}
         }
     }
 
@@ -232,6 +239,8 @@ package final class ChunkWriter: Sendable {
                     group.addTask {
                         .outcomes(await self.send(sent, to: node, scores, progress), of: places)
                     }
+                    // Every call races a timer. The timer doesn't cancel the call, whose copy still
+                    // counts if it arrives; it only reports the store as late.
                     let timeout =
                         self.cluster.isSuspect(node) || RarePath.lateChunkWrite.isForced
                         ? .zero : scores.timeout(with: node, at: self.environment.now)
@@ -284,6 +293,8 @@ package final class ChunkWriter: Sendable {
     ) -> Bool {
         let sends = self.replaceLagging(in: &state)
         state.unsent += sends
+        // All copies so far are in one zone. That suffices only once group 0 has committed that the
+        // other zones are down, so keep asking it.
         if self.environment.now - began >= Self.zoneInterval, state.holders.count > 1,
             !state.zones.allows(state.holders)
         {
@@ -307,9 +318,11 @@ package final class ChunkWriter: Sendable {
             self.counters.refusedFull.add()
             throw AccessError.diskFull("too few stores have free space for a chunk: \(reason)")
         case .unavailable, .undecided:
+            // A missing zone comes first: enough copies in one zone must not count as success.
             if state.write.lacksZone { return nil }
             if state.holders.count >= layout.minCopies { return (state.holders.sorted(), .none) }
             let reachable = Set(state.holders + state.overloaded + state.write.waiting)
+            // There are enough stores, but they are busy, so report overload and not an outage.
             if !state.overloaded.isEmpty, reachable.count >= layout.minCopies {
                 let context = TenantContext.current
                 context.meter?.record(.refused, of: .stores, by: context.tenant)
@@ -321,6 +334,7 @@ package final class ChunkWriter: Sendable {
 
     private func apply(_ outcome: SendOutcome, to state: inout RunningWrite) -> ChunkWrite.Sends {
         let spares = state.spares
+        // The spares are computed only when one may be needed, from the stores that are live now.
         if case .stored = outcome {} else { state.write.offer(spares: spares()) }
         switch outcome {
         case .stored(let node):

@@ -193,8 +193,7 @@ package struct BodyWriter: Sendable {
         }
         // The group can't know that a holder has lost its disk since it acknowledged a chunk.
         let degraded = try await self.degraded(chunks, in: bucket.bucket.name.slot, on: loop)
-        // The edge applies the rule too. That saves a refused command, and a group has no rule
-        // until the upgrade that introduced it is confirmed.
+        // The edge applies the rule too. That saves a refused command.
         var (refused, deadline) = (Set(self.misplaced(chunks) + degraded).sorted(), deadline)
         for _ in 0...Self.maxLayoutChanges {
             for place in refused {
@@ -241,9 +240,7 @@ package struct BodyWriter: Sendable {
     package func agreeOnLayout(
         for bucket: BucketName, on loop: any EventLoop, by deadline: Instant
     ) async throws {
-        do throws(ClusterError) { try await self.cluster.refreshTables(by: deadline) } catch {
-            throw AccessError(error)
-        }
+        do { try await self.cluster.refreshTables(by: deadline) } catch { throw AccessError(error) }
         let own = self.holderRule
         while let group = self.cluster.group(owning: bucket.slot) {
             let rule = try await self.cluster.query(

@@ -7,12 +7,27 @@ import Synchronization
 
 /// Counts what tenants write through this edge, and enforces the limit of their `UploadVolume`.
 ///
-/// It reports to the owner's drive in batches, and there learns of the other edges. While it can't,
-/// it counts on its own, so a bucket's writes don't depend on the drive's group.
+/// A quota counts only what is kept, but the chunks of an aborted upload or an overwritten file
+/// stay on the stores for hours. A user who uploads and aborts in a loop could fill the cluster
+/// without ever exceeding their quota. So each sender has two leaky buckets for each owner: one for
+/// all that they write, and a smaller, slower one for uploads that were discarded.
+///
+/// The totals are in the row of the owner's drive. A command for every write would cost too much,
+/// so the meter reports in batches, and there learns of the other edges. While it can't, it counts
+/// on its own, so a bucket's writes don't depend on the drive's group.
+///
+/// The limit is therefore approximate. It is checked only before a body, and other edges' bytes
+/// show only after a refresh. Counts may be lost, with an evicted account or a report whose outcome
+/// is unknown, but no batch is added to the drive twice. An owner without a quota has no limit.
+///
+/// For example, ada's quota is 1 GiB, so she may write 4 GiB at once, and regains that in an hour.
+/// Of discarded uploads she may have 2 GiB, which she regains in 12 hours. After she has aborted
+/// three uploads of 800 MiB, `admit` refuses her next body.
 final class UploadMeter: Sendable {
     private struct Key: Hashable, Sendable {
         let tenant: String
         let owner: UserName
+        /// The drive whose quota applies: the one that is written, or that of the bucket's owner.
         let drive: BucketName
 
         init?(_ tenant: Tenant, _ bucket: Bucket) {
@@ -24,13 +39,18 @@ final class UploadMeter: Sendable {
     }
 
     private struct Account: Sendable {
+        /// What this edge has counted, but not yet sent to the drive.
         var unreported: UploadVolume
-        /// The drive's volume and quota at the last refresh.
+        /// The drive's volume at the last refresh, plus the batch that was sent then. Its sum with
+        /// `unreported` is what this edge knows.
         var reported: UploadVolume?
+        /// The drive's quota at the last refresh, or `nil` if it has none or hasn't been read.
         var quotaBytes: UInt64?
         var refreshed: Instant?
         var bytesSinceRefresh: UInt64 = 0
 
+        /// Returns whether enough was written, or is about to be, to justify a call to the drive's
+        /// group.
         func needsRefresh(adding size: UInt64, at now: Instant) -> Bool {
             if self.quotaBytes != nil, self.bytesSinceRefresh >= UploadMeter.batchBytes.upperBound {
                 return true
@@ -39,6 +59,7 @@ final class UploadMeter: Sendable {
                 && self.refreshed.map { now - $0 >= UploadMeter.refreshPeriod } != false
         }
 
+        /// Returns whether the tenant or its link is over the limit of either leaky bucket.
         func isUsedUp(by tenant: Tenant) -> Bool {
             guard let quotaBytes else { return false }
             let senders = UploadMeter.senders(of: tenant)
@@ -62,7 +83,8 @@ final class UploadMeter: Sendable {
     private let cluster: ClusterClient
     private let environment: any Environment
     private let accounts = Mutex(FairCache<Key, Account>(capacityBytes: UploadMeter.maxAccounts))
-    /// The parts that this edge has stored recently.
+    /// The parts that this edge has stored recently, with their senders. Whoever replaces or aborts
+    /// them may be someone else, and must not pay for them.
     private let parts = Mutex(FairCache<UploadName, Parts>(capacityBytes: UploadMeter.maxParts))
 
     init(cluster: ClusterClient, environment: any Environment) {
@@ -74,13 +96,16 @@ final class UploadMeter: Sendable {
     func admit(sizeBytes: UInt64, to bucket: Bucket) async throws {
         let context = TenantContext.current
         guard let key = Key(context.tenant, bucket) else { return }
-        // Only drives have a preflight.
+        // Only drives have a preflight. Without this check, a body for a bucket could be stored in
+        // full before its commit finds that it can never fit. A small one isn't worth the call.
         let isLarge = !bucket.isDrive && sizeBytes > UploadVolume.minSpareBytes
         let known = self.accounts.withLock { $0.value(for: key) } ?? self.update(key) { $0 }
         guard
             isLarge || known.isUsedUp(by: context.tenant)
                 || known.needsRefresh(adding: sizeBytes, at: self.environment.now)
         else { return }
+        // Never refuse without trying to refresh: only that drains the counts, or finds a raised
+        // quota.
         await self.refresh(key, within: MetadataOutage.timeout)
         let account = self.update(key) { $0 }
         if isLarge, sizeBytes > account.quotaBytes ?? .max { throw AccessError.quotaExceeded }
@@ -103,6 +128,7 @@ final class UploadMeter: Sendable {
     func notePart(_ number: PartNumber, of id: UploadID, bytes: UInt64, in bucket: Bucket) {
         let (tenant, now) = (TenantContext.current.tenant, self.environment.now)
         guard let key = Key(tenant, bucket) else { return }
+        // An empty part has no chunk that `charge` would have counted, but it has a row.
         if bytes == 0 { self.add(Self.minChunkBytes, of: tenant, key, isDiscarded: false) }
         let name = UploadName(bucket: bucket.name, id: id)
         let old = self.parts.withLock { uploads -> Parts.Value? in
@@ -133,6 +159,8 @@ final class UploadMeter: Sendable {
         let now = self.environment.now
         let kind: UInt64 = isDiscarded ? UploadVolume.discarded : 0
         let isDue = self.update(key) { account in
+            // A part may be meant for a larger drive than the one that holds it. If that one's
+            // limit is ten times as high, a byte counts a tenth. Without credit, the share is 1.
             let own = UploadVolume.limit(forQuota: account.quotaBytes ?? .max)
             let share = min(1, Double(own) / Double(UploadVolume.limit(forQuota: creditBytes)))
             // A link is charged double, so that it leaves half to the owner's other links.
@@ -141,6 +169,7 @@ final class UploadMeter: Sendable {
             }
             account.bytesSinceRefresh &+= bytes
             guard account.needsRefresh(adding: 0, at: now) else { return false }
+            // Reset these under the lock, or each write until the task runs would start another.
             (account.refreshed, account.bytesSinceRefresh) = (now, 0)
             return true
         }
@@ -153,7 +182,6 @@ final class UploadMeter: Sendable {
     /// Reads the drive's quota and volume, and adds this edge's counts to that.
     private func refresh(_ key: Key, within timeout: Duration) async {
         let (metadata, now) = (Metadata.system(self.cluster), self.environment.now)
-        let mayReport = self.cluster.isKnownToHaveReached(.secondRelease)
         self.update(key) { ($0.refreshed, $0.bytesSinceRefresh) = (now, 0) }
         do {
             let query = DriveQuery(key.drive, for: key.owner)
@@ -168,11 +196,9 @@ final class UploadMeter: Sendable {
                 }
                 account.reported = drive?.uploadVolume ?? empty
                 account.reported?.drain(quotaBytes: quota, at: time)
-                guard mayReport else {
-                    account.unreported.drain(quotaBytes: quota, at: time)
-                    return nil
-                }
                 let batch = exchange(&account.unreported, with: empty)
+                // The row that was just read lacks this batch. It must still count until the next
+                // refresh reads it back.
                 account.reported?.add(batch)
                 return batch
             }
@@ -191,6 +217,7 @@ final class UploadMeter: Sendable {
         }
     }
 
+    /// Adds a batch to the drive's row. If that certainly failed, the next refresh sends it again.
     private func report(_ batch: UploadVolume, of key: Key) async {
         do {
             _ = try await self.cluster.submit(
@@ -211,7 +238,8 @@ final class UploadMeter: Sendable {
         }
     }
 
-    /// Identifies a tenant and, for a visitor, also the link.
+    /// Identifies a tenant and, for a visitor, also the link. The `UploadVolume.discarded` bit is
+    /// left clear, because setting it gives the key of the same sender's second leaky bucket.
     private static func senders(of tenant: Tenant) -> [UInt64] {
         tenant.path.indices.prefix(2).map {
             StableHash.of(tenant.path[...$0].joined(separator: "/").utf8) & ~UploadVolume.discarded

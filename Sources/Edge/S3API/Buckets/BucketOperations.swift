@@ -39,15 +39,13 @@ package enum BucketOperations {
             charging: name, ownedBy: principal.owner, deadline: request.deadline)
         let entries = request.changes.entries(
             changes.map(\.summary), in: name, ownedBy: principal.owner)
-        try await request.changes.recording(entries, for: principal.owner) { audit in
-            let creation = try await request.access.buckets.createBucket(
-                name, owner: principal.owner, chargedTo: drive, settings: settings, audit: audit,
-                deadline: request.deadline)
-            // As in us-east-1, the owner may create a bucket again, which makes retries safe. But
-            // that changes nothing, so it must not confirm any settings.
-            guard creation == .created || settings == BucketSettings() && tags.isEmpty else {
-                throw S3Refusal(.bucketAlreadyOwnedByYou)
-            }
+        let creation = try await request.access.buckets.createBucket(
+            name, owner: principal.owner, chargedTo: drive, settings: settings, audit: entries,
+            deadline: request.deadline)
+        // As in us-east-1, the owner may create a bucket again, which makes retries safe. But that
+        // changes nothing, so it must not confirm any settings.
+        guard creation == .created || settings == BucketSettings() && tags.isEmpty else {
+            throw S3Refusal(.bucketAlreadyOwnedByYou)
         }
         if !tags.isEmpty { try await request.bucket(name).setTags(tags.encoded) }
         var headers = request.exchange.makeHeaders()

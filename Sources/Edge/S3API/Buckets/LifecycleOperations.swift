@@ -28,6 +28,10 @@ enum LifecycleOperations {
 }
 
 /// The document of GetBucketLifecycleConfiguration and PutBucketLifecycleConfiguration.
+///
+/// Rules delete objects with nobody watching, and a rule without a filter applies to the whole
+/// bucket. So every element is checked against a list of allowed children. For example, a filter
+/// with `<prefix>logs/</prefix>` in the wrong case must be refused, not read as an empty one.
 package enum LifecycleDocument {
     private static let day: Int64 = 86_400
     private static let elementsPerRule = 32
@@ -41,6 +45,7 @@ package enum LifecycleDocument {
         guard root.name == "LifecycleConfiguration", (1...limit).contains(root.children.count)
         else { throw S3Refusal(.malformedXML) }
         var rules = try root.children.map(Self.rule)
+        // IDs are optional. Deriving them from the body gives a repeated request the same rules.
         for index in rules.indices where rules[index].id.isEmpty {
             rules[index].id = "rule-\(index + 1)-" + String(CRC32C.of(body), radix: 16)
         }
@@ -93,6 +98,7 @@ package enum LifecycleDocument {
         var (filter, element) = (LifecycleRule.Filter(form: .rulePrefix), rule)
         if let outer = rule.first("Filter") {
             (filter.form, element) = outer.first("And").map { (.and, $0) } ?? (.filter, outer)
+            // `<Filter>logs/</Filter>` has text but no condition, and would select every object.
             guard outer.children.count <= 1, (outer.text + element.text).allSatisfy(\.isWhitespace)
             else {
                 throw S3Refusal(.malformedXML, "A Filter needs one condition, or several in And")
@@ -100,6 +106,7 @@ package enum LifecycleDocument {
             try element.allow(
                 "Prefix", "ObjectSizeGreaterThan", "ObjectSizeLessThan", repeating: "Tag")
         }
+        // A prefix with child elements instead of text would be empty, and match every key.
         try element.first("Prefix")?.allow()
         filter.prefix = try element.value("Prefix") {
             $0.utf8.count <= CatalogLimits.objectKeyBytes.upperBound ? Array($0.utf8) : nil

@@ -29,9 +29,7 @@ enum TaggingOperations {
     static func get(_ name: BucketName, _ request: S3Request) async throws {
         let stored = try await request.bucket(name).tags()
         guard let stored else { throw S3Refusal(.noSuchTagSet) }
-        do throws(FormatError) {
-            await request.respond(try TagSet(decoding: stored).document)
-        } catch {
+        do { await request.respond(try TagSet(decoding: stored).document) } catch {
             throw S3Refusal(.internalError, cause: "tags of bucket \(name): \(error)")
         }
     }

@@ -49,7 +49,7 @@ enum DeleteObjectsOperation {
         try request.granted.checkOwner(request.headers.nonEmptyText("x-amz-expected-bucket-owner"))
         let (stores, deadline) = (request.stores, request.deadline)
         let bypasses = try await request.bypasses(for: all)
-        let entries = try await self.auditEntries(for: items, bypasses: bypasses, request)
+        let entries = try self.auditEntries(for: items, bypasses: bypasses, request)
         let results = await items.indices.concurrentResults(limit: self.deletesInFlight) {
             try all[$0].require()
             return try await self.delete(
@@ -61,19 +61,12 @@ enum DeleteObjectsOperation {
         }
     }
 
-    /// Returns the entry that each deletion records if it needs its bypass. While commands can't
-    /// carry entries, this records one for the whole request instead.
+    /// Returns the entry that each deletion records if it needs its bypass.
     private static func auditEntries(
         for items: [DeleteDocument.Item], bypasses: [Bool], _ request: S3Request
-    ) async throws -> [AuditEntry?] {
+    ) throws -> [AuditEntry?] {
         let changes = request.changes
         let bucket = try request.granted.bucket
-        if bypasses.contains(true), try await !changes.commandsRecord() {
-            let summary = "deletion of \(bypasses.count { $0 }) versions" + ChangeObject.bypassNote
-            let entries = changes.entries([summary], in: bucket.name, ownedBy: bucket.owner)
-            try await changes.record(entries, for: bucket.owner)
-            return items.map { _ in nil }
-        }
         return zip(items, bypasses).map { item, mayBypass in
             mayBypass ? changes.bypassEntries(of: item.object, in: bucket).first : nil
         }

@@ -19,6 +19,7 @@ package enum ObjectOperations {
         response.includesChecksums =
             request.headers.text("x-amz-checksum-mode")?.uppercased() == "ENABLED"
         let permission = try request.granted
+        // Otherwise anybody could make a link that serves a public object as HTML.
         guard request.principal != nil || response.overrides.isEmpty else {
             throw S3Refusal(.invalidRequest, "Anonymous requests can't override response headers")
         }
@@ -27,6 +28,8 @@ package enum ObjectOperations {
                 HashedObject(object.key, in: object.bucket), of: request.store(of: object.bucket),
                 to: request.exchange
             ) { head in
+                // The object may have been replaced since the request was authorized, by one with
+                // other tags or another ACL. So check the version that is about to be sent.
                 try permission.check(head)
                 request.exchange.extendHeaders { $0.addControls(of: head, permission) }
             }
@@ -70,6 +73,7 @@ package enum ObjectOperations {
             return try await CopyOperations.copyObject(to: object, request)
         }
         let controls = try ObjectControls(request.headers, at: request.now)
+        // An upload is authorized here, because the decision depends on the controls that it sets.
         try await request.authorize(
             .putObject, object.key, in: object.bucket, setting: controls, as: .start)
         let put = try request.put()
@@ -113,11 +117,9 @@ package enum ObjectOperations {
             let bypasses = try await request.bypasses(for: [permission])[0]
             let bucket = permission.bucket
             let entries = bypasses ? request.changes.bypassEntries(of: object.key, in: bucket) : []
-            let wasMarker = try await request.changes.recording(entries, for: bucket.owner) {
-                try await request.access.delete(
-                    version, of: object.key, in: object.bucket, bypassesGovernance: bypasses,
-                    audit: $0.first, deadline: request.deadline)
-            }
+            let wasMarker = try await request.access.delete(
+                version, of: object.key, in: object.bucket, bypassesGovernance: bypasses,
+                audit: entries.first, deadline: request.deadline)
             headers.add(version)
             if wasMarker { headers.addChecked("x-amz-delete-marker", "true") }
         } else {

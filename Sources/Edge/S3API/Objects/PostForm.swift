@@ -79,9 +79,7 @@ package struct PostForm: Sendable {
                 Self.headers.contains(name)
                 || name.hasPrefix("x-amz-") && !Self.proof.contains(name)
             guard isStored || name == "acl" else { continue }
-            do throws(HeaderError) {
-                try block.add(name == "acl" ? "x-amz-acl" : name, value)
-            } catch {
+            do { try block.add(name == "acl" ? "x-amz-acl" : name, value) } catch {
                 throw S3Refusal(.invalidArgument, "The field \(name) is not a valid header value")
             }
         }

@@ -30,7 +30,7 @@ enum PostObjectOperation {
     /// - Parameter makeRequest: Returns the request of the form's signer, or an anonymous one.
     static func post(
         _ exchange: APIExchange, _ gateway: Gateway,
-        makeRequest: (Authorized<Requester>?) throws -> S3Request
+        makeRequest: (Authorized<S3Signer>?) throws -> S3Request
     ) async throws {
         let call = try S3Call(
             exchange.head.method, path: exchange.path, query: S3Query(exchange.head.query))
@@ -41,7 +41,7 @@ enum PostObjectOperation {
         else { throw Denial.formPolicy }
         let file = FormFile(ExchangeBody(exchange), decoder)
         let form = try await file.readFields()
-        var signer: Authorized<Requester>?
+        var signer: Authorized<S3Signer>?
         if let text = form["policy"] {
             signer = try await gateway.authorize(policy: text, { form[$0] }, for: exchange)
             let (key, policy) = (try form.key(), try PostPolicy(text))
@@ -175,7 +175,7 @@ package final class FormFile: BodySource {
     }
 
     private func nextEvent() throws -> MultipartDecoder.Event {
-        do throws(MultipartError) { return try self.decoder.next() } catch {
+        do { return try self.decoder.next() } catch {
             switch error {
             case .malformed: throw S3Refusal(.malformedForm)
             case .tooLarge: throw S3Refusal(.formFieldsTooLarge)

@@ -7,6 +7,10 @@ import Primitives
 import Signing
 
 /// The parsed headers of PutObject: what to store with the object, and how to verify the body.
+///
+/// A client can declare checksums in three places: the signature, a header, and a trailer after the
+/// body. Each is verified by either `DeclaredBody` or `S3RequestBody`. An unknown algorithm is
+/// refused, because the client would take success as proof that its bytes had arrived intact.
 package struct PutRequest: Sendable {
     package internal(set) var options: PutOptions
     package private(set) var form = BodyFormat()
@@ -46,6 +50,7 @@ package struct PutRequest: Sendable {
 
     /// Reads the headers of an `aws-chunked` body: its decoded length and its trailer.
     private mutating func readChunked(_ headers: Headers, withTrailer: Bool) throws {
+        // `Content-Length` includes the framing of the encoding, so it isn't the object's size.
         guard let text = headers.text("x-amz-decoded-content-length"), let length = UInt64(text)
         else { throw S3Refusal(.missingLength) }
         self.options.declared.sizeBytes = length
@@ -81,6 +86,7 @@ package struct PutRequest: Sendable {
             guard name.hasPrefix(Self.checksumPrefix),
                 !Self.notChecksums.contains(String(name.dropFirst(Self.checksumPrefix.utf8.count)))
             else { continue }
+            // A checksum in the trailer counts as one too.
             guard found == nil, self.form.checksum == nil else {
                 throw S3Refusal(.invalidRequest, "Expecting a single x-amz-checksum- header")
             }
@@ -103,6 +109,7 @@ package struct PutRequest: Sendable {
         case .crc32: self.options.declared.crc32 = checksum.value
         case .crc32c: self.options.declared.crc32c = checksum.value
         case .sha256:
+            // Otherwise the next line would replace the signed hash, and it would never be checked.
             if let signed = self.options.declared.sha256, signed != checksum.value {
                 throw S3Refusal(.wrongDigest)
             }

@@ -145,6 +145,8 @@ extension UploadChecksum {
         }
         let defaultKind: Kind = algorithm == .crc64nvme ? .fullObject : .composite
         let kind = try kindText.map { try Kind(header: $0) } ?? defaultKind
+        // The CRC of a whole object can be computed from those of its parts, but a SHA can't. S3
+        // offers CRC-64 only for the whole object.
         let isPossible =
             switch algorithm {
             case .crc32, .crc32c: true

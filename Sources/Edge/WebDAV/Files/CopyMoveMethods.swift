@@ -7,6 +7,11 @@ import ObjectAccess
 import Primitives
 
 /// `COPY` and `MOVE` (RFC 4918 §9.8, §9.9).
+///
+/// A file replaces another file without a separate deletion. If either side is a folder, the
+/// destination must be deleted first, so the request isn't atomic. To keep a failure from costing
+/// the user the destination, the checks come before the deletion, and the destination is restored
+/// from the trash if the copy or move fails after all.
 package enum CopyMoveMethods {
     /// Resolves the `Destination` header.
     ///
@@ -25,6 +30,10 @@ package enum CopyMoveMethods {
         return path
     }
 
+    /// Serves a `COPY` or a `MOVE`. Moving a mount point renames the mount, not the item behind it.
+    ///
+    /// Without an `Overwrite` header, the destination is replaced (RFC 4918 §10.6), except by the
+    /// move of a desktop sync client.
     static func transfer(_ request: DAVRequest, _ path: DAVPath) async throws {
         let isMove = request.head.method == Method("MOVE")
         let source = try await request.target(path, withFolder: false)
@@ -65,6 +74,7 @@ package enum CopyMoveMethods {
                 throw DAVProblem(.conflict, "The destination contains the source")
             }
             if isMove { try await request.drive(source.drive).checkLocks(toRemove: source.path) }
+            // Delete only what was looked up, and then replace nothing that has appeared since.
             try await FileMethods.delete(target, if: .change(replaced.change), request)
             precondition = .absent
             removed = replaced

@@ -7,6 +7,7 @@ import ObjectAccess
 import Primitives
 
 extension DAVRequest {
+    /// Looks up the item at a path. If it is missing and `withFolder` is set, looks up its parent.
     package func target(_ path: DAVPath, withFolder: Bool = true) async throws -> DAVTarget {
         guard case .item(let drive, let path) = path.place else {
             throw DAVProblem(.unsupported, "The list of drives is read-only")
@@ -58,6 +59,7 @@ extension DAVRequest {
                 }
                 about = try await self.target(try await self.locate(path))
             }
+            // The lists are alternatives, so the first that holds is enough.
             if try await self.holds(list, for: about) { return }
         }
         throw DAVProblem.failed
@@ -70,6 +72,7 @@ extension DAVRequest {
         guard case .item(let drive, let item) = path?.place,
             let found = try? await self.drive(drive).locks(of: item)
         else { return problem }
+        // A lock may be on a folder above the user's share, whose holder they must not learn.
         let visible = found.covering.filter { found.located.ancestors.contains($0.item) }
         guard let lock = (visible + found.below).first(where: { $0.holder != self.user }) else {
             return problem
@@ -85,6 +88,7 @@ extension DAVRequest {
     /// Returns the tokens of the locks that cover a target. A missing item has its folder's.
     private func lockTokens(on target: DAVTarget) async throws -> [String] {
         var located = target.located ?? target.folder
+        // The target may have been looked up without its folder.
         if located == nil { located = try await self.target(target.path, in: target.drive).folder }
         guard let located else { return [] }
         return try await self.drive(target.drive).locks(of: ItemPath(from: located.item.number))

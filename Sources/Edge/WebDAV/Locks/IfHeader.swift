@@ -3,6 +3,10 @@ import HTTPSyntax
 import Primitives
 
 /// The `If` header (RFC 4918 §10.4). It is true if all conditions of any one list are true.
+///
+/// For example, `</a.txt> (<opaquelocktoken:1> ["x"]) (Not <DAV:no-lock>)` has two lists about
+/// `/a.txt`. The first requires a lock and an ETag. The second is always true, since no lock has
+/// that token. The header also submits each token that it contains, whichever list is true.
 package struct IfHeader: Equatable {
     /// A lock token or ETag that a condition tests.
     package enum State: Equatable {
@@ -71,6 +75,7 @@ package struct IfHeader: Equatable {
                     let parsed = ETag.parse(Array(tag.utf8)[...])
                 else { return nil }
                 conditions.append(Condition(state: .etag(parsed), isNegated: isNegated))
+            // An empty list would be true for everything, and a `Not` needs its operand.
             case ")" where !isNegated && !conditions.isEmpty:
                 rest.removeFirst()
                 return conditions
@@ -100,6 +105,7 @@ extension RequestHead {
         guard quirks.isSyncEngine, self.method == Method("MOVE"),
             let token = text.splitBytes(separator: ":").last
         else { return nil }
+        // Drop the token's closing `>)`, and make the rest an ETag condition.
         return "([\"\(token.dropLast(2))\"])"
     }
 }

@@ -8,6 +8,10 @@ import ObjectAccess
 import Primitives
 
 /// `LOCK` and `UNLOCK` (RFC 4918 §9.10, §9.11).
+///
+/// A `LOCK` with a body creates a lock, and one without refreshes the lock that its `If` header
+/// names. This type only parses and answers. The drive's group detects conflicts when it applies
+/// `LockItem`, so two clients at different edges can't both get an exclusive lock.
 enum LockMethods {
     private static let defaultSeconds: UInt32 = 600
     private static let maxSeconds = CatalogLimits.lockSeconds
@@ -21,6 +25,7 @@ enum LockMethods {
             document.first(.dav("locktype"))?.first(.dav("write")) != nil
         else { throw DAVProblem.malformed("The body must be a lockinfo for a write lock") }
         let isShared = scope.first(.dav("shared")) != nil
+        // Exactly one of the two must be present.
         guard isShared != (scope.first(.dav("exclusive")) != nil) else {
             throw DAVProblem.malformed("lockscope must be exclusive or shared")
         }
@@ -95,6 +100,7 @@ enum LockMethods {
         let outcome = try await request.submit(command)
         switch outcome {
         case .lockGranted(let lock): return lock
+        // A refresh whose token matches no lock is a failed precondition (RFC 4918 §9.10.6).
         case .driveRefused(.noSuchLock): throw DAVProblem.failed
         case .driveRefused(let refusal):
             var problem = DAVProblem(refusal)

@@ -37,8 +37,6 @@ struct UserLockMethods {
     /// Locks the file, or renews the user's lock.
     func lock() async throws {
         let request = self.request
-        try await request.drives.objects.metadata.require(
-            .secondRelease, deadline: request.deadline)
         let locks = try await self.locks()
         // A manual lock stays manual, or closing the document would release it.
         let staysManual = self.isAutomatic && locks.contains { $0.options.kind == .manual }

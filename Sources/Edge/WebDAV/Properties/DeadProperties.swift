@@ -11,9 +11,7 @@ package struct DeadProperties: Equatable {
 
     package init(of item: Item?) {
         guard let item, let text = Self.text(of: item) else { return }
-        do throws(XMLElement.Failure) {
-            self.all = try XMLElement.read(text, isStored: true).children
-        } catch {
+        do { self.all = try XMLElement.read(text, isStored: true).children } catch {
             // The metadata was overwritten through S3. Treat the file as having no properties.
         }
     }

@@ -107,6 +107,7 @@ enum PropertyMethods {
         try await request.checkConditions(target)
         let before = EditableProperties(of: item)
         var description = before
+        // The patches are tried on a copy, which is stored only if all of them are accepted.
         let refused = Set(patches.filter { !$0.isFavorite && !description.take($0) }.map(\.name))
         var status = Status.ok
         if !refused.isEmpty {
@@ -119,12 +120,14 @@ enum PropertyMethods {
         } else if !patches.allSatisfy(\.isFavorite),
             try await !request.drive(target.drive).locks(of: target.path).allowsChanging
         {
+            // Nothing changes, so no command checks the locks, but the client must still see one.
             throw DAVProblem(DriveRefusal.locked)
         }
         if status == .ok, let patch = patches.last(where: \.isFavorite) {
             try await self.setFavorite(DriveItem(item.number, in: target.drive), patch, request)
         }
         var response = MultiStatus()
+        // The properties at fault get the error, and all others 424 (RFC 4918 §9.2.1).
         let isRefused = { (patch: Patch) in
             status != .ok && (refused.isEmpty || refused.contains(patch.name))
         }
@@ -200,6 +203,7 @@ enum PropertyMethods {
         _ description: EditableProperties, on item: Item, at target: DAVTarget,
         _ request: DAVRequest
     ) async throws {
+        // All properties are written back together, which would undo a concurrent change.
         let precondition = ItemPrecondition.revision(item.revision)
         guard let file = item.file else {
             try await request.drive(target.drive).setProperties(

@@ -23,24 +23,22 @@ struct ActiveHold: Sendable {
     ///   respond.
     static func holding<Value>(
         in cluster: ClusterClient, _ environment: any Environment, steps: StepCounter,
-        _ body: (ActiveHold) async throws(BackupError) -> Value
-    ) async throws(BackupError) -> Value {
-        try await BackupError.mapping { () async throws(ClusterError) in
+        _ body: (ActiveHold) async throws -> Value
+    ) async throws -> Value {
+        try await BackupError.mapping {
             try await cluster.refreshTables(by: environment.now + Self.callTimeout)
         }
         let holder = environment.randomNumber()
         let hold = ActiveHold(holder: holder, cluster: cluster, environment: environment)
-        guard try await hold.set(.acquire, in: .system) else { throw .busy }
+        guard try await hold.set(.acquire, in: .system) else { throw BackupError.busy }
         let renewal = cluster.loop.spawn { await hold.keepRenewing(steps) }
-        let result: Result<Value, BackupError>
-        do throws(BackupError) { result = .success(try await body(hold)) } catch {
-            result = .failure(error)
-        }
+        let result: Result<Value, any Error>
+        do { result = .success(try await body(hold)) } catch { result = .failure(error) }
         renewal.cancel()
         await renewal.finished()
         // What can't be released expires.
         _ = await hold.setInDataGroups(.release)
-        _ = await [GroupID.system].concurrentResults { group throws(BackupError) in
+        _ = await [GroupID.system].concurrentResults { group in
             try await hold.set(.release, in: group)
         }
         return try result.get()
@@ -49,53 +47,45 @@ struct ActiveHold: Sendable {
     /// Checks that this process has had the hold since it acquired it, and renews it.
     ///
     /// - Throws: `BackupError.holdLost` if it hasn't.
-    func confirm(in group: GroupID = .system) async throws(BackupError) {
-        guard try await self.set(self.renewal, in: group) else { throw .holdLost }
-    }
-
-    private var renewal: SetBackupHold.Action {
-        BackupHistory.isComplete(in: self.cluster) ? .extend : .renew
+    func confirm(in group: GroupID = .system) async throws {
+        guard try await self.set(.extend, in: group) else { throw BackupError.holdLost }
     }
 
     /// Suspends the deletion of chunks in every group, until the hold ends.
     ///
     /// - Returns: The data groups. One that is added later gets the hold with its slots.
-    func suspendDeletion() async throws(BackupError) -> [GroupID] {
+    func suspendDeletion() async throws -> [GroupID] {
         try await self.confirm()
-        return try await self.setInDataGroups(.acquire).map { result throws(BackupError) in
-            try result.get()
-        }
+        return try await self.setInDataGroups(.acquire).map { result in try result.get() }
     }
 
     private func keepRenewing(_ steps: StepCounter) async {
         let stall = StallDetector(steps, maxIdleChecks: Self.maxIdleRenewals)
         while !stall.check() {
             do { try await self.cluster.loop.sleep(for: Self.renewalPeriod) } catch { return }
-            do throws(BackupError) { try await self.confirm() } catch {
-                if error == .holdLost { return }
+            do { try await self.confirm() } catch {
+                if case BackupError.holdLost = error { return }
             }
-            _ = await self.setInDataGroups(self.renewal)
+            _ = await self.setInDataGroups(.extend)
         }
     }
 
     private func setInDataGroups(
         _ action: SetBackupHold.Action
-    ) async -> [Result<GroupID, BackupError>] {
+    ) async -> [Result<GroupID, any Error>] {
         // The operator's client doesn't refresh by itself. The known groups can't wait for long.
-        do throws(ClusterError) {
+        do {
             try await self.cluster.refreshTables(by: self.environment.now + Self.renewalPeriod)
         } catch {}
-        return await self.cluster.dataGroups.concurrentResults { group throws(BackupError) in
-            guard try await self.set(action, in: group) else { throw .busy }
+        return await self.cluster.dataGroups.concurrentResults { group in
+            guard try await self.set(action, in: group) else { throw BackupError.busy }
             return group
         }
     }
 
     /// Returns `false` if the hold belongs to another process.
-    private func set(
-        _ action: SetBackupHold.Action, in group: GroupID
-    ) async throws(BackupError) -> Bool {
-        try await BackupError.mapping { () async throws(ClusterError) in
+    private func set(_ action: SetBackupHold.Action, in group: GroupID) async throws -> Bool {
+        try await BackupError.mapping {
             try await self.cluster.propose(
                 SetBackupHold(action, holder: self.holder), in: group,
                 deadline: self.environment.now + Self.callTimeout) == .success(.backupHoldSet)

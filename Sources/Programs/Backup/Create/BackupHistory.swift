@@ -34,15 +34,10 @@ final class BackupHistory {
         self.hold = hold
     }
 
-    /// Returns whether the cluster's version has `BackupDestination`, and the commands for it.
-    static func isComplete(in cluster: ClusterClient) -> Bool {
-        cluster.isKnownToHaveReached(.secondRelease)
-    }
-
     // MARK: Comparing
 
     /// Lists the backups, and settles what earlier holders have left unfinished.
-    func list() async throws(BackupError) {
+    func list() async throws {
         for path in self.destination.deleting {
             guard try await self.repository.lacks(path) else { continue }
             self.destination.deleting.removeAll { $0 == path }
@@ -91,19 +86,19 @@ final class BackupHistory {
 
     /// Throws if there is a `loss`. If only the listing is incomplete, a prune would delete the
     /// packs of the backups that it omits.
-    func requireAllBackups() async throws(BackupError) {
+    func requireAllBackups() async throws {
         guard let loss = self.loss else { return }
         // An operator may have deleted old ones by hand, because no other backup fits.
         let mayRepeat = self.lock.days == 0 && self.names.last == self.head.newest
         if mayRepeat { self.countBackups() }
         try await self.recordDamage()
         let remedy = mayRepeat ? "if that was intended, prune again" : "create another one first"
-        throw .damaged("\(loss); \(remedy)")
+        throw BackupError.damaged("\(loss); \(remedy)")
     }
 
     /// Refreshes the index. Records and returns the damage if packs have disappeared.
     @discardableResult
-    func refresh(_ blobs: inout BlobIndex) async throws(BackupError) -> [String] {
+    func refresh(_ blobs: inout BlobIndex) async throws -> [String] {
         blobs.deleting = self.destination.deleting
         try await blobs.refresh()
         let (expected, found) = (self.destination.packCount, UInt64(blobs.survey.packCount))
@@ -123,10 +118,10 @@ final class BackupHistory {
     }
 
     /// Throws `BackupError.lockWeakened` if the storage locks less than at the last backup.
-    func requireLock() throws(BackupError) {
+    func requireLock() throws {
         let (old, new) = (self.lock, self.repository.storage.lock ?? .unlocked)
         guard new.days >= old.days, new.isCompliance || !old.isCompliance else {
-            throw .lockWeakened(from: old)
+            throw BackupError.lockWeakened(from: old)
         }
     }
 
@@ -161,24 +156,24 @@ final class BackupHistory {
         self.destination.aliases = Array(all.suffix(BackupDestination.maxNames))
     }
 
-    func deleteBackup(_ name: String) async throws(BackupError) {
+    func deleteBackup(_ name: String) async throws {
         self.names.removeAll { $0 == name }
         self.countBackups()
         try await self.delete(Self.files(of: name))
     }
 
     /// Deletes the copies of a pack. Its name is random, so it is never used again.
-    func deletePack(_ files: [String]) async throws(BackupError) {
+    func deletePack(_ files: [String]) async throws {
         if !self.destination.deleting.contains(files[0]), self.destination.packCount > 0 {
             self.destination.packCount -= 1
         }
         try await self.delete(files)
     }
 
-    private func delete(_ files: [String]) async throws(BackupError) {
+    private func delete(_ files: [String]) async throws {
         let others = self.destination.deleting.filter { $0 != files[0] }
         guard others.count < BackupDestination.maxNames else {
-            throw .storage("too many deletions have failed; delete \(others[0]) by hand")
+            throw BackupError.storage("too many deletions have failed; delete \(others[0]) by hand")
         }
         self.destination.deleting = others + [files[0]]
         try await self.record()
@@ -187,11 +182,13 @@ final class BackupHistory {
     }
 
     /// Writes a backup's file, and records it in the cluster.
-    func add(_ backup: BackupRecord, interval: Duration?) async throws(BackupError) {
+    func add(_ backup: BackupRecord, interval: Duration?) async throws {
         // After a crash between the file and its record, the backup must not count as foreign.
         self.head.pending = backup.name
         try await self.record()
-        do throws(BackupError) { try await self.repository.add(backup, under: self.hold) } catch {
+        do {
+            try await self.repository.add(backup, under: self.hold)
+        } catch let error as BackupError {
             if error == .holdLost { try await self.withdraw(backup.name) }
             throw error
         }
@@ -223,7 +220,7 @@ final class BackupHistory {
     }
 
     /// Removes a file that was written too late. A holder that saw it in time may rely on it.
-    private func withdraw(_ name: String) async throws(BackupError) {
+    private func withdraw(_ name: String) async throws {
         let head = try await self.run.status()?.head(of: self.repository)
         guard head?.destination?.abandoned.contains(name) == true else { return }
         for file in Self.files(of: name) {
@@ -231,22 +228,15 @@ final class BackupHistory {
         }
     }
 
-    func recordDamage() async throws(BackupError) {
+    func recordDamage() async throws {
         // Health checks measure its age from the last backup.
         self.head.damaged = self.status.time
         try await self.record()
     }
 
     /// Commits the record. Once this returns, every later holder reads it.
-    func record() async throws(BackupError) {
-        let isCurrent = Self.isComplete(in: self.run.cluster)
-        if isCurrent {
-            self.head.destination = self.destination
-        } else {
-            try await self.hold.confirm()
-            // The first release takes any record for a finished backup.
-            guard self.status.hasBackup else { return }
-        }
+    func record() async throws {
+        self.head.destination = self.destination
         var others = self.status.heads.filter { $0.repository != self.head.repository }
         if others.count >= BackupStatus.maxHeads {
             // Backups by hand to ever new places must not displace a schedule's record.
@@ -257,9 +247,9 @@ final class BackupHistory {
         }
         self.status.heads = [self.head] + others
         self.status.revision &+= 1
-        let command = RecordBackup(self.status, holder: isCurrent ? self.hold.holder : nil)
+        let command = RecordBackup(self.status, holder: self.hold.holder)
         let run = self.run
-        _ = try await BackupError.mapping { () async throws(ClusterError) in
+        _ = try await BackupError.mapping {
             try await run.cluster.submitIdempotent(
                 command, deadline: run.environment.now + ActiveHold.callTimeout)
         }
@@ -277,8 +267,8 @@ extension BackupStatus {
     /// - Throws: `.cluster` if the system group doesn't respond before the deadline.
     package static func read(
         from cluster: ClusterClient, by deadline: Instant
-    ) async throws(BackupError) -> BackupStatus? {
-        try await BackupError.mapping { () async throws(ClusterError) in
+    ) async throws -> BackupStatus? {
+        try await BackupError.mapping {
             try await cluster.query(
                 TablesQuery(known: TableVersions()), in: .system, freshness: .linearizable,
                 deadline: deadline

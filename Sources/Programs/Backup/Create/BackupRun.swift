@@ -56,8 +56,8 @@ package struct BackupRun: Sendable {
     ///
     /// - Throws: `BackupError` if there is no new backup, or the cluster hasn't recorded it.
     @discardableResult
-    package func create() async throws(BackupError) -> Created {
-        try await self.holding { hold, store async throws(BackupError) in
+    package func create() async throws -> Created {
+        try await self.holding { hold, store in
             try await self.create(under: hold, store, interval: nil)
         }
     }
@@ -67,10 +67,8 @@ package struct BackupRun: Sendable {
     /// - Throws: Without deleting anything, `BackupError.foreignBackup`, or `.damaged` if the rows
     ///   of a remaining backup can't be read.
     @discardableResult
-    package func prune(
-        keeping retention: BackupRetention
-    ) async throws(BackupError) -> RepositoryPrune.Summary {
-        try await self.holding { hold, store async throws(BackupError) in
+    package func prune(keeping retention: BackupRetention) async throws -> RepositoryPrune.Summary {
+        try await self.holding { hold, store in
             try await self.prune(keeping: retention, freesSpace: true, under: hold, store)
         }
     }
@@ -80,11 +78,11 @@ package struct BackupRun: Sendable {
     /// - Throws: `BackupError` if the repository can't be opened or indexed, or the error of
     ///   `body`.
     package func reading(
-        _ backup: BackupRecord, _ body: (BackupReader) async throws(BackupError) -> Void
-    ) async throws(BackupError) {
+        _ backup: BackupRecord, _ body: (BackupReader) async throws -> Void
+    ) async throws {
         let repository = try await Repository.open(
             self.storage, of: self.id, masterKeys: self.masterKeys, environment: self.environment)
-        try await self.withIndex { store async throws(BackupError) in
+        try await self.withIndex { store in
             var blobs = BlobIndex(repository: repository, store: store)
             try await blobs.refresh()
             try await body(BackupReader(backup: backup, blobs: blobs))
@@ -92,9 +90,9 @@ package struct BackupRun: Sendable {
     }
 
     /// Throws `BackupError.stalled` if the destination doesn't respond.
-    package func probe() async throws(BackupError) {
-        do throws(BackupError) { _ = try await self.storage.entries(in: "\(self.id)") } catch {
-            if case .stalled = error { throw error }
+    package func probe() async throws {
+        do { _ = try await self.storage.entries(in: "\(self.id)") } catch {
+            if case BackupError.stalled = error { throw error }
         }
     }
 
@@ -105,32 +103,27 @@ package struct BackupRun: Sendable {
         ProgressReporter(self.environment, steps: self.storage.steps, to: self.report)
     }
 
-    func status() async throws(BackupError) -> BackupStatus? {
+    func status() async throws -> BackupStatus? {
         try await BackupStatus.read(
             from: self.cluster, by: self.environment.now + ActiveHold.callTimeout)
     }
 
     /// Runs `body` under the hold, with the index open.
     func holding<Value>(
-        _ body: (ActiveHold, IndexStore) async throws(BackupError) -> Value
-    ) async throws(BackupError) -> Value {
+        _ body: (ActiveHold, IndexStore) async throws -> Value
+    ) async throws -> Value {
         try await ActiveHold.holding(in: self.cluster, self.environment, steps: self.storage.steps)
-        {
-            (hold) async throws(BackupError) -> Value in
-            try await self.withIndex { store async throws(BackupError) in
-                try await body(hold, store)
-            }
+        { (hold) async throws -> Value in
+            try await self.withIndex { store in try await body(hold, store) }
         }
     }
 
     private func withIndex<Value>(
-        _ body: (IndexStore) async throws(BackupError) -> Value
-    ) async throws(BackupError) -> Value {
+        _ body: (IndexStore) async throws -> Value
+    ) async throws -> Value {
         let store = try await IndexStore.open(self.indexPlace, self.environment)
-        let result: Result<Value, BackupError>
-        do throws(BackupError) { result = .success(try await body(store)) } catch {
-            result = .failure(error)
-        }
+        let result: Result<Value, any Error>
+        do { result = .success(try await body(store)) } catch { result = .failure(error) }
         await self.environment.blocking(.cache) { store.close() }
         return try result.get()
     }
@@ -138,14 +131,14 @@ package struct BackupRun: Sendable {
     func prune(
         keeping retention: BackupRetention, freesSpace: Bool, under hold: ActiveHold,
         _ store: IndexStore
-    ) async throws(BackupError) -> RepositoryPrune.Summary {
+    ) async throws -> RepositoryPrune.Summary {
         let repository = try await Repository.open(
             try await self.storage.forWriting(), of: self.id, masterKeys: self.masterKeys,
             environment: self.environment)
         let history = BackupHistory(of: repository, in: try await self.status(), self, under: hold)
         try history.requireLock()
         try await history.list()
-        if let name = history.head.foreign { throw .foreignBackup(name: name) }
+        if let name = history.head.foreign { throw BackupError.foreignBackup(name: name) }
         try await history.requireAllBackups()
         var prune = RepositoryPrune(
             BlobIndex(repository: repository, store: store), history, self.progress)
@@ -156,7 +149,7 @@ package struct BackupRun: Sendable {
 
     func create(
         under hold: ActiveHold, _ store: IndexStore, interval: Duration?
-    ) async throws(BackupError) -> Created {
+    ) async throws -> Created {
         var progress = self.progress
         let (time, storage) = (self.cluster.clock.time, try await self.storage.forWriting())
         let (lockedUntil, status) = (storage.lockedUntil, try await self.status())
@@ -180,10 +173,14 @@ package struct BackupRun: Sendable {
         var rows = RowCopy(from: self.cluster, to: scrub.blobs, after: previous)
         for attempt in 1...Self.rowAttempts {
             if attempt > 1 || !isNew { views = try await self.openViews(under: hold) }
-            do throws(BackupError) {
+            do {
                 try await rows.copy(views, into: &packs, &progress)
                 break
-            } catch { guard case .cluster = error, attempt < Self.rowAttempts else { throw error } }
+            } catch {
+                guard case BackupError.cluster = error, attempt < Self.rowAttempts else {
+                    throw error
+                }
+            }
         }
         try await self.requireSpace(for: rows.missingBytes + 2 * UInt64(packs.blobBytes))
         try await packs.flush()
@@ -216,7 +213,7 @@ package struct BackupRun: Sendable {
     /// Refuses to start a history in an empty destination whose disk may just not be mounted.
     private func requireUnused(
         _ aliases: Set<UInt64>, in status: BackupStatus?, isScheduled: Bool
-    ) throws(BackupError) {
+    ) throws {
         guard let status, !self.adoptsForeign else { return }
         let isUnattended = isScheduled && self.storage.base is DirectoryStorage
         for head in status.heads where head.newest != nil {
@@ -225,7 +222,7 @@ package struct BackupRun: Sendable {
             let isAlias = !aliases.isDisjoint(with: head.destination?.aliases ?? [])
             if isAlias || head.destination?.place == self.place || (isUnattended && mayBeScheduled)
             {
-                throw .historyMissing(location: self.storage.location)
+                throw BackupError.historyMissing(location: self.storage.location)
             }
         }
     }
@@ -233,7 +230,7 @@ package struct BackupRun: Sendable {
     /// Checks that the destination still has the packs on which a new backup relies.
     private func confirm(
         _ packs: PackWriter, and blobs: BlobIndex, _ history: BackupHistory
-    ) async throws(BackupError) {
+    ) async throws {
         try await history.hold.confirm()
         try await blobs.repository.requirePresent()
         let before = history.names
@@ -249,11 +246,11 @@ package struct BackupRun: Sendable {
     /// Indexes, verifies and locks what the repository has. Also returns its newest backup.
     private func prepare(
         _ repository: Repository, _ history: BackupHistory, _ store: IndexStore, isNew: Bool
-    ) async throws(BackupError) -> (RepositoryScrub, BackupRecord?) {
+    ) async throws -> (RepositoryScrub, BackupRecord?) {
         var previous: BackupRecord?
         var corrupt = try await repository.removeForgedBackups(under: history.hold)
         try await history.list()
-        do throws(BackupError) { previous = try await repository.backup() } catch {
+        do { previous = try await repository.backup() } catch let error as BackupError {
             if error != .noBackup(name: nil) { try await repository.tolerate(error) }
         }
         var scrub = RepositoryScrub(
@@ -276,18 +273,18 @@ package struct BackupRun: Sendable {
     }
 
     /// Refuses to copy chunks that don't fit, or would leave a prune no space to rewrite a pack.
-    private func requireSpace(for sizeBytes: UInt64) async throws(BackupError) {
+    private func requireSpace(for sizeBytes: UInt64) async throws {
         let needed = sizeBytes + sizeBytes / 100 + min(sizeBytes / 4, UInt64(PackWriter.packBytes))
         guard let free = try await self.storage.freeBytes(), free < needed else { return }
-        throw .full(
+        throw BackupError.full(
             "the backup needs \(TransferText.size(needed)), but \(self.storage.location) has only "
                 + "\(TransferText.size(free)) free")
     }
 
     /// Returns a view of every group, in order, which together own each slot exactly once.
-    private func openViews(under hold: ActiveHold) async throws(BackupError) -> [GroupView] {
-        let open = { @Sendable (group: GroupID) async throws(BackupError) -> GroupView in
-            try await BackupError.mapping { () async throws(ClusterError) in
+    private func openViews(under hold: ActiveHold) async throws -> [GroupView] {
+        let open = { @Sendable (group: GroupID) async throws -> GroupView in
+            try await BackupError.mapping {
                 try await GroupView.open(
                     group, holder: hold.holder, in: self.cluster,
                     deadline: self.environment.now + ActiveHold.callTimeout)
@@ -306,11 +303,11 @@ package struct BackupRun: Sendable {
             }
             for keys in views.map(\.masterKeys) {
                 for id in keys.secrets.map(\.key) + [keys.wrapping].compactMap({ $0 }) {
-                    guard self.masterKeys[id] != nil else { throw .masterKeyMissing(id) }
+                    guard self.masterKeys[id] != nil else { throw BackupError.masterKeyMissing(id) }
                 }
             }
             return views
         }
-        throw .cluster(.unavailable("a slot move doesn't finish; see 'holdfast slots'"))
+        throw BackupError.cluster(.unavailable("a slot move doesn't finish; see 'holdfast slots'"))
     }
 }

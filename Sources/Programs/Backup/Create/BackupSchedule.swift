@@ -75,8 +75,9 @@ package struct BackupSchedule: Sendable {
             await save(hasFailed: state.hasFailed)
             do { try await cluster.loop.sleep(for: pause) } catch { return }
             pause = period
+            guard !cluster.isWaitingForUpgrade else { continue }
             defer { didChange(state) }
-            do throws(BackupError) {
+            do {
                 var run = BackupRun(
                     cluster: cluster, id: id, storage: try await location.storage(environment),
                     masterKeys: masterKeys(), environment: environment)
@@ -91,7 +92,7 @@ package struct BackupSchedule: Sendable {
                 run.verifiedShare = self.interval / self.verifyPeriod
                 if try await self.isDue(run, cluster.backupStatus) {
                     await save(hasFailed: true)
-                    try await run.holding { hold, store async throws(BackupError) in
+                    try await run.holding { hold, store in
                         try await self.perform(run, under: hold, store, &nextSweep, logger)
                     }
                     state = State()
@@ -99,11 +100,11 @@ package struct BackupSchedule: Sendable {
                 if environment.now >= reportEnd { state = State() }
             } catch {
                 state.stall = nil
-                guard error != .busy, !Task.isCancelled else { continue }
+                guard error as? BackupError != .busy, !Task.isCancelled else { continue }
                 logger.error("scheduled backup failed", ["reason": "\(error)"])
                 state.hasFailed = true
                 pause = min(self.interval, Self.failurePause)
-                if case .stalled = error {
+                if case BackupError.stalled = error {
                     pause = max(pause, Self.stallPause)
                     state.stall = "\(error)"
                 }
@@ -124,11 +125,11 @@ package struct BackupSchedule: Sendable {
     private func perform(
         _ run: BackupRun, under hold: ActiveHold, _ store: IndexStore, _ nextSweep: inout Instant,
         _ logger: Logger
-    ) async throws(BackupError) {
+    ) async throws {
         // Another node may have finished one just now.
         guard try await self.isDue(run, try await run.status()) else { return }
         run.report("starting")
-        func prune(freesSpace: Bool, for upcoming: Timestamp? = nil) async throws(BackupError) {
+        func prune(freesSpace: Bool, for upcoming: Timestamp? = nil) async throws {
             var retention = self.retention
             retention.upcoming = upcoming
             let pruned = try await run.prune(
@@ -141,13 +142,13 @@ package struct BackupSchedule: Sendable {
                 "backups pruned",
                 ["deleted": pruned.deletedBackups.count, "freed": pruned.freedBytes])
         }
-        func create() async throws(BackupError) -> BackupRun.Created {
-            do throws(BackupError) {
+        func create() async throws -> BackupRun.Created {
+            do {
                 return try await run.create(under: hold, store, interval: self.interval)
-            } catch { guard case .full = error else { throw error } }
-            do throws(BackupError) {
-                try await prune(freesSpace: true, for: run.cluster.clock.time)
-            } catch {
+            } catch BackupError.full {
+                // Pruning may make room for a second attempt.
+            }
+            do { try await prune(freesSpace: true, for: run.cluster.clock.time) } catch {
                 logger.warning("cannot prune the full destination", ["reason": "\(error)"])
             }
             return try await run.create(under: hold, store, interval: self.interval)
@@ -166,8 +167,7 @@ package struct BackupSchedule: Sendable {
         if now >= nextSweep { nextSweep = now + Self.sweepPeriod }
     }
 
-    private func isDue(_ run: BackupRun, _ status: BackupStatus?) async throws(BackupError) -> Bool
-    {
+    private func isDue(_ run: BackupRun, _ status: BackupStatus?) async throws -> Bool {
         let names = try await run.storage.originals(in: "\(run.id)/\(RepositoryFormat.backups)")
         guard let newest = status?.heads.compactMap(\.newest).first(where: { names.contains($0) }),
             let time = BackupRecord.time(of: newest)

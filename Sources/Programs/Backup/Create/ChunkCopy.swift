@@ -30,7 +30,7 @@ import Wire
     mutating func copy(
         _ totalBytes: UInt64, listedIn store: IndexStore, into packs: inout PackWriter,
         _ progress: inout ProgressReporter
-    ) async throws(BackupError) -> UInt64 {
+    ) async throws -> UInt64 {
         var (left, copiedBytes): (UInt64, UInt64) = (0, 0)
         for pass in 0..<Self.passes where pass == 0 || left > 0 {
             if pass > 0 { try await self.cluster.loop.pause(for: Self.passPause) }
@@ -61,10 +61,9 @@ import Wire
         return left
     }
 
-    private mutating func fetch(_ chunks: [Wanted]) async throws(BackupError) -> [PackWriter.Blob?]
-    {
+    private mutating func fetch(_ chunks: [Wanted]) async throws -> [PackWriter.Blob?] {
         let copy = self
-        let results = await chunks.concurrentResults { chunk throws(BackupError) in
+        let results = await chunks.concurrentResults { chunk in
             try await copy.fetch(chunk.key, checksum: chunk.checksum)
         }
         var blobs: [PackWriter.Blob?] = []
@@ -79,9 +78,9 @@ import Wire
     /// Asks the places in the chunk's current row, then its homes, and then all stores.
     private func fetch(
         _ key: ChunkKey, checksum: UInt32
-    ) async throws(BackupError) -> (blob: PackWriter.Blob?, silent: Set<NodeID>) {
+    ) async throws -> (blob: PackWriter.Blob?, silent: Set<NodeID>) {
         let environment = self.repository.environment
-        let state = try await BackupError.mapping { () async throws(ClusterError) in
+        let state = try await BackupError.mapping {
             try await self.cluster.state(
                 of: key, deadline: environment.now + ActiveHold.callTimeout)
         }

@@ -28,7 +28,7 @@ struct PageWriter {
     }
 
     /// Adds the next rows, in key order.
-    mutating func add(_ rows: [KeyValue], to packs: inout PackWriter) async throws(BackupError) {
+    mutating func add(_ rows: [KeyValue], to packs: inout PackWriter) async throws {
         for row in rows {
             while let next = self.previous.dropFirst().first,
                 !row.key.lexicographicallyPrecedes(next.firstKey)
@@ -42,7 +42,7 @@ struct PageWriter {
     }
 
     /// Stores the last page and the list of pages, and returns the list's ID.
-    mutating func finish(_ packs: inout PackWriter) async throws(BackupError) -> BlobID {
+    mutating func finish(_ packs: inout PackWriter) async throws -> BlobID {
         // Later pages have lost all their rows.
         self.previous = self.previous.prefix(1)
         try await self.endRange(&packs)
@@ -50,7 +50,7 @@ struct PageWriter {
     }
 
     /// Cuts new pages from the rows, and keeps what doesn't fill one.
-    private mutating func split(_ packs: inout PackWriter) async throws(BackupError) {
+    private mutating func split(_ packs: inout PackWriter) async throws {
         let all = self.rows
         (self.rows, self.rowBytes) = ([], 0)
         for row in all {
@@ -63,7 +63,7 @@ struct PageWriter {
     }
 
     /// Stores the rows in the key range of the first previous page.
-    private mutating func endRange(_ packs: inout PackWriter) async throws(BackupError) {
+    private mutating func endRange(_ packs: inout PackWriter) async throws {
         var base = self.previous.popFirst()
         guard !self.rows.isEmpty else { return }
         let whole = await self.encode(RowChange.between([], and: self.rows))
@@ -75,12 +75,9 @@ struct PageWriter {
             return
         }
         var old: [KeyValue] = []
-        do throws(BackupError) {
+        do {
             if let base { old = try await self.blobs.rows(of: base) }
-        } catch {
-            guard error.isDamage else { throw error }
-            base = nil
-        }
+        } catch let error as BackupError where error.isDamage { base = nil }
         if let base, let layer = await self.changes(since: base, old),
             Int(base.layerBytes) + layer.content.count <= 2 * whole.content.count
         {
@@ -99,7 +96,7 @@ struct PageWriter {
 
     private mutating func endPage(
         digest: BlobID, adding layer: Encoded, to base: BackupPage?, _ packs: inout PackWriter
-    ) async throws(BackupError) {
+    ) async throws {
         let id = try await self.store(layer, &packs)
         self.pages.append(
             BackupPage(
@@ -121,11 +118,10 @@ struct PageWriter {
         }
     }
 
-    private func store(
-        _ blob: Encoded, _ packs: inout PackWriter
-    ) async throws(BackupError) -> BlobID {
+    private func store(_ blob: Encoded, _ packs: inout PackWriter) async throws -> BlobID {
         guard blob.content.count <= RepositoryFormat.maxBlobBytes else {
-            throw .storage("a group has too many rows for one backup; move some of its slots")
+            throw BackupError.storage(
+                "a group has too many rows for one backup; move some of its slots")
         }
         if try await !self.blobs.hasIntact(blob.id) {
             try await packs.add(

@@ -19,7 +19,7 @@ import Primitives
     /// Copies the views and closes them. It discards the results of an earlier attempt.
     mutating func copy(
         _ views: [GroupView], into packs: inout PackWriter, _ progress: inout ProgressReporter
-    ) async throws(BackupError) {
+    ) async throws {
         (self.groups, self.missingBytes, self.sizeBytes) = ([], 0, 0)
         try await self.blobs.store.clearWork()
         for view in views {
@@ -37,12 +37,12 @@ import Primitives
     private mutating func copy(
         _ family: Family, of view: GroupView, into packs: inout PackWriter,
         _ progress: inout ProgressReporter
-    ) async throws(BackupError) -> BlobID {
+    ) async throws -> BlobID {
         var writer = PageWriter(
             previous: try await self.previousPages(of: view.group, in: family), in: self.blobs)
         var (start, count): ([UInt8], Int) = ([], 0)
         while true {
-            let rows = try await BackupError.mapping { () async throws(ClusterError) in
+            let rows = try await BackupError.mapping {
                 try await view.rows(in: family, from: start, self.cluster)
             }
             guard let last = rows.last else { return try await writer.finish(&packs) }
@@ -55,19 +55,14 @@ import Primitives
         }
     }
 
-    private func previousPages(
-        of id: GroupID, in family: Family
-    ) async throws(BackupError) -> [BackupPage] {
+    private func previousPages(of id: GroupID, in family: Family) async throws -> [BackupPage] {
         guard let group = self.previous?.groups.first(where: { $0.id == id }) else { return [] }
-        do throws(BackupError) { return try await self.blobs.pages(of: group, in: family) } catch {
-            guard error.isDamage else { throw error }
-            return []
-        }
+        do {
+            return try await self.blobs.pages(of: group, in: family)
+        } catch let error as BackupError where error.isDamage { return [] }
     }
 
-    private mutating func noteChunks(in rows: [KeyValue], of view: GroupView)
-        async throws(BackupError)
-    {
+    private mutating func noteChunks(in rows: [KeyValue], of view: GroupView) async throws {
         var chunks: [(id: BlobID, sizeBytes: UInt64, row: KeyValue)] = []
         for row in rows where BackupRows.chunks.contains(row.key) {
             guard let chunk = try [row].referencedChunks().first,
@@ -88,12 +83,12 @@ import Primitives
 
 extension [KeyValue] {
     /// Returns the referenced chunks among rows of the `rows` family.
-    func referencedChunks() throws(BackupError) -> [ChunkCopy.Wanted] {
+    func referencedChunks() throws -> [ChunkCopy.Wanted] {
         var chunks: [ChunkCopy.Wanted] = []
         for row in self {
-            do throws(FormatError) {
+            do {
                 if let chunk = try BackupRows.referencedChunk(row) { chunks.append(chunk) }
-            } catch { throw .damaged("row \(Hex.encode(row.key)): \(error)") }
+            } catch { throw BackupError.damaged("row \(Hex.encode(row.key)): \(error)") }
         }
         return chunks
     }

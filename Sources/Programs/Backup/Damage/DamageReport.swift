@@ -29,9 +29,7 @@ package struct DamageReport: Sendable {
     ///
     /// - Throws: `.cluster` if metadata is unavailable, or `.restoreRefused(.slotsBusy)` during a
     ///   slot move or a restore.
-    package init(of cluster: ClusterClient, skipping: [GroupID] = [], limit: Int)
-        async throws(BackupError)
-    {
+    package init(of cluster: ClusterClient, skipping: [GroupID] = [], limit: Int) async throws {
         let rows = try await LiveRows(cluster, skipping: skipping)
         let epoch = cluster.groupTable?.epoch
         let stores = await HealthMonitor(cluster).stores()
@@ -49,7 +47,7 @@ package struct DamageReport: Sendable {
         let canAskAll = self.absent.isEmpty
         var silent: Set<NodeID> = []
         let running = Set(stores.filter(\.isResponding).map { NodeID($0.id) })
-        self.chunkCount = try await DamageScan(rows: rows).run { key, row throws(BackupError) in
+        self.chunkCount = try await DamageScan(rows: rows).run { key, row in
             guard row.margin(counting: running.contains) < 0 else { return .readable }
             guard canAskAll else { return .unavailable }
             return try await Self.search(for: key, row, in: cluster, avoiding: &silent)
@@ -59,7 +57,7 @@ package struct DamageReport: Sendable {
         }
         _ = try await LiveRows(cluster)
         guard cluster.groupTable?.epoch == epoch, !cluster.isRestoring else {
-            throw .restoreRefused(.slotsBusy)
+            throw BackupError.restoreRefused(.slotsBusy)
         }
     }
 
@@ -67,7 +65,7 @@ package struct DamageReport: Sendable {
     private static func search(
         for key: ChunkKey, _ row: ChunkRow, in cluster: ClusterClient,
         avoiding silent: inout Set<NodeID>
-    ) async throws(BackupError) -> DamageVerdict {
+    ) async throws -> DamageVerdict {
         var fetch = ChunkFetch(cluster, timeout: Self.callTimeout, avoiding: silent)
         let chunk = await fetch.chunk(
             key.name, checksum: row.checksum, from: [], coding: row.verifiedCoding,
@@ -76,7 +74,7 @@ package struct DamageReport: Sendable {
         guard chunk == nil else { return .recovering }
         guard fetch.isConclusive else { return .unavailable }
         // A repair may have moved the records between the search and the reads.
-        let state = try await BackupError.mapping { () async throws(ClusterError) in
+        let state = try await BackupError.mapping {
             try await cluster.state(of: key, deadline: cluster.loop.now + Self.callTimeout)
         }
         guard case .present(let current) = state, current.isLive else { return .readable }
@@ -88,11 +86,11 @@ package struct DamageReport: Sendable {
     ///
     /// - Throws: `BackupError` if the backups can't be listed, or reading one fails for a reason
     ///   other than damage.
-    package mutating func findCopies(in repository: Repository) async throws(BackupError) {
+    package mutating func findCopies(in repository: Repository) async throws {
         var first: BackupReader?
         var wanted = Array(self.files.indices)
         for name in try await repository.backupNames().reversed() where !wanted.isEmpty {
-            do throws(BackupError) {
+            do {
                 if first == nil {
                     let reader = try await repository.reader(of: name)
                     (first, wanted) = (reader, try await self.filesWithAllChunks(in: reader))
@@ -105,15 +103,15 @@ package struct DamageReport: Sendable {
                     let copy = try await Self.copy(of: file, in: reader)
                     if known == nil || copy?.path != nil { self.files[index].copy = copy }
                 }
-            } catch {
-                guard error.isDamage else { throw error }
+            } catch let error as BackupError where error.isDamage {
+                // An older backup may still have the files.
             }
             wanted.removeAll { self.files[$0].copy?.path != nil }
         }
     }
 
     /// All backups share their chunks.
-    private func filesWithAllChunks(in reader: BackupReader) async throws(BackupError) -> [Int] {
+    private func filesWithAllChunks(in reader: BackupReader) async throws -> [Int] {
         var complete: [Int] = []
         files: for (index, (file, _)) in self.files.enumerated() {
             let content = try await self.rows.content(file.head.manifest, in: file.bucket.name)
@@ -125,9 +123,7 @@ package struct DamageReport: Sendable {
         return complete
     }
 
-    private static func copy(
-        of file: DamagedFile, in reader: BackupReader
-    ) async throws(BackupError) -> Copy? {
+    private static func copy(of file: DamagedFile, in reader: BackupReader) async throws -> Copy? {
         let (bucket, id) = (file.bucket.name, file.head.manifest)
         guard try await reader.content(id, in: bucket).root != nil else { return nil }
         var path: String?

@@ -60,13 +60,12 @@ struct DamageScan {
     /// - Returns: The number of unreadable chunks. Those of uploads and thumbnails are in no file.
     @discardableResult
     func run(
-        judge: (ChunkKey, ChunkRow) async throws(BackupError) -> Verdict,
-        visit: (DamagedFile) async throws(BackupError) -> Void
-    ) async throws(BackupError) -> Int {
+        judge: (ChunkKey, ChunkRow) async throws -> Verdict,
+        visit: (DamagedFile) async throws -> Void
+    ) async throws -> Int {
         var (slot, chunks, count) = (Slot(rawValue: 0), [ChunkName: Verdict](), 0)
         for owner in self.rows.owners {
-            try await self.rows.forEach(FileRows.chunks(in: owner.slots)) {
-                (key, row) throws(BackupError) in
+            try await self.rows.forEach(FileRows.chunks(in: owner.slots)) { key, row in
                 guard row.references > 0 else { return }
                 let verdict = try await judge(key, row)
                 guard verdict != .readable else { return }
@@ -83,8 +82,8 @@ struct DamageScan {
 
     private func name(
         _ chunks: [ChunkName: Verdict], in slot: Slot,
-        _ visit: (DamagedFile) async throws(BackupError) -> Void
-    ) async throws(BackupError) {
+        _ visit: (DamagedFile) async throws -> Void
+    ) async throws {
         guard !chunks.isEmpty else { return }
         var damaged: [BucketName: [ManifestID: Verdict]] = [:]
         var nested: [(bucket: BucketName, outer: ManifestID, inner: ManifestID)] = []
@@ -108,12 +107,10 @@ struct DamageScan {
 
     private func name(
         _ manifests: [ManifestID: Verdict], in bucket: Bucket,
-        _ visit: (DamagedFile) async throws(BackupError) -> Void
-    ) async throws(BackupError) {
+        _ visit: (DamagedFile) async throws -> Void
+    ) async throws {
         let (rows, name) = (self.rows, bucket.name)
-        func check(_ head: ObjectHead?, _ entry: DamagedFile.Entry?, isOld: Bool)
-            async throws(BackupError)
-        {
+        func check(_ head: ObjectHead?, _ entry: DamagedFile.Entry?, isOld: Bool) async throws {
             guard let head, let entry, let verdict = manifests[head.manifest] else { return }
             let place: (path: String, isPresent: Bool)?
             switch entry {
@@ -127,17 +124,17 @@ struct DamageScan {
                     state: isOld ? .oldVersion : place.isPresent ? .current : .inTrash,
                     verdict: verdict))
         }
-        try await rows.forEach(FileRows.fileVersions(in: name)) { row throws(BackupError) in
+        try await rows.forEach(FileRows.fileVersions(in: name)) { row in
             try await check(row.1.file.head, .item(row.0), isOld: true)
         }
-        try await rows.forEach(FileRows.items(in: name)) { item throws(BackupError) in
+        try await rows.forEach(FileRows.items(in: name)) { item in
             try await check(item.file?.head, .item(item.number), isOld: false)
         }
-        try await rows.forEach(FileRows.objectVersions(in: name)) { row throws(BackupError) in
+        try await rows.forEach(FileRows.objectVersions(in: name)) { row in
             guard case .object(let head) = row.1 else { return }
             try await check(head, ObjectKey(utf8: row.0).map { .object($0) }, isOld: true)
         }
-        try await rows.forEach(FileRows.objects(in: name)) { row throws(BackupError) in
+        try await rows.forEach(FileRows.objects(in: name)) { row in
             try await check(row.1, ObjectKey(utf8: row.0).map { .object($0) }, isOld: false)
         }
     }
@@ -145,17 +142,15 @@ struct DamageScan {
 
 extension BackupReader {
     /// Visits the backup's files that need a chunk which the repository doesn't have.
-    package func lackingFiles(_ visit: (DamagedFile) -> Void) async throws(BackupError) {
+    package func lackingFiles(_ visit: (DamagedFile) -> Void) async throws {
         try await DamageScan(rows: self).run(
-            judge: { key, row throws(BackupError) in
+            judge: { key, row in
                 try await self.has(key.name, checksum: row.checksum) ? .readable : .lost
             }, visit: { visit($0) })
     }
 
     /// Visits the backup's files that need one of these chunks.
-    package func files(
-        using chunks: Set<ChunkName>, _ visit: (DamagedFile) -> Void
-    ) async throws(BackupError) {
+    package func files(using chunks: Set<ChunkName>, _ visit: (DamagedFile) -> Void) async throws {
         try await DamageScan(rows: self).run(
             judge: { key, _ in chunks.contains(key.name) ? .lost : .readable }, visit: { visit($0) }
         )

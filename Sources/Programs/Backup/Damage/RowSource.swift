@@ -9,15 +9,11 @@ protocol RowSource: Sendable {
     var owners: [(slots: SlotRange, group: GroupID)] { get }
 
     /// Returns the first rows of a range, and none only if it is empty.
-    func page(
-        _ keys: KeyRange, in family: Family, of group: GroupID
-    ) async throws(BackupError) -> [KeyValue]
+    func page(_ keys: KeyRange, in family: Family, of group: GroupID) async throws -> [KeyValue]
 }
 
 extension RowSource {
-    func forPages<Row>(
-        of span: RowSpan<Row>, _ visit: ([Row]) async throws(BackupError) -> Void
-    ) async throws(BackupError) {
+    func forPages<Row>(of span: RowSpan<Row>, _ visit: ([Row]) async throws -> Void) async throws {
         guard let owner = self.owners.first(where: { $0.slots.contains(span.slot) }) else { return }
         var keys = span.keys
         while keys.start != keys.end {
@@ -25,28 +21,24 @@ extension RowSource {
             guard let last = page.last else { return }
             keys = KeyRange(start: last.key + [0], end: keys.end)
             let rows: [Row]
-            do throws(FormatError) { rows = try page.map(span.decode) } catch {
-                throw .restoreRefused(.unknownRow("\(error)"))
+            do { rows = try page.map(span.decode) } catch {
+                throw BackupError.restoreRefused(.unknownRow("\(error)"))
             }
             try await visit(rows)
         }
     }
 
-    func forEach<Row>(
-        _ span: RowSpan<Row>, _ visit: (Row) async throws(BackupError) -> Void
-    ) async throws(BackupError) {
-        try await self.forPages(of: span) { rows throws(BackupError) in
-            for row in rows { try await visit(row) }
-        }
+    func forEach<Row>(_ span: RowSpan<Row>, _ visit: (Row) async throws -> Void) async throws {
+        try await self.forPages(of: span) { rows in for row in rows { try await visit(row) } }
     }
 
-    func all<Row>(_ span: RowSpan<Row>) async throws(BackupError) -> [Row] {
+    func all<Row>(_ span: RowSpan<Row>) async throws -> [Row] {
         var rows: [Row] = []
         try await self.forPages(of: span) { rows += $0 }
         return rows
     }
 
-    func item(_ number: ItemNumber, in drive: BucketName) async throws(BackupError) -> Item? {
+    func item(_ number: ItemNumber, in drive: BucketName) async throws -> Item? {
         guard let row = try await self.all(FileRows.location(of: number, in: drive)).first else {
             return nil
         }
@@ -56,7 +48,7 @@ extension RowSource {
     /// Returns an item's path, and whether it is outside the trash. It is `nil` once purged.
     func place(
         of number: ItemNumber, in drive: BucketName
-    ) async throws(BackupError) -> (path: String, isPresent: Bool)? {
+    ) async throws -> (path: String, isPresent: Bool)? {
         var (next, path, isPresent) = (number, "", true)
         // Moves during the walk could form a cycle.
         for _ in 0...2 * CatalogLimits.itemDepth where next != .root {
@@ -68,9 +60,8 @@ extension RowSource {
         return (drive.text + path, isPresent)
     }
 
-    func content(_ id: ManifestID, in bucket: BucketName) async throws(BackupError) -> StoredContent
-    {
-        try await StoredContent.read(id) { id throws(BackupError) in
+    func content(_ id: ManifestID, in bucket: BucketName) async throws -> StoredContent {
+        try await StoredContent.read(id) { id in
             try await self.all(FileRows.manifest(id, in: bucket)).map { $0.row }
         }
     }
@@ -102,12 +93,12 @@ struct LiveRows: RowSource {
     let owners: [(slots: SlotRange, group: GroupID)]
 
     /// - Throws: `RestoreRefusal.slotsBusy` during a slot move, which would hide rows.
-    init(_ cluster: ClusterClient, skipping: [GroupID] = []) async throws(BackupError) {
+    init(_ cluster: ClusterClient, skipping: [GroupID] = []) async throws {
         do { try await cluster.refreshTables(by: cluster.loop.now + Self.callTimeout) } catch {
-            throw .cluster(error)
+            throw BackupError.cluster(error)
         }
         guard let table = cluster.groupTable, table.moves.isEmpty else {
-            throw .restoreRefused(.slotsBusy)
+            throw BackupError.restoreRefused(.slotsBusy)
         }
         self.cluster = cluster
         self.owners = table.slots.filter { !skipping.contains($0.group) }.map {
@@ -115,12 +106,10 @@ struct LiveRows: RowSource {
         }
     }
 
-    func page(
-        _ keys: KeyRange, in family: Family, of group: GroupID
-    ) async throws(BackupError) -> [KeyValue] {
+    func page(_ keys: KeyRange, in family: Family, of group: GroupID) async throws -> [KeyValue] {
         let deadline = self.cluster.loop.now + Self.callTimeout
         do {
             return try await GroupView.scan(keys, in: family, of: group, self.cluster, by: deadline)
-        } catch { throw .cluster(error) }
+        } catch { throw BackupError.cluster(error) }
     }
 }

@@ -66,16 +66,14 @@ extension [BackupPage] {
 
 extension BlobIndex {
     /// Reads the pages of one family of a group, in key order.
-    func pages(of group: BackupRecord.Group, in family: Family) async throws(BackupError)
-        -> [BackupPage]
-    {
+    func pages(of group: BackupRecord.Group, in family: Family) async throws -> [BackupPage] {
         guard family.index < group.pageLists.count else { return [] }
         return try await self.read(group.pageLists[family.index], as: Listed<BackupPage>.self)
             .elements
     }
 
-    func rows(of page: BackupPage) async throws(BackupError) -> [KeyValue] {
-        let layers = await page.layers.concurrentResults { id throws(BackupError) in
+    func rows(of page: BackupPage) async throws -> [KeyValue] {
+        let layers = await page.layers.concurrentResults { id in
             try await self.read(id, as: Listed<RowChange>.self).elements
         }
         var rows: [KeyValue] = []

@@ -4,14 +4,21 @@ import OrderedStorage
 import Primitives
 import Wire
 
+// Keeps the index in step with the packs in the repository. A backup skips every blob that the
+// index lists, so an entry for a pack that is gone would make a backup that can't be restored.
+//
+// Each pack's row holds the sizes of its files. `refresh` compares that with a listing, and reads
+// only the headers of packs that are new or differ. An irregular pack gets an empty row, which
+// equals no listing, so every `refresh` examines and reports it again.
 extension BlobIndex {
     /// Lists the packs, one directory at a time, and reads the headers of those that are new.
     ///
     /// - Parameter skipsFailures: Whether a pack that the storage fails to read counts as damaged.
     ///   A backup must get past a bad sector, but a restore must not omit files after a timeout.
-    mutating func refresh(skipsFailures: Bool = true) async throws(BackupError) {
+    mutating func refresh(skipsFailures: Bool = true) async throws {
         self.survey = Survey()
         let present = Set(try await self.repository.list(RepositoryFormat.packs))
+        // A directory that has vanished is visited too, so that its packs leave the index.
         let directories = try await self.store.use { store in
             try (0...UInt8.max).compactMap { byte -> String? in
                 let name = Hex.encode([byte])
@@ -24,16 +31,18 @@ extension BlobIndex {
         for directory in directories {
             let packs = try await self.newPacks(in: directory)
             for batch in packs.batches(of: Repository.concurrentRequests) {
-                let headers = await batch.concurrentResults { pack throws(BackupError) in
+                let headers = await batch.concurrentResults { pack in
                     try await repository.readSealed(
                         pack.path, sizeBytes: Self.headerBytes(of: pack.path) ?? 0) as PackHeader
                 }
                 for (pack, header) in zip(batch, headers) {
                     switch header {
                     case .success(let header): try await self.add(pack, header)
-                    case .failure(.notFound): continue  // A prune has just deleted it.
+                    case .failure(BackupError.notFound): continue  // A prune has just deleted it.
                     case .failure(let error):
-                        guard skipsFailures || error.isDamage else { throw error }
+                        guard skipsFailures || (error as? BackupError)?.isDamage == true else {
+                            throw error
+                        }
                         try await repository.tolerate(error)
                         self.survey.unreadable.append(pack.path)
                     }
@@ -44,7 +53,7 @@ extension BlobIndex {
     }
 
     /// Returns whether a pack of the index is gone, or one that was written since.
-    func hasLostPacks(or written: String?) async throws(BackupError) -> Bool {
+    func hasLostPacks(or written: String?) async throws -> Bool {
         var current = self
         try await current.refresh()
         if let written, try await current.header(of: written).entries.isEmpty { return true }
@@ -52,7 +61,7 @@ extension BlobIndex {
     }
 
     /// Counts the packs as `refresh` does, without reading any.
-    func countPacks() async throws(BackupError) -> UInt64 {
+    func countPacks() async throws -> UInt64 {
         var count: UInt64 = 0
         let present = Set(try await self.repository.list(RepositoryFormat.packs))
         for byte in 0...UInt8.max where present.contains(Hex.encode([byte])) {
@@ -75,7 +84,7 @@ extension BlobIndex {
     }
 
     /// Forgets the packs that have changed or are gone, and returns those that the index lacks.
-    private mutating func newPacks(in directory: String) async throws(BackupError) -> [ListedPack] {
+    private mutating func newPacks(in directory: String) async throws -> [ListedPack] {
         var listed: [String: ListedPack] = [:]
         let (storage, root) = (self.repository.storage, self.repository.root)
         for entry in try await storage.entries(in: root + directory) {
@@ -84,7 +93,9 @@ extension BlobIndex {
             guard Self.headerBytes(of: path) != nil else { continue }
             listed[path, default: ListedPack(path: path)].sizes.append(entry.sizeBytes)
         }
-        // Otherwise an attacker's version would be locked, and the real one would expire.
+        // A pack is written once, so a second version means that it was overwritten. Mark it as
+        // irregular. Otherwise an attacker's version would be locked, and the real one would
+        // expire.
         for (name, count) in try await storage.versionCounts(in: root + directory) where count > 1 {
             listed["\(directory)/\(RepositoryFormat.original(of: name))"]?.sizes.append(0)
         }
@@ -109,7 +120,7 @@ extension BlobIndex {
         return listed.values.sorted { $0.path < $1.path }
     }
 
-    private mutating func add(_ pack: ListedPack, _ header: PackHeader) async throws(BackupError) {
+    private mutating func add(_ pack: ListedPack, _ header: PackHeader) async throws {
         let (key, start) = (Array(pack.path.utf8), Self.headerBytes(of: pack.path) ?? 0)
         let sizeBytes = UInt64(start + header.entries.sealedBytes)
         let isRegular = pack.sizes == header.files(of: pack.path).map { _ in sizeBytes }
@@ -123,6 +134,7 @@ extension BlobIndex {
                 writer.write(offset)
                 writer.write(entry.sealedBytes)
                 offset += entry.sealedBytes
+                // Of a truncated pack, only the blobs that lie within its longest copy are indexed.
                 guard UInt64(offset) <= pack.sizes.max() ?? 0 else { break }
                 batch.put(IndexStore.blobs, entry.id.indexKey + key, writer.bytes)
             }
@@ -130,7 +142,7 @@ extension BlobIndex {
     }
 
     /// Removes a pack from the index, until a `refresh` finds it again.
-    func forget(_ pack: String) async throws(BackupError) {
+    func forget(_ pack: String) async throws {
         let (key, header) = (Array(pack.utf8), try await self.header(of: pack))
         try await self.store.write { batch in
             batch.delete(IndexStore.packs, key)
@@ -140,13 +152,13 @@ extension BlobIndex {
     }
 
     /// Deletes a pack from the repository and the index.
-    func delete(_ pack: String, in history: BackupHistory) async throws(BackupError) {
+    func delete(_ pack: String, in history: BackupHistory) async throws {
         let files = try await self.header(of: pack).files(of: pack)
         try await history.deletePack(files)
         try await self.forget(pack)
     }
 
-    func header(of pack: String) async throws(BackupError) -> PackHeader {
+    func header(of pack: String) async throws -> PackHeader {
         try await self.store.use { store in
             try store.get(IndexStore.headers, Array(pack.utf8)).map { try PackHeader(decoding: $0) }
                 ?? PackHeader([])
@@ -156,8 +168,8 @@ extension BlobIndex {
     /// Calls `body` for at most `limit` packs, in order from after `start` and around to it.
     func forEachPack(
         after start: String = "", limit: Int = .max,
-        _ body: (String) async throws(BackupError) -> Void
-    ) async throws(BackupError) {
+        _ body: (String) async throws -> Void
+    ) async throws {
         var left = limit
         for (first, end) in [(start, nil), ("", start)] as [(String, String?)] {
             var rows = try await self.store.rows(in: IndexStore.packs, after: Array(first.utf8))
@@ -173,9 +185,7 @@ extension BlobIndex {
     }
 
     /// Reads all copies of a pack. Returns the blobs that are intact in any, and the corrupt files.
-    func inspect(
-        _ pack: String
-    ) async throws(BackupError) -> (intact: [PackWriter.Blob], corrupt: [String]) {
+    func inspect(_ pack: String) async throws -> (intact: [PackWriter.Blob], corrupt: [String]) {
         let (header, key) = (try await self.header(of: pack), self.repository.key)
         let parts =
             [(name: Array(pack.utf8), size: Self.headerBytes(of: pack) ?? 0)]
@@ -185,11 +195,9 @@ extension BlobIndex {
         var corrupt: [String] = []
         for path in header.files(of: pack) {
             let file: [UInt8]
-            do throws(BackupError) {
-                file = try await self.repository.read(path, 0..<sizeBytes)
-            } catch {
+            do { file = try await self.repository.read(path, 0..<sizeBytes) } catch {
                 // An interrupted write or deletion leaves one copy.
-                guard case .notFound = error, self.survey.irregular.contains(pack) else {
+                guard case BackupError.notFound = error, self.survey.irregular.contains(pack) else {
                     throw error
                 }
                 continue
@@ -204,9 +212,10 @@ extension BlobIndex {
                 }
             }
             if found.contains(nil) { corrupt.append(path) }
+            // Copies that are damaged in different blobs still yield the whole pack together.
             intact = zip(intact, found).map { $0 ?? $1 }
         }
-        guard intact[0] != nil || !corrupt.isEmpty else { throw .notFound(path: pack) }
+        guard intact[0] != nil || !corrupt.isEmpty else { throw BackupError.notFound(path: pack) }
         let blobs = zip(header.entries, intact.dropFirst()).compactMap { entry, sealed in
             sealed.map { PackWriter.Blob(id: entry.id, sealed: $0) }
         }

@@ -45,7 +45,7 @@ package struct BlobIndex: Sendable {
     }
 
     /// Returns the places of each blob. It has several after an interrupted prune.
-    func locations(of ids: [BlobID]) async throws(BackupError) -> [[Location]] {
+    func locations(of ids: [BlobID]) async throws -> [[Location]] {
         guard !ids.isEmpty else { return [] }
         return try await self.store.use { store in
             try ids.map(\.indexKey).map { key in
@@ -63,34 +63,35 @@ package struct BlobIndex: Sendable {
         }
     }
 
-    func missing(among ids: [BlobID]) async throws(BackupError) -> Set<BlobID> {
+    func missing(among ids: [BlobID]) async throws -> Set<BlobID> {
         Set(zip(ids, try await self.locations(of: ids)).filter { $1.isEmpty }.map { $0.0 })
     }
 
     /// Returns whether a blob is present and authentic, which takes reading it.
-    func hasIntact(_ id: BlobID) async throws(BackupError) -> Bool {
-        do throws(BackupError) { _ = try await self.content(of: id) } catch {
-            guard error.isDamage else { throw error }
-            return false
-        }
+    func hasIntact(_ id: BlobID) async throws -> Bool {
+        do {
+            _ = try await self.content(of: id)
+        } catch let error as BackupError where error.isDamage { return false }
         return true
     }
 
     /// Reads, authenticates and decodes a blob.
     func read<Message: WireMessage>(
         _ id: BlobID, as type: Message.Type = Message.self
-    ) async throws(BackupError) -> Message {
+    ) async throws -> Message {
         let content = try await self.content(of: id)
-        do { return try Message(decoding: content) } catch { throw .damaged("\(id): \(error)") }
+        do { return try Message(decoding: content) } catch {
+            throw BackupError.damaged("\(id): \(error)")
+        }
     }
 
     /// Returns the first intact copy of a blob.
-    func content(of id: BlobID) async throws(BackupError) -> [UInt8] {
+    func content(of id: BlobID) async throws -> [UInt8] {
         let key = self.repository.key
         var errors: [BackupError] = []
         for place in try await self.locations(of: [id])[0] {
             for path in RepositoryFormat.copies(of: place.pack, isMirrored: !id.isChunk) {
-                do throws(BackupError) {
+                do {
                     let sealed = try await self.repository.read(path, place.range)
                     let content = await self.repository.environment.blocking(.compute) {
                         RepositoryFormat.open(sealed, as: id.encoded, key: key).flatMap {
@@ -99,10 +100,10 @@ package struct BlobIndex: Sendable {
                     }
                     if let content { return content }
                     errors.append(.damaged("\(id) in \(path) is corrupt"))
-                } catch { errors.append(error) }
+                } catch let error as BackupError { errors.append(error) }
             }
         }
-        throw errors.decisive ?? .damaged("\(id) is missing")
+        throw errors.decisive ?? BackupError.damaged("\(id) is missing")
     }
 
     /// Returns metadata as it is stored: its size, then a zstd frame.

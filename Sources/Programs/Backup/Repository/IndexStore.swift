@@ -39,7 +39,7 @@ final class IndexStore: Sendable {
 
     static func open(
         _ place: IndexPlace?, _ environment: any Environment
-    ) async throws(BackupError) -> IndexStore {
+    ) async throws -> IndexStore {
         guard let place else { return IndexStore(environment) }
         let temporary = place.temporary.map { "\($0)/holdfast-\(environment.randomNumber())" }
         for case let path? in [place.cache, temporary] {
@@ -48,7 +48,9 @@ final class IndexStore: Sendable {
                     try IndexStore(path, isKept: path != temporary, place.stores, environment)
                 }
             } catch {
-                if temporary == nil { throw .storage("cannot open the index \(path): \(error)") }
+                if temporary == nil {
+                    throw BackupError.storage("cannot open the index \(path): \(error)")
+                }
             }
         }
         // A restore must work even if no directory is writable.
@@ -98,17 +100,18 @@ final class IndexStore: Sendable {
 
     func use<Value: Sendable>(
         _ work: @escaping @Sendable (any OrderedStore) throws -> Value
-    ) async throws(BackupError) -> Value {
+    ) async throws -> Value {
         do {
             return try await self.environment.blocking(.cache, throwing: { try work(self.store) })
         } catch {
             self.isKept.store(false, ordering: .relaxed)
-            throw .storage("the index in \(self.disk?.directory ?? "memory") failed: \(error)")
+            throw BackupError.storage(
+                "the index in \(self.disk?.directory ?? "memory") failed: \(error)")
         }
     }
 
     /// Returns the next few rows of a family, or none at its end.
-    func rows(in family: Family, after key: [UInt8]) async throws(BackupError) -> [KeyValue] {
+    func rows(in family: Family, after key: [UInt8]) async throws -> [KeyValue] {
         try await self.use { store in
             let cursor = store.scan(family, KeyRange(start: key + [0], end: nil))
             var rows: [KeyValue] = []
@@ -117,14 +120,14 @@ final class IndexStore: Sendable {
         }
     }
 
-    func write(_ fill: (inout WriteBatch) -> Void) async throws(BackupError) {
+    func write(_ fill: (inout WriteBatch) -> Void) async throws {
         var batch = WriteBatch()
         fill(&batch)
         guard !batch.isEmpty else { return }
         try await self.use { [batch] in try $0.write(batch, .unlogged) }
     }
 
-    func clearWork() async throws(BackupError) {
+    func clearWork() async throws {
         try await self.write { $0.delete(Self.work, in: KeyRange(start: [], end: [.max])) }
     }
 }

@@ -38,14 +38,14 @@ struct PackWriter {
         }
     }
 
-    mutating func add(_ blob: Blob) async throws(BackupError) {
+    mutating func add(_ blob: Blob) async throws {
         guard blob.id.isChunk || self.added.insert(blob.id).inserted else { return }
         self.blobs.append(blob)
         self.blobBytes += blob.sealed.count
         if self.blobBytes >= Self.packBytes { try await self.flush() }
     }
 
-    mutating func flush() async throws(BackupError) {
+    mutating func flush() async throws {
         let blobs = self.blobs
         (self.blobs, self.blobBytes) = ([], 0)
         // Pages are mirrored, and become garbage sooner, so they get packs of their own.
@@ -53,7 +53,7 @@ struct PackWriter {
         try await self.write(blobs.filter(\.id.isChunk))
     }
 
-    private mutating func write(_ blobs: [Blob]) async throws(BackupError) {
+    private mutating func write(_ blobs: [Blob]) async throws {
         guard !blobs.isEmpty else { return }
         let header = PackHeader(
             blobs.map { PackEntry(id: $0.id, sealedBytes: UInt32($0.sealed.count)) })

@@ -6,15 +6,15 @@ import Primitives
 extension Repository {
     /// In a locked bucket, hides and returns the backups of which no copy is authentic. A planted
     /// one would pass for the newest, and could use up the sequence numbers.
-    func removeForgedBackups(under hold: ActiveHold) async throws(BackupError) -> [String] {
+    func removeForgedBackups(under hold: ActiveHold) async throws -> [String] {
         guard self.storage.lock != nil else { return [] }
         var forged: [String] = []
         for name in try await self.backupNames() {
             let path = "\(RepositoryFormat.backups)/\(name)"
-            do throws(BackupError) {
+            do {
                 let _: BackupRecord = try await self.readSealed(
                     path, sizeBytes: RepositoryFormat.maxBlobBytes)
-            } catch {
+            } catch let error as BackupError {
                 // What is authentic but can't be decoded is from a newer release.
                 guard error.isDamage, try await self.checkBackup(name) != [] else {
                     throw error
@@ -34,7 +34,7 @@ extension Repository {
     /// - Returns: The packs that stay in a weaker mode. Other such files are written again.
     func extendLocks(
         of blobs: BlobIndex, _ progress: inout ProgressReporter
-    ) async throws(BackupError) -> [String] {
+    ) async throws -> [String] {
         var paths: [String] = []
         for directory in [RepositoryFormat.keys, RepositoryFormat.backups] {
             for file in try await self.list(directory) {
@@ -49,7 +49,7 @@ extension Repository {
         var weak: [String] = []
         // The scrub replaces these.
         let irregular = Set(blobs.survey.irregular)
-        try await blobs.forEachPack { pack throws(BackupError) in
+        try await blobs.forEachPack { pack in
             guard !irregular.contains(pack) else { return }
             paths += try await blobs.header(of: pack).files(of: pack)
             guard paths.count >= Self.concurrentRequests else { return }
@@ -60,10 +60,10 @@ extension Repository {
         return weak.map { RepositoryFormat.original(of: $0) }
     }
 
-    private func extendLocks(of paths: [String]) async throws(BackupError) -> [String] {
+    private func extendLocks(of paths: [String]) async throws -> [String] {
         var weak: [String] = []
         for batch in paths.batches(of: Self.concurrentRequests) {
-            let results = await batch.concurrentResults { path throws(BackupError) in
+            let results = await batch.concurrentResults { path in
                 try await self.storage.extendLock(of: self.root + path)
             }
             for (path, result) in zip(batch, results) where try !result.get() { weak.append(path) }

@@ -31,11 +31,11 @@ package struct Repository: Sendable {
     /// the master keys open.
     package static func open(
         _ storage: any RepositoryStorage, masterKeys: MasterKeyRing, environment: any Environment
-    ) async throws(BackupError) -> Repository {
+    ) async throws -> Repository {
         let clusters = try await storage.list("").filter { ClusterID($0) != nil }
         var (opened, needed): ([Repository], [String]) = ([], [])
         for root in clusters.map({ $0 + "/" }) + [""] where !root.isEmpty || opened.isEmpty {
-            do throws(BackupError) {
+            do {
                 guard let key = try await Self.key(in: storage, at: root, masterKeys) else {
                     continue
                 }
@@ -43,17 +43,17 @@ package struct Repository: Sendable {
                     Repository(
                         storage: storage, environment: environment, key: key, root: root,
                         masterKeys: masterKeys))
-            } catch {
-                guard case .wrongMasterKeys(let keys) = error else { throw error }
+            } catch BackupError.wrongMasterKeys(let keys) {
                 needed += keys
             }
         }
         guard let only = opened.first else {
             throw needed.isEmpty
-                ? .noRepository(location: storage.location) : .wrongMasterKeys(needed: needed)
+                ? BackupError.noRepository(location: storage.location)
+                : BackupError.wrongMasterKeys(needed: needed)
         }
         guard opened.count == 1 else {
-            throw .severalRepositories(
+            throw BackupError.severalRepositories(
                 location: storage.location, clusters: opened.map { String($0.root.dropLast()) })
         }
         return only
@@ -63,10 +63,10 @@ package struct Repository: Sendable {
     static func open(
         _ storage: any RepositoryStorage, of cluster: ClusterID, masterKeys: MasterKeyRing,
         environment: any Environment
-    ) async throws(BackupError) -> Repository {
+    ) async throws -> Repository {
         let root = "\(cluster)/"
         guard let key = try await Self.key(in: storage, at: root, masterKeys) else {
-            throw .noRepository(location: "\(storage.location)/\(cluster)")
+            throw BackupError.noRepository(location: "\(storage.location)/\(cluster)")
         }
         return Repository(
             storage: storage, environment: environment, key: key, root: root, masterKeys: masterKeys
@@ -78,16 +78,17 @@ package struct Repository: Sendable {
     static func openOrCreate(
         _ storage: any RepositoryStorage, of cluster: ClusterID, masterKeys: MasterKeyRing,
         environment: any Environment
-    ) async throws(BackupError) -> Repository {
+    ) async throws -> Repository {
         let root = "\(cluster)/"
         var key = try await Self.key(in: storage, at: root, masterKeys)
         if key == nil {
             // A new history would hide that the locks of the old one are running out.
             guard try await storage.versionCounts(in: root + RepositoryFormat.keys).isEmpty else {
-                throw .damaged("its keys were deleted; read it with --as-of, and use a new prefix")
+                throw BackupError.damaged(
+                    "its keys were deleted; read it with --as-of, and use a new prefix")
             }
             guard try await storage.list(root + RepositoryFormat.packs).isEmpty else {
-                throw .damaged("\(root)\(RepositoryFormat.keys) is empty")
+                throw BackupError.damaged("\(root)\(RepositoryFormat.keys) is empty")
             }
             key = SymmetricKey(bytes: environment.randomBytes(SymmetricKey.sizeBytes))
         }
@@ -98,13 +99,15 @@ package struct Repository: Sendable {
     }
 
     /// Throws `BackupError.changed` if the disk was unmounted, or swapped for another.
-    func requirePresent() async throws(BackupError) {
+    func requirePresent() async throws {
         let key = try await Self.key(in: self.storage, at: self.root, self.masterKeys)
-        guard key?.bytes == self.key.bytes else { throw .changed(location: self.storage.location) }
+        guard key?.bytes == self.key.bytes else {
+            throw BackupError.changed(location: self.storage.location)
+        }
     }
 
     /// Returns the corrupt key files. With a hold, every master key then opens the repository.
-    func checkKeys(repairingUnder hold: ActiveHold? = nil) async throws(BackupError) -> [String] {
+    func checkKeys(repairingUnder hold: ActiveHold? = nil) async throws -> [String] {
         var corrupt: [String] = []
         for master in self.masterKeys.keys {
             let nonce = self.environment.randomBytes(MasterKey.nonceSizeBytes)
@@ -125,7 +128,7 @@ package struct Repository: Sendable {
     }
 
     /// Deletes the files of the retired master keys that the key ring no longer has.
-    func removeKeys(_ retired: [MasterKeyID], under hold: ActiveHold) async throws(BackupError) {
+    func removeKeys(_ retired: [MasterKeyID], under hold: ActiveHold) async throws {
         let dropped = retired.filter { self.masterKeys[$0] == nil }.map(\.description)
         let names = try await self.list(RepositoryFormat.keys)
             .filter { dropped.contains(RepositoryFormat.original(of: $0)) }
@@ -140,21 +143,23 @@ package struct Repository: Sendable {
     /// Returns the repository's key, or `nil` if there is no repository.
     private static func key(
         in storage: any RepositoryStorage, at root: String, _ masterKeys: MasterKeyRing
-    ) async throws(BackupError) -> SymmetricKey? {
+    ) async throws -> SymmetricKey? {
         let directory = root + RepositoryFormat.keys
         let ids = try await storage.originals(in: directory).compactMap { MasterKeyID($0) }
         guard !ids.isEmpty else { return nil }
         let held = ids.compactMap { masterKeys[$0] }
-        guard !held.isEmpty else { throw .wrongMasterKeys(needed: ids.map(\.description)) }
+        guard !held.isEmpty else {
+            throw BackupError.wrongMasterKeys(needed: ids.map(\.description))
+        }
         var (versions, errors): ([UInt8], [BackupError]) = ([], [])
         var keys: [[UInt8]] = []
         for master in held {
             for path in RepositoryFormat.copies(of: "\(directory)/\(master.id)") {
-                do throws(BackupError) {
+                do {
                     let file = try await storage.read(path, 0..<1024)
                     if let key = Self.unwrap(file, with: master) { keys.append(key) }
                     versions += file.prefix(1)
-                } catch { errors.append(error) }
+                } catch let error as BackupError { errors.append(error) }
             }
         }
         // A stalled attempt to create the repository may have overwritten one copy with its key.
@@ -171,29 +176,29 @@ package struct Repository: Sendable {
         if let key = keys.first { return SymmetricKey(bytes: key) }
         if let error = errors.decisive, !error.isDamage { throw error }
         guard versions.isEmpty || versions.contains(RepositoryFormat.version) else {
-            throw .unknownFormat(location: storage.location)
+            throw BackupError.unknownFormat(location: storage.location)
         }
-        throw .damaged("\(directory)/\(held[0].id) is corrupt")
+        throw BackupError.damaged("\(directory)/\(held[0].id) is corrupt")
     }
 
     // MARK: Backups
 
     /// Returns the names of the backups, oldest first.
-    package func backupNames() async throws(BackupError) -> [String] {
+    package func backupNames() async throws -> [String] {
         try await self.storage.originals(in: self.root + RepositoryFormat.backups).filter(
             BackupRecord.isName)
     }
 
     /// Reads a backup's file, by default the newest.
-    package func backup(named name: String? = nil) async throws(BackupError) -> BackupRecord {
+    package func backup(named name: String? = nil) async throws -> BackupRecord {
         guard let found = try await self.backupNames().last(where: { name == nil || $0 == name })
-        else { throw .noBackup(name: name) }
+        else { throw BackupError.noBackup(name: name) }
         return try await self.readSealed(
             "\(RepositoryFormat.backups)/\(found)", sizeBytes: RepositoryFormat.maxBlobBytes)
     }
 
     /// Prepares to read a backup, by default the newest. This reads the header of every pack.
-    package func reader(of name: String? = nil) async throws(BackupError) -> BackupReader {
+    package func reader(of name: String? = nil) async throws -> BackupReader {
         let backup = try await self.backup(named: name)
         let store = try await IndexStore.open(self.indexPlace, self.environment)
         var blobs = BlobIndex(repository: self, store: store)
@@ -204,13 +209,15 @@ package struct Repository: Sendable {
             try await blobs.refresh(skipsFailures: false)
             if !blobs.survey.hasLostPacks { return BackupReader(backup: backup, blobs: blobs) }
         }
-        throw .busy
+        throw BackupError.busy
     }
 
     /// Writes a backup's file. Everything that it refers to must be durable.
-    func add(_ backup: BackupRecord, under hold: ActiveHold) async throws(BackupError) {
+    func add(_ backup: BackupRecord, under hold: ActiveHold) async throws {
         let path = "\(RepositoryFormat.backups)/\(backup.name)"
-        guard BackupRecord.isName(backup.name) else { throw .damaged("\(path) is no valid name") }
+        guard BackupRecord.isName(backup.name) else {
+            throw BackupError.damaged("\(path) is no valid name")
+        }
         let (sealed, marker) = (self.seal(backup.encoded, for: path), RepositoryFormat.newest)
         for file in RepositoryFormat.copies(of: path) {
             try await self.write(file, sealed, under: hold)
@@ -221,16 +228,14 @@ package struct Repository: Sendable {
     /// Returns why the last of the backups may not be the newest that was made, or `nil` if it is.
     ///
     /// - Parameter status: The cluster's record, which alone reveals a rollback of all files.
-    package func checkNewest(against status: BackupStatus? = nil) async throws(BackupError)
-        -> String?
-    {
+    package func checkNewest(against status: BackupStatus? = nil) async throws -> String? {
         if let name = status?.head(of: self)?.newest, try await self.backupNames().last ?? "" < name
         {
             return "the newest backup, \(name), is missing: it was deleted, or the repository was "
                 + "rolled back"
         }
         let marker = RepositoryFormat.newest
-        do throws(BackupError) {
+        do {
             guard let plain = self.open(try await self.read(marker, 0..<1024), at: marker) else {
                 return "the file '\(marker)' is corrupt"
             }
@@ -247,7 +252,7 @@ package struct Repository: Sendable {
 
     /// Returns the corrupt copies of a backup's file.
     func checkBackup(_ name: String, repairingUnder hold: ActiveHold? = nil)
-        async throws(BackupError) -> [String]
+        async throws -> [String]
     {
         let path = "\(RepositoryFormat.backups)/\(name)"
         return try await self.checkCopies(of: path, repairingUnder: hold) {
@@ -260,13 +265,13 @@ package struct Repository: Sendable {
     private func checkCopies(
         of path: String, repairingUnder hold: ActiveHold?, original: [UInt8]? = nil,
         isIntact: ([UInt8]) -> Bool
-    ) async throws(BackupError) -> [String] {
+    ) async throws -> [String] {
         var (intact, corrupt, missing) = (original, [String](), [String]())
         for copy in RepositoryFormat.copies(of: path) {
-            do throws(BackupError) {
+            do {
                 let file = try await self.read(copy, 0..<RepositoryFormat.maxBlobBytes)
                 if isIntact(file) { intact = file } else { corrupt.append(copy) }
-            } catch {
+            } catch let error as BackupError {
                 try await self.tolerate(error)
                 if case .notFound = error { missing.append(copy) } else { corrupt.append(copy) }
             }
@@ -279,38 +284,36 @@ package struct Repository: Sendable {
 
     // MARK: Files
 
-    func list(_ directory: String) async throws(BackupError) -> [String] {
+    func list(_ directory: String) async throws -> [String] {
         try await self.storage.list(self.root + directory)
     }
 
     /// Throws unless a read has failed because of its file, as with a bad sector.
-    func tolerate(_ error: BackupError) async throws(BackupError) {
-        guard !error.isDamage else { return }
-        guard case .storage = error,
+    func tolerate(_ error: any Error) async throws {
+        if (error as? BackupError)?.isDamage == true { return }
+        guard case BackupError.storage = error,
             try await Self.key(in: self.storage, at: self.root, self.masterKeys) != nil
         else { throw error }
     }
 
-    func read(_ path: String, _ range: Range<Int>) async throws(BackupError) -> [UInt8] {
+    func read(_ path: String, _ range: Range<Int>) async throws -> [UInt8] {
         try await self.storage.read(self.root + path, range)
     }
 
-    func write(_ path: String, _ bytes: [UInt8]) async throws(BackupError) {
+    func write(_ path: String, _ bytes: [UInt8]) async throws {
         try await self.storage.write(self.root + path, bytes)
     }
 
     /// Writes a file that other holders read or write too, so that at most one lands too late.
-    private func write(_ path: String, _ bytes: [UInt8], under hold: ActiveHold)
-        async throws(BackupError)
-    {
+    private func write(_ path: String, _ bytes: [UInt8], under hold: ActiveHold) async throws {
         try await hold.confirm()
         try await self.write(path, bytes)
     }
 
     /// Returns whether both copies of a file are gone.
-    func lacks(_ path: String) async throws(BackupError) -> Bool {
+    func lacks(_ path: String) async throws -> Bool {
         for copy in RepositoryFormat.copies(of: path) {
-            do throws(BackupError) { _ = try await self.read(copy, 0..<1) } catch {
+            do { _ = try await self.read(copy, 0..<1) } catch let error as BackupError {
                 if case .notFound = error { continue }
                 try await self.tolerate(error)
             }
@@ -319,7 +322,7 @@ package struct Repository: Sendable {
         return true
     }
 
-    func remove(_ paths: [String], under hold: ActiveHold) async throws(BackupError) {
+    func remove(_ paths: [String], under hold: ActiveHold) async throws {
         for path in paths {
             // A backup by another holder may rely on the file.
             try await hold.confirm()
@@ -328,20 +331,18 @@ package struct Repository: Sendable {
     }
 
     /// Reads a message that is sealed under the file's path, from either copy's first `sizeBytes`.
-    func readSealed<Message: WireMessage>(
-        _ path: String, sizeBytes: Int
-    ) async throws(BackupError) -> Message {
+    func readSealed<Message: WireMessage>(_ path: String, sizeBytes: Int) async throws -> Message {
         var errors: [BackupError] = []
         for copy in RepositoryFormat.copies(of: path) {
-            do throws(BackupError) {
+            do {
                 guard let plain = self.open(try await self.read(copy, 0..<sizeBytes), at: path)
-                else { throw .damaged("\(copy) is corrupt") }
-                do throws(FormatError) { return try Message(decoding: plain) } catch {
-                    throw .damaged("\(copy): \(error)")
+                else { throw BackupError.damaged("\(copy) is corrupt") }
+                do { return try Message(decoding: plain) } catch {
+                    throw BackupError.damaged("\(copy): \(error)")
                 }
-            } catch { errors.append(error) }
+            } catch let error as BackupError { errors.append(error) }
         }
-        throw errors.decisive ?? .notFound(path: path)
+        throw errors.decisive ?? BackupError.notFound(path: path)
     }
 
     private func open(_ sealed: [UInt8], at path: String) -> [UInt8]? {

@@ -60,7 +60,7 @@ package struct RepositoryPrune {
     ///   metadata or finds that the newest has lost data.
     mutating func run(
         keeping retention: BackupRetention, freesSpace: Bool
-    ) async throws(BackupError) -> Summary {
+    ) async throws -> Summary {
         let (history, names) = (self.history, self.history.names)
         let kept = retention.kept(of: names).union(try await self.lastBeforeLosses(in: names))
         var isWhole = true
@@ -77,7 +77,8 @@ package struct RepositoryPrune {
                 // `missingCount` is what the backup lacked when it was made. More is new damage.
                 if missing > backup.missingCount { try await history.recordDamage() }
                 guard name != names.last || missing <= backup.missingCount else {
-                    throw .damaged("the newest backup has lost some data; create another one first")
+                    throw BackupError.damaged(
+                        "the newest backup has lost some data; create another one first")
                 }
                 if missing > backup.missingCount { self.summary.damagedBackups.append(name) }
                 isWhole = isWhole && missing == 0
@@ -104,7 +105,7 @@ package struct RepositoryPrune {
     ///
     /// If five backups, oldest first, lack 0, 0, 2, 2 and 5 chunks, these are the second and the
     /// fourth.
-    private func lastBeforeLosses(in names: [String]) async throws(BackupError) -> [String] {
+    private func lastBeforeLosses(in names: [String]) async throws -> [String] {
         var (kept, later): ([String], UInt64?) = ([], nil)
         for name in names.reversed() where later != 0 {
             let missing = try await self.repository.backup(named: name).missingCount
@@ -118,9 +119,9 @@ package struct RepositoryPrune {
 
     /// Marks the blobs of a backup as needed. Returns how many are missing, in the pages that no
     /// backup marked before has too.
-    private mutating func mark(_ backup: BackupRecord) async throws(BackupError) -> Int {
+    private mutating func mark(_ backup: BackupRecord) async throws -> Int {
         var missing = 0
-        do throws(BackupError) {
+        do {
             for group in backup.groups {
                 missing += try await self.mark(group.pageLists)
                 for family in CatalogFamilies.all {
@@ -133,9 +134,8 @@ package struct RepositoryPrune {
                     }
                 }
             }
-        } catch {
-            guard case .damaged(let what) = error else { throw error }
-            throw .damaged("backup \(backup.name): \(what)")
+        } catch BackupError.damaged(let what) {
+            throw BackupError.damaged("backup \(backup.name): \(what)")
         }
         return missing
     }
@@ -144,7 +144,7 @@ package struct RepositoryPrune {
     /// missing. Backups share most pages, so each is read only once.
     private mutating func markChunks(
         in page: BackupPage, of group: BackupRecord.Group
-    ) async throws(BackupError) -> Int {
+    ) async throws -> Int {
         // The extra byte keeps this note apart from the mark of a blob with the same ID.
         let key = page.digest.indexKey + [0]
         guard try await self.blobs.store.use({ try $0.get(IndexStore.work, key) == nil }) else {
@@ -162,7 +162,7 @@ package struct RepositoryPrune {
     }
 
     /// Marks blobs, each with the pack that is to keep it if several have it. Counts the missing.
-    private mutating func mark(_ ids: [BlobID]) async throws(BackupError) -> Int {
+    private mutating func mark(_ ids: [BlobID]) async throws -> Int {
         var missing = 0
         for batch in ids.batches(of: Self.marksPerWrite) {
             let locations = try await self.blobs.locations(of: batch)
@@ -185,13 +185,13 @@ package struct RepositoryPrune {
     /// Returns whether a pack is intact, and so may be a keeper.
     ///
     /// An intact blob isn't enough: only this process's cache may still have the pack's header.
-    private mutating func isSound(_ pack: String) async throws(BackupError) -> Bool {
+    private mutating func isSound(_ pack: String) async throws -> Bool {
         if let known = self.soundness[pack] { return known }
         // An irregular pack has the wrong size, lacks its second copy, was overwritten, or is being
         // deleted. Even if it reads well now, it must not become a blob's only pack.
         guard !self.blobs.survey.irregular.contains(pack) else { return false }
         var isSound = false
-        do throws(BackupError) {
+        do {
             isSound = try await self.blobs.inspect(pack).corrupt.isEmpty
         } catch { try await self.repository.tolerate(error) }
         self.soundness[pack] = isSound
@@ -206,7 +206,7 @@ package struct RepositoryPrune {
         let garbageBytes: Int
     }
 
-    private func use(of pack: String) async throws(BackupError) -> PackUse {
+    private func use(of pack: String) async throws -> PackUse {
         let entries = try await self.blobs.header(of: pack).entries
         let needed = try await self.blobs.store.use { store in
             try entries.filter { entry in
@@ -220,10 +220,10 @@ package struct RepositoryPrune {
             pack: pack, needed: needed, garbageBytes: entries.sealedBytes - needed.sealedBytes)
     }
 
-    private mutating func sweep() async throws(BackupError) {
+    private mutating func sweep() async throws {
         let blobs = self.blobs
         // Unused packs are first, which needs no space, and makes some for rewriting the others.
-        try await blobs.forEachPack { pack throws(BackupError) in
+        try await blobs.forEachPack { pack in
             self.progress.report("checking \(pack)")
             let use = try await self.use(of: pack)
             if use.needed.isEmpty { try await self.rewrite([use]) }
@@ -232,7 +232,7 @@ package struct RepositoryPrune {
         // A batch exists twice until its old packs are deleted, so it must fit the free space.
         let maxBytes = min(PackWriter.packBytes, Int(freeBytes / 4))
         var (batch, batchBytes): ([PackUse], Int) = ([], 0)
-        try await blobs.forEachPack { pack throws(BackupError) in
+        try await blobs.forEachPack { pack in
             self.progress.report("checking \(pack)")
             let use = try await self.use(of: pack)
             let bytes = use.needed.sealedBytes
@@ -248,15 +248,14 @@ package struct RepositoryPrune {
     }
 
     /// Moves the needed blobs of some packs into a new one. Damaged packs are left to the scrub.
-    private mutating func rewrite(_ uses: [PackUse]) async throws(BackupError) {
+    private mutating func rewrite(_ uses: [PackUse]) async throws {
         var writer = PackWriter(self.repository)
         var emptied = uses.filter(\.needed.isEmpty)
         for use in uses where !use.needed.isEmpty {
             self.progress.report("rewriting \(use.pack)")
             let needed = Set(use.needed.map(\.id))
             var intact: [PackWriter.Blob] = []
-            do throws(BackupError) { intact = try await self.blobs.inspect(use.pack).intact } catch
-            {
+            do { intact = try await self.blobs.inspect(use.pack).intact } catch {
                 try await self.repository.tolerate(error)
             }
             // A pack stays unless all that is needed of it can be copied.

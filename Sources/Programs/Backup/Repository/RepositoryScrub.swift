@@ -19,7 +19,7 @@ struct RepositoryScrub {
     /// Packs to replace, because the mode of a lock can't be changed.
     var weaklyLocked: [String] = []
 
-    mutating func run(share: Double) async throws(BackupError) {
+    mutating func run(share: Double) async throws {
         func count(of total: Int) -> Int {
             share > 0 ? max(Self.minCount, Int((Double(total) * min(share, 1)).rounded(.up))) : 0
         }
@@ -32,10 +32,10 @@ struct RepositoryScrub {
         }
         var (suspects, failed) = (blobs.survey.irregular + self.weaklyLocked, [String]())
         try await blobs.forEachPack(after: self.position, limit: count(of: blobs.survey.packCount))
-        { pack throws(BackupError) in
+        { pack in
             self.position = pack
             self.progress.report("verifying \(pack)")
-            do throws(BackupError) {
+            do {
                 if try await blobs.inspect(pack).corrupt.isEmpty { return }
             } catch { try await repository.tolerate(error) }
             suspects.append(pack)
@@ -50,9 +50,9 @@ struct RepositoryScrub {
     }
 
     /// Reads a pack again, and moves what is intact to a new one. Returns `false` if it can't read.
-    private mutating func replace(_ pack: String) async throws(BackupError) -> Bool {
+    private mutating func replace(_ pack: String) async throws -> Bool {
         let found: (intact: [PackWriter.Blob], corrupt: [String])
-        do throws(BackupError) { found = try await self.blobs.inspect(pack) } catch {
+        do { found = try await self.blobs.inspect(pack) } catch let error as BackupError {
             try await self.blobs.repository.tolerate(error)
             // An earlier holder's deletion has just landed.
             if case .notFound = error, self.blobs.deleting.contains(pack) { return true }

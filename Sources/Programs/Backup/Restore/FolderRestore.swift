@@ -119,9 +119,9 @@ package struct FolderRestore: Sendable {
 
     private func copy(
         folder: Item, at path: String, to copy: ItemNumber, _ bucket: Bucket, _ report: Report
-    ) async throws(BackupError) {
+    ) async throws {
         let children = FileRows.children(of: folder.number, in: self.source.drive)
-        try await self.reader.forPages(of: children) { page throws(BackupError) in
+        try await self.reader.forPages(of: children) { page in
             for items in page.batches(of: Self.concurrentFiles) {
                 let results = await items.concurrentResults {
                     try await self.create($0, in: copy, bucket)
@@ -133,7 +133,7 @@ package struct FolderRestore: Sendable {
                         try await self.copy(folder: item, at: path, to: copy, bucket, report)
                     case .success: report(path, nil)
                     case .failure(BackupError.damaged(let reason)): report(path, reason)
-                    case .failure(let error): throw .storage("\(path): \(error)")
+                    case .failure(let error): throw BackupError.storage("\(path): \(error)")
                     }
                 }
             }

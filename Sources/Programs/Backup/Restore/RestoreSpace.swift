@@ -68,10 +68,10 @@ struct RestoreSpace: Sendable {
     var fitsAsCopies: Bool { self.missingBytes(self.copiedBytes + self.codedBytes, [:]) == 0 }
 
     /// Throws unless everything fits.
-    func check(formerCode: ErasureCode? = nil) throws(BackupError) {
+    func check(formerCode: ErasureCode? = nil) throws {
         let missing = self.missingBytes(self.copiedBytes, self.fragmentBytes)
         guard missing > 0 else { return }
-        throw .restoreRefused(
+        throw BackupError.restoreRefused(
             .noSpace(missingBytes: missing, code: self.layout?.coding == nil ? formerCode : nil))
     }
 

@@ -41,7 +41,7 @@ struct RowImporter {
 
     /// Makes the groups erase any rows that aren't from this restore.
     init(_ run: RestoreRun, into ranges: [SlotAssignment], _ space: RestoreSpace, epoch: Epoch)
-        async throws(BackupError)
+        async throws
     {
         (self.run, self.space, self.epoch) = (run, space, epoch)
         for range in ranges {
@@ -49,7 +49,7 @@ struct RowImporter {
             // Each command erases some rows.
             while true {
                 guard case .rowsErased(let isDone) = try await run.propose(clear, in: range.group)
-                else { throw .restoreRefused(.slotsBusy) }
+                else { throw BackupError.restoreRefused(.slotsBusy) }
                 if isDone { break }
             }
             let imported = try await self.submit([], as: 0, to: range)
@@ -58,7 +58,7 @@ struct RowImporter {
     }
 
     /// Adds a row to its batch. Returns whether that filled the batch, which was then imported.
-    mutating func add(_ row: RestoredRow, in slot: Slot) async throws(BackupError) -> Bool {
+    mutating func add(_ row: RestoredRow, in slot: Slot) async throws -> Bool {
         // An earlier run has completed the slots that have no target.
         guard let place = self.targets.firstIndex(where: { $0.range.slots.contains(slot) }) else {
             return false
@@ -84,11 +84,11 @@ struct RowImporter {
     }
 
     /// Imports the remaining rows.
-    mutating func flush() async throws(BackupError) {
+    mutating func flush() async throws {
         for place in self.targets.indices { try await self.flush(place) }
     }
 
-    private mutating func flush(_ place: Int) async throws(BackupError) {
+    private mutating func flush(_ place: Int) async throws {
         let target = self.targets[place]
         self.targets[place] = Target(
             range: target.range, imported: target.imported, number: target.number + 1)
@@ -105,7 +105,9 @@ struct RowImporter {
         var results = await self.values(of: waiting)
         // If the copies don't fit, the next run checks again with the stores that are left.
         if self.space.policy != nil, self.space.fitsAsCopies,
-            results.contains(where: { if case .failure(.cluster) = $0 { true } else { false } })
+            results.contains(where: {
+                if case .failure(BackupError.cluster) = $0 { true } else { false }
+            })
         {
             self.run.report("a write failed, so the remaining chunks are restored as copies")
             self.space.policy = nil
@@ -121,22 +123,20 @@ struct RowImporter {
         self.totals.sizeBytes += UInt64(target.size.rowBytes + target.size.chunkBytes)
     }
 
-    private func values(of rows: [RestoredRow]) async -> [Result<RestoreRun.Value, BackupError>] {
-        await rows.concurrentResults { [run, space] row throws(BackupError) in
-            try await run.value(of: row, in: space)
-        }
+    private func values(of rows: [RestoredRow]) async -> [Result<RestoreRun.Value, any Error>] {
+        await rows.concurrentResults { [run, space] row in try await run.value(of: row, in: space) }
     }
 
     /// Returns the number of batches that the group has imported.
     private func submit(
         _ rows: [ImportedRow], as number: UInt64, to range: SlotAssignment
-    ) async throws(BackupError) -> UInt64 {
+    ) async throws -> UInt64 {
         let command = ImportRows(slots: range.slots, epoch: self.epoch, batch: number, rows: rows)
         switch try await self.run.propose(command, in: range.group) {
         case .rowsImported(let batches): return batches
-        case .staleEpoch, .slotsNotImported: throw .restoreRefused(.slotsBusy)
+        case .staleEpoch, .slotsNotImported: throw BackupError.restoreRefused(.slotsBusy)
         case .malformed, .limitReached:
-            throw .restoreRefused(.unknownRow("group \(range.group) refused it"))
+            throw BackupError.restoreRefused(.unknownRow("group \(range.group) refused it"))
         }
     }
 }
@@ -149,9 +149,7 @@ extension RestoreRun {
     fileprivate typealias Value = (value: [UInt8], isDamaged: Bool)
 
     /// Rewraps a row's secret or stores its chunk, and returns the row's value.
-    fileprivate func value(
-        of row: RestoredRow, in space: RestoreSpace
-    ) async throws(BackupError) -> Value {
+    fileprivate func value(of row: RestoredRow, in space: RestoreSpace) async throws -> Value {
         switch row.content {
         case .value(let value): return (value, false)
         case .secret(let secret, let value):
@@ -163,32 +161,31 @@ extension RestoreRun {
         }
     }
 
-    func unwrap(_ secret: StoredSecret) throws(BackupError) -> [UInt8] {
+    func unwrap(_ secret: StoredSecret) throws -> [UInt8] {
         do {
             return try self.reader.backup.masterKeys.unwrap(
                 secret.envelope, context: MetaSecrets.Context.of(secret.place))
-        } catch { throw .damaged("cannot unwrap the \(secret.place): \(error)") }
+        } catch { throw BackupError.damaged("cannot unwrap the \(secret.place): \(error)") }
     }
 
     /// Has a meta node wrap the secret, so that the old master keys never reach the new cluster.
-    private func rewrap(_ secret: StoredSecret) async throws(BackupError) -> [UInt8] {
+    private func rewrap(_ secret: StoredSecret) async throws -> [UInt8] {
         let plain = try self.unwrap(secret)
         do {
             return try await self.cluster.generate(
                 .existing(secret.place, secret: plain), deadline: self.deadline
             ).wrapped
-        } catch { throw .cluster(error) }
+        } catch { throw BackupError.cluster(error) }
     }
 
     /// Writes a chunk to the stores. Returns its row with the holders, or `nil` if it is damaged.
     func store(
         _ key: ChunkKey, _ old: ChunkRow, in space: RestoreSpace? = nil
-    ) async throws(BackupError) -> ChunkRow? {
+    ) async throws -> ChunkRow? {
         let chunk: ChunkBlob
-        do { chunk = try await self.reader.chunk(key.name, checksum: old.checksum) } catch {
-            guard case .damaged = error else { throw error }
-            return nil
-        }
+        do {
+            chunk = try await self.reader.chunk(key.name, checksum: old.checksum)
+        } catch BackupError.damaged { return nil }
         var row = old
         guard let code = space?.policy?.code, let homes = space?.fragmentHomes(of: key, row),
             !homes.isEmpty
@@ -205,8 +202,10 @@ extension RestoreRun {
             StoredRecord(key.name, frames: chunk.frames, body: chunk.frames.pieces(of: chunk.bytes))
                 .fragments(code)?.map { (record: $0, digest: FragmentDigest(of: $0)) }
         }
-        guard let cut else { throw .cluster(.malformed("the fragments of \(key) don't decode")) }
-        let results = await Array(zip(cut, homes)).concurrentResults { pair throws(BackupError) in
+        guard let cut else {
+            throw BackupError.cluster(.malformed("the fragments of \(key) don't decode"))
+        }
+        let results = await Array(zip(cut, homes)).concurrentResults { pair in
             try await self.put(pair.0.record, in: key.slot, on: pair.1)
         }
         for result in results { try result.get() }
@@ -216,9 +215,7 @@ extension RestoreRun {
     }
 
     /// Returns once a fragment is durable on its home.
-    private func put(_ record: StoredRecord, in slot: Slot, on node: NodeID)
-        async throws(BackupError)
-    {
+    private func put(_ record: StoredRecord, in slot: Slot, on node: NodeID) async throws {
         let put = PutChunkRequest(name: record.name, slot: slot, frames: record.frames)
         let request = PeerRequest(
             kind: StoreCallKind.putChunks, head: PutChunksRequest(chunks: [put]).encoded,
@@ -232,19 +229,19 @@ extension RestoreRun {
         }
     }
 
-    private func retryWrite(_ write: () async throws -> Void) async throws(BackupError) {
+    private func retryWrite(_ write: () async throws -> Void) async throws {
         var reason = ""
         for _ in 0..<Self.writeAttempts {
             do {
                 return try await write()
             } catch {
                 if case AccessError.diskFull(let reason) = error {
-                    throw .cluster(.diskFull(reason))
+                    throw BackupError.cluster(.diskFull(reason))
                 }
                 reason = "\(error)"
             }
             do { try await self.cluster.loop.sleep(for: Self.writePause) } catch { break }
         }
-        throw .cluster(.unavailable(reason))
+        throw BackupError.cluster(.unavailable(reason))
     }
 }

@@ -27,8 +27,8 @@ package struct DirectoryStorage: RepositoryStorage {
         return "/" + names.filter { $0 != "." }.joined(separator: "/")
     }
 
-    package func resolvedPlace() async throws(BackupError) -> String {
-        try await self.use("") { (_, _) throws(FileError) -> String in self.resolveLinks() }
+    package func resolvedPlace() async throws -> String {
+        try await self.use("") { (_, _) throws -> String in self.resolveLinks() }
     }
 
     /// Blocks. The end of the path may not exist yet, so links are resolved name by name.
@@ -44,8 +44,8 @@ package struct DirectoryStorage: RepositoryStorage {
     /// It goes by the files that mark such directories, so it also knows those of other nodes.
     ///
     /// - Throws: `.insideNode` if the directory or one above it belongs to a node.
-    package func requireOutsideNodes() async throws(BackupError) {
-        let found = try await self.use("") { (files, _) throws(FileError) -> String? in
+    package func requireOutsideNodes() async throws {
+        let found = try await self.use("") { (files, _) throws -> String? in
             var path = self.resolveLinks()
             while path.utf8.count > 1 {
                 if Self.belongsToNode(path, files) { return path }
@@ -53,11 +53,11 @@ package struct DirectoryStorage: RepositoryStorage {
             }
             return nil
         }
-        if let found { throw .insideNode(directory: found) }
+        if let found { throw BackupError.insideNode(directory: found) }
     }
 
     private static func belongsToNode(_ directory: String, _ files: any FileSystem) -> Bool {
-        do throws(FileError) {
+        do {
             let names = try files.list(directory)
             if names.contains("node.conf"), names.contains("node.key") { return true }
             for name in names where name == "node" || name.hasBytePrefix("disk-") {
@@ -73,10 +73,10 @@ package struct DirectoryStorage: RepositoryStorage {
         return false
     }
 
-    package func entries(in directory: String) async throws(BackupError) -> [RepositoryEntry] {
-        try await self.use(directory) { (files, path) throws(FileError) -> [RepositoryEntry] in
+    package func entries(in directory: String) async throws -> [RepositoryEntry] {
+        try await self.use(directory) { (files, path) throws -> [RepositoryEntry] in
             guard try files.status(path)?.isDirectory == true else { return [] }
-            return try files.list(path).map { (name) throws(FileError) -> RepositoryEntry in
+            return try files.list(path).map { (name) throws -> RepositoryEntry in
                 self.steps.advance()
                 return RepositoryEntry(
                     name: name, sizeBytes: try files.status("\(path)/\(name)")?.sizeBytes ?? 0)
@@ -84,15 +84,14 @@ package struct DirectoryStorage: RepositoryStorage {
         }
     }
 
-    package func freeBytes() async throws(BackupError) -> UInt64? {
-        let space = try await self.use("") { files, path throws(FileError) in try files.space(path)
-        }
+    package func freeBytes() async throws -> UInt64? {
+        let space = try await self.use("") { files, path in try files.space(path) }
         // Some network file systems report no size.
         return space.totalBytes == 0 ? nil : space.freeBytes
     }
 
-    package func read(_ path: String, _ range: Range<Int>) async throws(BackupError) -> [UInt8] {
-        try await self.use(path) { files, path throws(FileError) in
+    package func read(_ path: String, _ range: Range<Int>) async throws -> [UInt8] {
+        try await self.use(path) { files, path in
             let file = try files.open(path, .read)
             defer { file.close() }
             let present = range.clamped(to: 0..<Int(try file.sizeBytes()))
@@ -109,8 +108,8 @@ package struct DirectoryStorage: RepositoryStorage {
         }
     }
 
-    package func write(_ path: String, _ bytes: [UInt8]) async throws(BackupError) {
-        try await self.use(path + ".new") { (files, draft) throws(FileError) -> Void in
+    package func write(_ path: String, _ bytes: [UInt8]) async throws {
+        try await self.use(path + ".new") { (files, draft) throws -> Void in
             try files.makeDirectoryDurably(Self.parent(of: draft))
             if try files.exists(draft) { try files.remove(draft) }
             let file = try files.open(draft, .create)
@@ -123,15 +122,15 @@ package struct DirectoryStorage: RepositoryStorage {
             }
         }
         // A write that was given up must not appear when the destination responds again.
-        if Task.isCancelled { throw .cancelled }
-        try await self.use(path) { (files, path) throws(FileError) -> Void in
+        if Task.isCancelled { throw BackupError.cancelled }
+        try await self.use(path) { (files, path) throws -> Void in
             try files.rename(path + ".new", to: path)
             try files.syncDirectory(Self.parent(of: path))
         }
     }
 
-    package func remove(_ path: String) async throws(BackupError) {
-        try await self.use(path) { files, path throws(FileError) in
+    package func remove(_ path: String) async throws {
+        try await self.use(path) { files, path in
             guard try files.status(path) != nil else { return }
             try files.remove(path)
             try files.syncDirectory(Self.parent(of: path))
@@ -144,18 +143,14 @@ package struct DirectoryStorage: RepositoryStorage {
 
     private func use<Value: Sendable>(
         _ relative: String,
-        _ work: @escaping @Sendable (any FileSystem, String) throws(FileError) -> Value
-    ) async throws(BackupError) -> Value {
+        _ work: @escaping @Sendable (any FileSystem, String) throws -> Value
+    ) async throws -> Value {
         let files = self.environment.files
         let path = relative.isEmpty ? self.location : "\(self.location)/\(relative)"
-        do throws(FileError) {
-            return try await self.environment.blocking(.backup) { () throws(FileError) in
-                try work(files, path)
-            }
-        } catch {
-            if case .notFound = error { throw .notFound(path: path) }
-            if case .full = error { throw .full("\(error)") }
-            throw .storage("\(error)")
+        do { return try await self.environment.blocking(.backup) { try work(files, path) } } catch {
+            if case FileError.notFound = error { throw BackupError.notFound(path: path) }
+            if case FileError.full = error { throw BackupError.full("\(error)") }
+            throw BackupError.storage("\(error)")
         }
     }
 }

@@ -21,27 +21,27 @@ struct PastS3Storage: RepositoryStorage {
     var steps: StepCounter { self.storage.steps }
     var location: String { "\(self.storage.location) as of \(ISOTime.textInSeconds(self.time))" }
 
-    func entries(in directory: String) async throws(BackupError) -> [RepositoryEntry] {
+    func entries(in directory: String) async throws -> [RepositoryEntry] {
         try await self.versions(from: directory.isEmpty ? "" : directory + "/").values
             .filter { $0.id != nil && !$0.entry.name.isEmpty }.map(\.entry)
             .sorted { $0.name < $1.name }
     }
 
-    func read(_ path: String, _ range: Range<Int>) async throws(BackupError) -> [UInt8] {
+    func read(_ path: String, _ range: Range<Int>) async throws -> [UInt8] {
         guard let id = try await self.versions(from: path)[""]?.id, !id.isEmpty else {
-            throw .notFound(path: "\(self.storage.location)/\(path)")
+            throw BackupError.notFound(path: "\(self.storage.location)/\(path)")
         }
         return try await self.storage.read(path, range, version: id)
     }
 
-    func write(_ path: String, _ bytes: [UInt8]) throws(BackupError) { try self.remove(path) }
+    func write(_ path: String, _ bytes: [UInt8]) throws { try self.remove(path) }
 
-    func remove(_ path: String) throws(BackupError) {
-        throw .storage("\(self.location) is read-only")
+    func remove(_ path: String) throws {
+        throw BackupError.storage("\(self.location) is read-only")
     }
 
     /// Returns the version to read of each name that continues `start`.
-    private func versions(from start: String) async throws(BackupError) -> [String: Version] {
+    private func versions(from start: String) async throws -> [String: Version] {
         var current: [String: Version] = [:]
         try await self.storage.list(start, versions: true) { entry, element in
             // Directories have no time, and must not hide a file.

@@ -14,7 +14,7 @@ package struct RepositoryLocation: Sendable {
     /// - Parameter variables: The environment variables. For S3, those of the AWS command line give
     ///   the credentials and the endpoint.
     /// - Throws: `BackupError.storage` if the URL or a variable is invalid or missing.
-    package init(_ text: String, variables: [String: String]) throws(BackupError) {
+    package init(_ text: String, variables: [String: String]) throws {
         func variable(_ name: String) -> String? {
             variables[name].flatMap { $0.isEmpty ? nil : $0 }
         }
@@ -22,20 +22,26 @@ package struct RepositoryLocation: Sendable {
         self.authoritiesPath = variable("AWS_CA_BUNDLE")
         let parts = text.splitBytes(separator: "/", omittingEmptySubsequences: false)
         guard parts.count > 2, parts[0].hasSuffix(":"), parts[1].isEmpty else {
-            guard !text.isEmpty else { throw .storage("the directory for backups is not named") }
+            guard !text.isEmpty else {
+                throw BackupError.storage("the directory for backups is not named")
+            }
             self.bucket = nil
             return
         }
         guard parts[0] == "s3:", !parts[2].isEmpty else {
-            throw .storage("invalid location '\(text)': expected a directory or s3://BUCKET/PREFIX")
+            throw BackupError.storage(
+                "invalid location '\(text)': expected a directory or s3://BUCKET/PREFIX")
         }
         guard let key = variable("AWS_ACCESS_KEY_ID"),
             let secret = variable("AWS_SECRET_ACCESS_KEY")
-        else { throw .storage("\(text) needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY") }
+        else {
+            throw BackupError.storage("\(text) needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+        }
         let region = variable("AWS_REGION") ?? variable("AWS_DEFAULT_REGION") ?? "us-east-1"
         let url = variable("AWS_ENDPOINT_URL") ?? "https://s3.\(region).amazonaws.com"
         guard let endpoint = EdgeAddress(url) else {
-            throw .storage("AWS_ENDPOINT_URL: invalid value '\(url)': expected https://HOST[:PORT]")
+            throw BackupError.storage(
+                "AWS_ENDPOINT_URL: invalid value '\(url)': expected https://HOST[:PORT]")
         }
         self.bucket = S3Storage.Bucket(
             endpoint: endpoint, name: String(parts[2]),
@@ -49,13 +55,13 @@ package struct RepositoryLocation: Sendable {
     ///
     /// It compares only names, since a hung mount must not block a node's start. Each backup also
     /// follows links.
-    package func requireOutside(_ directories: [String]) throws(BackupError) {
+    package func requireOutside(_ directories: [String]) throws {
         guard self.bucket == nil else { return }
         let path = DirectoryStorage.absolute(self.text) + "/"
         guard !path.splitBytes(separator: "/").map({ String($0) }).contains("..") else { return }
         for directory in directories where !directory.isEmpty {
             guard path.hasBytePrefix(DirectoryStorage.absolute(directory) + "/") else { continue }
-            throw .insideNode(directory: directory)
+            throw BackupError.insideNode(directory: directory)
         }
     }
 
@@ -65,9 +71,11 @@ package struct RepositoryLocation: Sendable {
     /// - Throws: `BackupError.storage` if the CA certificates can't be read.
     package func storage(
         _ environment: any Environment, asOf time: Timestamp? = nil
-    ) async throws(BackupError) -> any RepositoryStorage {
+    ) async throws -> any RepositoryStorage {
         guard let bucket = self.bucket else {
-            guard time == nil else { throw .storage("--as-of needs a versioned S3 bucket") }
+            guard time == nil else {
+                throw BackupError.storage("--as-of needs a versioned S3 bucket")
+            }
             return DirectoryStorage(self.text, environment: environment)
         }
         var security: TLSChannelSecurity?
@@ -81,7 +89,7 @@ package struct RepositoryLocation: Sendable {
                     }
                     return try .https(trust: text.map { .authorities($0) } ?? .system)
                 }
-            } catch { throw .storage("AWS_CA_BUNDLE: \(error)") }
+            } catch { throw BackupError.storage("AWS_CA_BUNDLE: \(error)") }
         }
         let storage = S3Storage(
             bucket, location: self.text, security: security, environment: environment)

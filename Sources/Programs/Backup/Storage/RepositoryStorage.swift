@@ -13,39 +13,39 @@ package protocol RepositoryStorage: Sendable {
     var steps: StepCounter { get }
 
     /// Returns `place` without symbolic links and `..`, which can depend on what is mounted.
-    func resolvedPlace() async throws(BackupError) -> String
+    func resolvedPlace() async throws -> String
 
     /// Throws `BackupError.insideNode` if the files would be lost together with a node's.
-    func requireOutsideNodes() async throws(BackupError)
+    func requireOutsideNodes() async throws
 
     /// Returns the files and directories in a directory, sorted by name, or none if it doesn't
     /// exist. The root is `""`.
-    func entries(in directory: String) async throws(BackupError) -> [RepositoryEntry]
+    func entries(in directory: String) async throws -> [RepositoryEntry]
 
     /// Reads a range of a file. The result is short only at the end of the file.
     ///
     /// - Throws: `BackupError.notFound` if there is no such file.
-    func read(_ path: String, _ range: Range<Int>) async throws(BackupError) -> [UInt8]
+    func read(_ path: String, _ range: Range<Int>) async throws -> [UInt8]
 
     /// Creates or replaces a file, atomically and durably.
     ///
     /// - Throws: `BackupError.full` if there is no space for it.
-    func write(_ path: String, _ bytes: [UInt8]) async throws(BackupError)
+    func write(_ path: String, _ bytes: [UInt8]) async throws
 
     /// Removes a file durably. It succeeds if there is none.
-    func remove(_ path: String) async throws(BackupError)
+    func remove(_ path: String) async throws
 
     /// Returns the free space, or `nil` if it is unknown.
-    func freeBytes() async throws(BackupError) -> UInt64?
+    func freeBytes() async throws -> UInt64?
 
     /// Returns this storage, having found out whether it locks its files.
-    func forWriting() async throws(BackupError) -> any RepositoryStorage
+    func forWriting() async throws -> any RepositoryStorage
 
     /// The bucket's Object Lock, once `forWriting` has found one.
     var lock: BucketLock? { get }
 
     /// Counts the versions of a directory's files, also of deleted ones. Empty without a `lock`.
-    func versionCounts(in directory: String) async throws(BackupError) -> [String: Int]
+    func versionCounts(in directory: String) async throws -> [String: Int]
 
     /// Until when a file that is written now can't be destroyed. It advances in large steps.
     var lockedUntil: Timestamp? { get }
@@ -53,7 +53,7 @@ package protocol RepositoryStorage: Sendable {
     /// Locks an existing file at least until `lockedUntil`.
     ///
     /// - Returns: `false` if it can't, because the file is locked in a weaker mode than `lock`.
-    func extendLock(of path: String) async throws(BackupError) -> Bool
+    func extendLock(of path: String) async throws -> Bool
 }
 
 /// A file or directory in a listing.
@@ -64,21 +64,21 @@ package protocol RepositoryStorage: Sendable {
 
 extension RepositoryStorage {
     package var place: String { self.location }
-    package func resolvedPlace() async throws(BackupError) -> String { self.place }
-    package func requireOutsideNodes() async throws(BackupError) {}
-    package func freeBytes() async throws(BackupError) -> UInt64? { nil }
-    package func forWriting() async throws(BackupError) -> any RepositoryStorage { self }
+    package func resolvedPlace() async throws -> String { self.place }
+    package func requireOutsideNodes() async throws {}
+    package func freeBytes() async throws -> UInt64? { nil }
+    package func forWriting() async throws -> any RepositoryStorage { self }
     package var lock: BucketLock? { nil }
-    package func versionCounts(in _: String) async throws(BackupError) -> [String: Int] { [:] }
+    package func versionCounts(in _: String) async throws -> [String: Int] { [:] }
     package var lockedUntil: Timestamp? { nil }
-    package func extendLock(of path: String) async throws(BackupError) -> Bool { true }
+    package func extendLock(of path: String) async throws -> Bool { true }
 
-    package func list(_ directory: String) async throws(BackupError) -> [String] {
+    package func list(_ directory: String) async throws -> [String] {
         try await self.entries(in: directory).map(\.name)
     }
 
     /// Returns the sorted names of the mirrored files of which either copy exists.
-    func originals(in directory: String) async throws(BackupError) -> [String] {
+    func originals(in directory: String) async throws -> [String] {
         Set(try await self.list(directory).map(RepositoryFormat.original)).sorted()
     }
 }

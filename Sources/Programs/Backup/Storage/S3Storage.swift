@@ -50,7 +50,7 @@ struct S3Storage: RepositoryStorage {
 
     var place: String { "s3://\(self.bucket.name)/\(self.bucket.prefix)" }
 
-    func entries(in directory: String) async throws(BackupError) -> [RepositoryEntry] {
+    func entries(in directory: String) async throws -> [RepositoryEntry] {
         var entries: [RepositoryEntry] = []
         try await self.list(directory.isEmpty ? "" : directory + "/", versions: false) { entry, _ in
             if !entry.name.isEmpty { entries.append(entry) }
@@ -61,7 +61,7 @@ struct S3Storage: RepositoryStorage {
     /// Calls `found` for each element of a listing, with the rest of its name after `start`.
     func list(
         _ start: String, versions: Bool, _ found: (RepositoryEntry, XMLElement) -> Void
-    ) async throws(BackupError) {
+    ) async throws {
         let prefix = self.bucket.prefix + start
         let markers =
             versions
@@ -100,16 +100,14 @@ struct S3Storage: RepositoryStorage {
             }.filter { !$1.isEmpty }
             if next.isEmpty { break }
         }
-        throw .storage("cannot list \(self.location): the listing doesn't end")
+        throw BackupError.storage("cannot list \(self.location): the listing doesn't end")
     }
 
-    func read(_ path: String, _ range: Range<Int>) async throws(BackupError) -> [UInt8] {
+    func read(_ path: String, _ range: Range<Int>) async throws -> [UInt8] {
         try await self.read(path, range, version: nil)
     }
 
-    func read(
-        _ path: String, _ range: Range<Int>, version: String?
-    ) async throws(BackupError) -> [UInt8] {
+    func read(_ path: String, _ range: Range<Int>, version: String?) async throws -> [UInt8] {
         guard !range.isEmpty else { return [] }
         var request = self.request(.get, key: path)
         if let version { request.append("versionId", version) }
@@ -119,12 +117,12 @@ struct S3Storage: RepositoryStorage {
         case .partialContent: return reply.body
         case .ok where range.lowerBound == 0: return Array(reply.body.prefix(range.count))
         case .rangeNotSatisfiable: return []
-        case .notFound: throw .notFound(path: "\(self.location)/\(path)")
+        case .notFound: throw BackupError.notFound(path: "\(self.location)/\(path)")
         default: throw self.failure("read", path, reply)
         }
     }
 
-    func write(_ path: String, _ bytes: [UInt8]) async throws(BackupError) {
+    func write(_ path: String, _ bytes: [UInt8]) async throws {
         var request = self.request(.put, key: path)
         if let lock, let until = self.lockedUntil.map(ISOTime.textInSeconds) {
             request.headers.append(.init("x-amz-object-lock-mode", lock.mode))
@@ -134,7 +132,7 @@ struct S3Storage: RepositoryStorage {
         guard reply.status == .ok else { throw self.failure("write", path, reply) }
     }
 
-    func remove(_ path: String) async throws(BackupError) {
+    func remove(_ path: String) async throws {
         let reply = try await self.send(.delete, self.request(.delete, key: path))
         guard reply.status.isSuccess || reply.status == .notFound else {
             throw self.failure("delete", path, reply)
@@ -143,7 +141,7 @@ struct S3Storage: RepositoryStorage {
 
     // MARK: Object Lock
 
-    func forWriting() async throws(BackupError) -> any RepositoryStorage {
+    func forWriting() async throws -> any RepositoryStorage {
         var request = self.request(.get, key: nil)
         request.append("object-lock", "")
         let reply = try await self.send(.get, request)
@@ -161,7 +159,7 @@ struct S3Storage: RepositoryStorage {
         return storage
     }
 
-    func versionCounts(in directory: String) async throws(BackupError) -> [String: Int] {
+    func versionCounts(in directory: String) async throws -> [String: Int] {
         guard self.lock != nil else { return [:] }
         var counts: [String: Int] = [:]
         try await self.list(directory + "/", versions: true) { entry, element in
@@ -174,7 +172,7 @@ struct S3Storage: RepositoryStorage {
     /// clock is wrong.
     var lockedUntil: Timestamp? { self.lock?.end(from: self.environment.wallClock) }
 
-    func extendLock(of path: String) async throws(BackupError) -> Bool {
+    func extendLock(of path: String) async throws -> Bool {
         guard let lock, let until = self.lockedUntil else { return true }
         var (put, get) = (self.request(.put, key: path), self.request(.get, key: path))
         put.append("retention", "")
@@ -186,11 +184,11 @@ struct S3Storage: RepositoryStorage {
                 guard entry.name.isEmpty, element.name == "Version" else { return }
                 oldest = element.first("VersionId")?.text
             }
-            guard let oldest else { throw .notFound(path: "\(self.location)/\(path)") }
+            guard let oldest else { throw BackupError.notFound(path: "\(self.location)/\(path)") }
             put.append("versionId", oldest)
             get.append("versionId", oldest)
         }
-        func extend(_ mode: String) async throws(BackupError) -> Reply {
+        func extend(_ mode: String) async throws -> Reply {
             let body =
                 "<Retention xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\"><Mode>\(mode)</Mode>"
                 + "<RetainUntilDate>\(ISOTime.textInSeconds(until))</RetainUntilDate></Retention>"
@@ -232,7 +230,7 @@ struct S3Storage: RepositoryStorage {
     /// Sends a request, and retries after failures of the connection or the server.
     private func send(
         _ method: Method, _ request: SignableRequest, body: [UInt8]? = nil, limit: Int = 0
-    ) async throws(BackupError) -> Reply {
+    ) async throws -> Reply {
         let (hash, md5) = await self.environment.blocking(.compute) {
             (SHA256.hash(body ?? []), body.map { MD5.hash($0) })
         }
@@ -260,7 +258,7 @@ struct S3Storage: RepositoryStorage {
                     return reply
                 }
             } catch {
-                if pauses.isEmpty { throw .storage("\(self.bucket.endpoint): \(error)") }
+                if pauses.isEmpty { throw BackupError.storage("\(self.bucket.endpoint): \(error)") }
             }
             try await self.environment.loops[0].pause(for: pause ?? .seconds(pauses.removeFirst()))
         }

@@ -17,15 +17,11 @@ final class WatchedStorage: RepositoryStorage {
 
     let base: any RepositoryStorage
     private let cluster: ClusterClient
-    /// Until group 0 can record a deletion, only the hold keeps backups from using the file. This
-    /// is read once, because the cluster's version may rise between the record and the deletion.
-    private let areDeletionsRecorded: Bool
     private let hasStalled = Atomic(false)
 
     init(_ base: any RepositoryStorage, for cluster: ClusterClient) {
         self.base = base
         self.cluster = cluster
-        self.areDeletionsRecorded = BackupHistory.isComplete(in: cluster)
     }
 
     var location: String { self.base.location }
@@ -34,53 +30,52 @@ final class WatchedStorage: RepositoryStorage {
     var lock: BucketLock? { self.base.lock }
     var lockedUntil: Timestamp? { self.base.lockedUntil }
 
-    func entries(in directory: String) async throws(BackupError) -> [RepositoryEntry] {
+    func entries(in directory: String) async throws -> [RepositoryEntry] {
         try await self.watch { try await $0.entries(in: directory) }
     }
 
-    func read(_ path: String, _ range: Range<Int>) async throws(BackupError) -> [UInt8] {
+    func read(_ path: String, _ range: Range<Int>) async throws -> [UInt8] {
         try await self.watch { try await $0.read(path, range) }
     }
 
-    func write(_ path: String, _ bytes: [UInt8]) async throws(BackupError) {
+    func write(_ path: String, _ bytes: [UInt8]) async throws {
         try await self.watch { try await $0.write(path, bytes) }
     }
 
-    func remove(_ path: String) async throws(BackupError) {
-        try await self.watch(mayGiveUp: self.areDeletionsRecorded) { try await $0.remove(path) }
+    func remove(_ path: String) async throws {
+        try await self.watch { try await $0.remove(path) }
     }
 
-    func freeBytes() async throws(BackupError) -> UInt64? {
+    func freeBytes() async throws -> UInt64? {
         try await self.watch { try await $0.freeBytes() }
     }
 
-    func resolvedPlace() async throws(BackupError) -> String {
+    func resolvedPlace() async throws -> String {
         try await self.watch { try await $0.resolvedPlace() }
     }
 
-    func requireOutsideNodes() async throws(BackupError) {
+    func requireOutsideNodes() async throws {
         try await self.watch { try await $0.requireOutsideNodes() }
     }
 
-    func forWriting() async throws(BackupError) -> any RepositoryStorage {
+    func forWriting() async throws -> any RepositoryStorage {
         let base: any RepositoryStorage = try await self.watch { try await $0.forWriting() }
         return WatchedStorage(base, for: self.cluster)
     }
 
-    func versionCounts(in directory: String) async throws(BackupError) -> [String: Int] {
+    func versionCounts(in directory: String) async throws -> [String: Int] {
         try await self.watch { try await $0.versionCounts(in: directory) }
     }
 
-    func extendLock(of path: String) async throws(BackupError) -> Bool {
+    func extendLock(of path: String) async throws -> Bool {
         try await self.watch { try await $0.extendLock(of: path) }
     }
 
     private func watch<Value: Sendable>(
-        mayGiveUp: Bool = true,
         _ call: @escaping @Sendable (any RepositoryStorage) async throws -> Value
-    ) async throws(BackupError) -> Value {
+    ) async throws -> Value {
         let stalled = BackupError.stalled(location: self.location)
-        if Task.isCancelled { throw .cancelled }
+        if Task.isCancelled { throw BackupError.cancelled }
         if self.hasStalled.load(ordering: .relaxed) { throw stalled }
         let (loop, answer) = (self.cluster.loop, OneShot<Result<Value, BackupError>>())
         let task = loop.spawn {
@@ -93,7 +88,6 @@ final class WatchedStorage: RepositoryStorage {
             on: loop, by: loop.now + Self.callTimeout, checkingEvery: Self.checkPeriod
         ) {
             self.prepareForHungExit()
-            if !mayGiveUp { self.steps.advance() }
             return stall.check()
         }
         guard let result else {

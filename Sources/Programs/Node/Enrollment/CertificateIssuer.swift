@@ -76,7 +76,7 @@ struct CertificateIssuer: Sendable {
         var credentials = Credentials()
         if let intermediate {
             let policy = RenewalPolicy(intermediate: intermediate, now: self.environment.wallClock)
-            do throws(CertificateError) {
+            do {
                 credentials = try policy.renew(
                     application, publicKey: applicant.publicKey, roles: record.roles,
                     cacheURL: record.cacheSite?.url)
@@ -107,7 +107,7 @@ struct CertificateIssuer: Sendable {
             return later
         }
         // With an outdated record, this node could hand back a key that was dropped.
-        do throws(ClusterError) {
+        do {
             try await self.cluster.refreshTables(
                 by: self.environment.now + self.cluster.settings.attemptTimeout)
         } catch { return [] }
@@ -166,7 +166,7 @@ struct CertificateIssuer: Sendable {
         let command = EnrollNode(
             node: node, key: key, secret: secret, address: application.address,
             bootID: application.bootID)
-        let outcome = try await self.calling { () async throws(ClusterError) in
+        let outcome = try await self.calling {
             try await self.cluster.propose(command, in: .system, deadline: deadline)
         }
         guard outcome == .success(.nodeEnrolled),
@@ -183,7 +183,7 @@ struct CertificateIssuer: Sendable {
     func configuration(
         of record: NodeRecord
     ) async throws(EnrollmentError) -> NodeConfiguration {
-        try await self.calling { () async throws(ClusterError) in
+        try await self.calling {
             try await self.cluster.refreshTables(by: self.environment.now + Self.clusterTimeout)
         }
         let isCache = record.roles == .cache
@@ -208,7 +208,7 @@ struct CertificateIssuer: Sendable {
     private func read(
         _ node: NodeID, _ freshness: Freshness, by deadline: Instant
     ) async throws(EnrollmentError) -> EnrollmentQuery.Answer {
-        let result = try await self.calling { () async throws(ClusterError) in
+        let result = try await self.calling {
             try await self.cluster.query(
                 EnrollmentQuery(node), in: .system, freshness: freshness, deadline: deadline)
         }
@@ -217,9 +217,9 @@ struct CertificateIssuer: Sendable {
     }
 
     private func calling<Value>(
-        _ work: () async throws(ClusterError) -> Value
+        _ work: () async throws -> Value
     ) async throws(EnrollmentError) -> Value {
-        do throws(ClusterError) { return try await work() } catch { throw .unavailable("\(error)") }
+        do { return try await work() } catch { throw .unavailable("\(error)") }
     }
 
     // MARK: Forwarding
@@ -230,7 +230,7 @@ struct CertificateIssuer: Sendable {
             return .refused(code: MetaCallRefusal.malformed, message: "malformed application")
         }
         let result: Result<Credentials, EnrollmentError>
-        do throws(EnrollmentError) {
+        do {
             result = .success(
                 try await self.answer(
                     forwarded.application, from: forwarded.applicant, isForwarded: true))

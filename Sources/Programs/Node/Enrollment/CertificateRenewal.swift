@@ -31,7 +31,7 @@ struct CertificateRenewal: Sendable {
 
     /// Renews a meta node's own certificates, if they are due. A failure is logged.
     func renewLocally() async {
-        do throws(EnrollmentError) { try await self.install(Credentials()) } catch {
+        do { try await self.install(Credentials()) } catch {
             self.logger.error("cannot renew the node's certificates", ["reason": "\(error)"])
         }
     }
@@ -66,7 +66,7 @@ struct CertificateRenewal: Sendable {
         let contacts = self.contacts
         var failure = EnrollmentError.unavailable("no meta node is known")
         for offset in 0..<max(1, contacts.count) {
-            do throws(EnrollmentError) {
+            do {
                 if !contacts.isEmpty {
                     try await self.install(
                         EnrollmentExchange.send(

@@ -27,7 +27,7 @@ enum EnrollmentExchange {
         let loop = environment.loops[0]
         let response: EnrollmentResponse
         let roles: NodeRoles
-        do throws(StreamError) {
+        do {
             let hosts = try await environment.hosts(
                 of: address, isNode: true, on: loop, deadline: loop.now + NameCache.lookupTimeout)
             let (channel, deadline) = try await environment.connect(
@@ -54,7 +54,7 @@ enum EnrollmentExchange {
     ) async {
         defer { channel.close() }
         let deadline = channel.loop.now + Self.timeout
-        do throws(StreamError) {
+        do {
             let request: EnrollmentRequest = try await Self.read(
                 from: channel, Self.requestLimitBytes, by: deadline)
             try await Self.write(await answer(request), to: channel, by: deadline)
@@ -81,7 +81,7 @@ enum EnrollmentExchange {
             .reduce(0) { $0 << 8 | Int($1) }
         guard count <= limitBytes else { throw .insecure("the message is too large") }
         let bytes = try await Self.read(count, from: channel, by: deadline)
-        do throws(FormatError) { return try Message(decoding: bytes) } catch {
+        do { return try Message(decoding: bytes) } catch {
             throw .insecure("malformed message: \(error)")
         }
     }

@@ -81,7 +81,7 @@ package struct JoiningNode: Sendable {
                 let security = try TLSChannelSecurity.joining(
                     identity: key, rootKeyHash: self.token.rootKeyHash,
                     cluster: self.token.cluster, now: { environment.wallClock })
-                do throws(EnrollmentError) {
+                do {
                     return try await EnrollmentExchange.send(
                         .apply(application), to: contact, security: security, in: environment)
                 } catch { failure = error }

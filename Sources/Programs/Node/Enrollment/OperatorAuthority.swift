@@ -11,11 +11,9 @@ package struct OperatorAuthority: Sendable {
     private let admin: ClusterOperator
     private let root: CertificateAuthority
 
-    package init(_ admin: ClusterOperator, root: CertifiedKey) throws(OperatorError) {
+    package init(_ admin: ClusterOperator, root: CertifiedKey) throws {
         self.admin = admin
-        self.root = try Self.certifying { () throws(CertificateError) in
-            try CertificateAuthority(root)
-        }
+        self.root = try Self.certifying { try CertificateAuthority(root) }
     }
 
     /// Creates the token with which one node can join.
@@ -25,10 +23,8 @@ package struct OperatorAuthority: Sendable {
     ///   - url: The URL of a cache node, and `nil` for any other.
     package func invite(
         roles: NodeRoles, zone: String? = nil, url: PublicURL? = nil, lifetime: Duration
-    ) async throws(OperatorError) -> JoinToken {
-        let root = try Self.certifying { () throws(CertificateError) in
-            try CertificateChain(pem: self.root.pem.certificatePEM)
-        }
+    ) async throws -> JoinToken {
+        let root = try Self.certifying { try CertificateChain(pem: self.root.pem.certificatePEM) }
         let nodes = try await self.admin.nodes()
         let site = url.map { CacheSite(url: $0.description) }
         if let site { try Self.checkHasOwnHost(site, among: nodes) }
@@ -45,7 +41,9 @@ package struct OperatorAuthority: Sendable {
                 contacts.append(contact)
             }
         }
-        guard !contacts.isEmpty else { throw .cluster("no node that could admit it responds") }
+        guard !contacts.isEmpty else {
+            throw OperatorError.cluster("no node that could admit it responds")
+        }
         switch try await self.admin.proposeToSystem(CreateJoinToken(offer)) {
         case .joinTokenCreated(let node):
             return JoinToken(
@@ -59,16 +57,14 @@ package struct OperatorAuthority: Sendable {
     /// Gives the meta nodes a new intermediate. The other nodes follow by themselves.
     ///
     /// - Returns: The meta nodes that didn't take it, with the reasons. At least one did.
-    package func rotateIntermediate() async throws(OperatorError) -> [String] {
+    package func rotateIntermediate() async throws -> [String] {
         try await self.rotateIntermediate(after: nil)
     }
 
-    private func rotateIntermediate(
-        after previous: Timestamp?
-    ) async throws(OperatorError) -> [String] {
+    private func rotateIntermediate(after previous: Timestamp?) async throws -> [String] {
         let contacts = Self.contacts(.meta, among: try await self.admin.nodes())
         let (environment, root) = (self.admin.environment, self.root)
-        let (intermediate, security) = try Self.certifying { () throws(CertificateError) in
+        let (intermediate, security) = try Self.certifying {
             let now = environment.wallClock
             let security = try TLSChannelSecurity.peers(
                 identity: try CertifiedKey.selfSigned(now: now), authority: root.pem.certificatePEM,
@@ -85,7 +81,7 @@ package struct OperatorAuthority: Sendable {
         var failures: [String] = []
         var laterStarts: [Timestamp] = []
         for (contact, answer) in zip(contacts, answers) {
-            do throws(EnrollmentError) {
+            do {
                 // The node may have fetched this very one from another node already.
                 guard let later = try answer.get().certificate,
                     later != intermediate.pem.certificatePEM
@@ -103,7 +99,7 @@ package struct OperatorAuthority: Sendable {
             return try await self.rotateIntermediate(after: latest)
         }
         guard failures.count < contacts.count else {
-            throw .refused(
+            throw OperatorError.refused(
                 "no meta node took the intermediate: \(failures.joined(separator: "; "))")
         }
         return failures
@@ -111,12 +107,11 @@ package struct OperatorAuthority: Sendable {
 
     /// Checks that a cache node doesn't share its host with another node. Browsers would send it
     /// that node's cookies, and its certificate would be valid for that node.
-    static func checkHasOwnHost(_ site: CacheSite, among nodes: [NodeRecord]) throws(OperatorError)
-    {
+    static func checkHasOwnHost(_ site: CacheSite, among nodes: [NodeRecord]) throws {
         let host = RenewalPolicy.host(of: site.url)
         for node in nodes where node.isPeer {
             guard let address = SocketAddress(node.address), address.host == host else { continue }
-            throw .refused(
+            throw OperatorError.refused(
                 "a cache node needs its own host, but \(address.host) is that of node \(node.id); "
                     + "pass another --url")
         }
@@ -130,9 +125,9 @@ package struct OperatorAuthority: Sendable {
         }
     }
 
-    private static func certifying<Value>(
-        _ work: () throws(CertificateError) -> Value
-    ) throws(OperatorError) -> Value {
-        do throws(CertificateError) { return try work() } catch { throw .certificate(error) }
+    private static func certifying<Value>(_ work: () throws -> Value) throws -> Value {
+        do {
+            return try work()
+        } catch let error as CertificateError { throw OperatorError.certificate(error) }
     }
 }

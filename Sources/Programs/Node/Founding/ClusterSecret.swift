@@ -57,7 +57,7 @@ package struct ClusterSecret: Sendable {
         in environment: any Environment
     ) async -> FoundingAnswer {
         let loop = environment.loops[0]
-        do throws(StreamError) {
+        do {
             // No certificate says who answers, so a former address of the name must not count.
             let hosts = try await environment.hosts(
                 of: address, isNode: false, on: loop, deadline: loop.now + Self.lookupTimeout)

@@ -13,9 +13,8 @@ import Wire
 struct Sponsor: Sendable {
     private typealias Name = NodeIdentity.File
 
-    /// The pause between attempts to fetch `authority/` doubles.
-    private static let minPause: Duration = .seconds(1)
-    private static let maxPause: Duration = .seconds(30)
+    /// The pauses between attempts to fetch `authority/`.
+    private static let fetchPauses = Backoff(from: .seconds(1), upTo: .seconds(30))
 
     let issuer: CertificateIssuer
     let secret: ClusterSecret
@@ -95,10 +94,6 @@ struct Sponsor: Sendable {
     private func admit(_ peer: EmptyPeer, key: TokenHash) async throws -> NodeConfiguration {
         let cluster = self.issuer.cluster
         let deadline = self.environment.now + CertificateIssuer.clusterTimeout
-        guard try await cluster.hasReached(.secondRelease, by: deadline) else {
-            throw EnrollmentError.unavailable(
-                "the cluster's upgrade is unfinished; run `holdfast upgrade confirm`")
-        }
         try await cluster.refreshTables(by: deadline)
         let zone = ReplacementPlan.zone(
             wanted: peer.zone, at: peer.address, bootID: peer.bootID, among: cluster.nodes)
@@ -121,7 +116,7 @@ struct Sponsor: Sendable {
     /// Returns once this node has `authority/`, which it lacks if it has joined by a token. Call it
     /// on the environment's first loop.
     func fetchAuthority(from peers: [SocketAddress]) async {
-        var pause = Self.minPause
+        var pauses = Self.fetchPauses
         while !peers.isEmpty {
             do {
                 guard try await self.read([IdentityFiles.rootKey]).contents.isEmpty else { return }
@@ -131,8 +126,7 @@ struct Sponsor: Sendable {
             } catch {
                 self.renewal.logger.warning("cannot save authority/", ["reason": "\(error)"])
             }
-            do { try await self.environment.loops[0].sleep(for: pause) } catch { return }
-            pause = min(pause * 2, Self.maxPause)
+            do { try await self.environment.loops[0].sleep(for: pauses.next()) } catch { return }
         }
     }
 

@@ -73,7 +73,7 @@ final class WaitingNode: Sendable {
     func run() async throws {
         let (own, loop) = (self.setup.provisionalConfiguration(), self.environment.loops[0])
         let listener: any Listener
-        do throws(StreamError) {
+        do {
             listener = try self.environment.listen(on: own.peer, loop: loop)
         } catch { throw NodeError.cannotListen(option: "--peer-listen", error) }
         defer { listener.close() }
@@ -90,7 +90,7 @@ final class WaitingNode: Sendable {
     // MARK: Asking
 
     private func runRounds() async throws {
-        var pause = Self.minPause
+        var pauses = Backoff(from: Self.minPause, upTo: Self.maxPause)
         while true {
             let answers = await self.peers.concurrentMap { await self.state(of: $0) }
             let round = FoundingRound(
@@ -105,15 +105,14 @@ final class WaitingNode: Sendable {
                 }
                 self.promise.withLock { $0 = promise }
                 self.logger.info("promised to found a cluster", ["cluster": promise.cluster])
-                pause = Self.minPause
+                pauses.reset()
             case .found(let cluster, let founders):
                 try await self.setup.createCluster(cluster, founders: founders)
                 return self.logger.info("founded a cluster", ["cluster": cluster])
             case .join(let cluster, let members, let name):
                 if try await self.join(cluster, through: members, as: name) { return }
             }
-            try await self.environment.loops[0].sleep(for: pause)
-            pause = min(pause * 2, Self.maxPause)
+            try await self.environment.loops[0].sleep(for: pauses.next())
         }
     }
 
@@ -208,7 +207,7 @@ final class WaitingNode: Sendable {
         let table = ConnectionTable(limit: self.setup.options.peers.maxUnauthenticated)
         while true {
             let stream: any ByteStream
-            do throws(StreamError) { stream = try await listener.accept() } catch {
+            do { stream = try await listener.accept() } catch {
                 if error == .closed { return }
                 // Out of descriptors, or the connection closed before it was accepted.
                 do { try await loop.sleep(for: Self.minPause) } catch { return }
@@ -230,7 +229,7 @@ final class WaitingNode: Sendable {
     private func serve(_ stream: any ByteStream) async {
         let deadline = self.environment.now + EnrollmentExchange.timeout
         let channel: any SecureChannel
-        do throws(StreamError) {
+        do {
             channel = try await self.security.secure(stream, as: .server, deadline: deadline)
         } catch {
             // Members still dial the node that had this name, and reject the certificate.

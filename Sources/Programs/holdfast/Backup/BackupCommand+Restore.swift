@@ -19,7 +19,7 @@ extension BackupCommand {
             reader, into: admin.cluster, build: buildCommit, environment: call.environment)
         run.report = { OutputLine.write(TransferText.printable($0)) }
         let totals: RestoreRun.Totals?
-        do throws(BackupError) { totals = try await Self.showProgress(of: run, call) } catch {
+        do { totals = try await Self.showProgress(of: run, call) } catch let error as BackupError {
             if case .restoreRefused = error { throw error }
             if case .damaged = error { throw CommandError.failed("\(error); name another backup") }
             throw CommandError.failed(
@@ -88,7 +88,7 @@ extension BackupCommand {
 
     private static func showProgress(
         of run: RestoreRun, _ call: Invocation
-    ) async throws(BackupError) -> RestoreRun.Totals? {
+    ) async throws -> RestoreRun.Totals? {
         var last = call.environment.now
         return try await run.run { totals in
             guard call.environment.now - last >= Self.progressPeriod else { return }

@@ -70,7 +70,7 @@ enum BackupCommand {
                 + "\(TransferText.size(created.writtenBytes)) written",
             json: Self.object(created.backup, writtenBytes: created.writtenBytes))
         guard created.backup.missingCount > 0 else { return }
-        try await run.reading(created.backup) { reader throws(BackupError) in
+        try await run.reading(created.backup) { reader in
             try await reader.lackingFiles { Self.show($0) }
         }
         throw CommandError.failed(
@@ -103,11 +103,10 @@ enum BackupCommand {
         let repository = try await BackupOptions.repository(call.options, call.environment)
         Results.beginList()
         for name in try await repository.backupNames() {
-            do throws(BackupError) {
+            do {
                 let backup = try await repository.backup(named: name)
                 Results.write("\(name)  \(Self.details(of: backup))", json: Self.object(backup))
-            } catch {
-                guard case .damaged = error else { throw error }
+            } catch BackupError.damaged {
                 Results.write("\(name)  damaged", json: ["backup": name, "damaged": true])
             }
         }

@@ -52,7 +52,7 @@ enum BackupOptions {
         let time = try asOf.flatMap {
             try BackupRecord.parseTime($0) ?? options.pastTime("as-of", now: environment.wallClock)
         }
-        do throws(BackupError) {
+        do {
             return try await RepositoryLocation(text, variables: variables).storage(
                 environment, asOf: time)
         } catch { throw CommandError.usage("\(error)") }

@@ -9,7 +9,7 @@ struct DesktopNotifier {
     /// hangs, and a retry would show it twice.
     private static let timeout = Duration.seconds(10)
     /// Failures are retried less and less often. A service may start long before the desktop.
-    private static let intervals = Duration.seconds(1)...Duration.seconds(60)
+    private static let intervals = Backoff(from: .seconds(1), upTo: .seconds(60))
 
     let folder: SyncedFolder
     let registry: SyncRegistry
@@ -23,7 +23,7 @@ struct DesktopNotifier {
         do { saved = try await self.registry.read(type(of: saved), path) ?? [:] } catch {
             // A damaged file is replaced after the next notification.
         }
-        var (history, interval) = (AlertHistory(shown: saved), Self.intervals.lowerBound)
+        var (history, interval) = (AlertHistory(shown: saved), Self.intervals)
         while !Task.isCancelled {
             do {
                 if let alert = status().flatMap({ history.next(in: $0, at: environment.now) }) {
@@ -31,14 +31,14 @@ struct DesktopNotifier {
                     history.didShow(alert, at: environment.now)
                 }
                 if history.shown != saved { try await self.registry.write(history.shown, path) }
-                (saved, interval) = (history.shown, Self.intervals.lowerBound)
+                (saved, interval) = (history.shown, Self.intervals)
             } catch {
-                if interval == Self.intervals.lowerBound {
+                if interval.delay == interval.first {
                     self.display.log(.notice("desktop notifications: \(error)"))
                 }
-                interval = min(interval * 2, Self.intervals.upperBound)
+                interval.double()
             }
-            do { try await environment.loops[0].sleep(for: interval) } catch {}
+            do { try await environment.loops[0].sleep(for: interval.delay) } catch {}
         }
     }
 

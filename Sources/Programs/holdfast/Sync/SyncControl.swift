@@ -54,7 +54,7 @@ struct SyncControl: Sendable {
 
     /// Opens the socket. The caller holds the folder's lock.
     func listen() async throws -> any Listener {
-        do throws(StreamError) { return try await self.socket.listen() } catch {
+        do { return try await self.socket.listen() } catch {
             throw CommandError.failed("cannot create the control socket: \(error)")
         }
     }
@@ -65,14 +65,14 @@ struct SyncControl: Sendable {
     ) async throws {
         while true {
             let stream: any ByteStream
-            do throws(StreamError) { stream = try await listener.accept() } catch {
+            do { stream = try await listener.accept() } catch {
                 if error == .closed { return }
                 throw CommandError.failed("the control socket failed: \(error)")
             }
             defer { stream.close() }
             guard let request = await self.request(from: stream) else { continue }
             let response = Array(JSONLine.text(try await respond(request)).utf8)
-            do throws(StreamError) {
+            do {
                 try await stream.write(response, by: self.environment.now + Self.requestTimeout)
             } catch {
                 // The command that asked was interrupted.
@@ -81,7 +81,7 @@ struct SyncControl: Sendable {
     }
 
     private func request(from stream: any ByteStream) async -> Request? {
-        do throws(StreamError) {
+        do {
             let bytes = try await Self.read(stream, by: self.environment.now + Self.requestTimeout)
             return JSONValue(bytes)?.decode(as: Request.self)
         } catch { return nil }
@@ -91,7 +91,7 @@ struct SyncControl: Sendable {
     private static func read(
         _ stream: any ByteStream, by deadline: Instant
     ) async throws(StreamError) -> [UInt8] {
-        let buffer = BlockBuffer(capacityBytes: BlockBuffer.blockBytes)
+        let buffer = AlignedBuffer(capacityBytes: AlignedBuffer.alignmentBytes)
         var message: [UInt8] = []
         while message.count < Self.maxMessageBytes {
             switch try stream.readNow(into: buffer.bytes) {

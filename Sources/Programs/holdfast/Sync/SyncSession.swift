@@ -78,7 +78,7 @@ extension SyncRegistry {
                 if try await self.session(of: folder)?.token != nil {
                     let old = try await self.client(for: folder, options)
                     defer { old.close() }
-                    do throws(FileClientError) {
+                    do {
                         _ = try await old.drives?.names()
                         continue
                     } catch {}

@@ -5,6 +5,9 @@ import Primitives
 
 /// Gives each node an ext4 file system of its own, in an image file in its directory.
 ///
+/// Killing a process loses nothing that it has written, because the kernel still has it. A file
+/// system of its own can lose its unsynced writes, or fill up, without harm to the machine.
+///
 /// A node mounts it in a private mount namespace. The kernel therefore unmounts it and frees the
 /// loop device when the node exits, even if the scenario itself is killed.
 enum LoopDisk: FaultMechanism {
@@ -26,6 +29,9 @@ enum LoopDisk: FaultMechanism {
 
     static func install(in cluster: ProcessCluster) async throws {
         try await cluster.compile("cut-power")
+        // `-d disk` copies in the data directory, and the marker by which faults recognize a disk
+        // that they may ruin. `-m 0` reserves no blocks for root, so all users see the same free
+        // space. The lazy journal keeps the image sparse.
         let script = """
             cd "$0" && mkdir -p disk/data && touch disk/scratch-disk && ln -s disk/data data &&
             /sbin/mkfs.ext4 -q -m 0 -E lazy_journal_init=1 -d disk disk.img 4G && rm -r disk/*
@@ -55,6 +61,7 @@ enum LoopDisk: FaultMechanism {
                 try files.open(path + "/scratch-disk", .read).close()
                 let space = try files.space(path)
                 let filler = try files.open(path + "/filler", .create)
+                // To leave nothing, ask for more than there is: the node may free space meanwhile.
                 let size = leftBytes == 0 ? space.totalBytes : space.freeBytes - leftBytes
                 do throws(FileError) { try filler.preallocate(0..<size) } catch {
                     // ext4 keeps what it could allocate.
@@ -73,7 +80,10 @@ enum LoopDisk: FaultMechanism {
     }
 }
 
+/// The cluster has five nodes. With up to two of them affected, a majority is left, so these faults
+/// require that writes continue.
 extension MachineScenario.Fault {
+    /// Discards the nodes' unsynced writes, and restarts them.
     static func powerCut(nodeCount: Int) -> Self {
         Self(summary: "power cut", nodeCount: nodeCount) { run, nodes in
             var disks: [String] = []
@@ -87,6 +97,9 @@ extension MachineScenario.Fault {
             try await run.start(nodes)
             try await run.cluster.awaitReady(nodes)
             for node in nodes {
+                // `cut-power` wrote this file, and synced only its first word. If the rest has
+                // survived, the cut lost nothing, and the scenario would pass without testing
+                // syncs.
                 let path = try await LoopDisk.path(of: node, in: run) + "/canary"
                 let text = try await run.cluster.environment.text(of: path)
                 guard text == "synced" else {

@@ -10,6 +10,11 @@ import StoreNode
 
 /// Plays a `SafetyScenario` on a cluster whose nodes all run, while an `AnswerChecker` watches.
 ///
+/// An operator turns off a machine because the cluster has called that safe, so a wrong answer
+/// loses data. Random faults rarely produce the situations in which it is likely, and each scenario
+/// here builds one. The driver judges little itself: the checker compares the cluster's answers
+/// with the disks, and `verify` reads back every acknowledged object.
+///
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 final class SafetyDriver: @unchecked Sendable {
     private static let stepTimeout: Duration = .seconds(90)
@@ -24,6 +29,7 @@ final class SafetyDriver: @unchecked Sendable {
     private var generator: SeededGenerator
     private var acknowledged: [(key: ObjectKey, body: [UInt8])] = []
     private var objectCount = 0
+    /// Whether the slow uploads still hold back their last byte.
     private var holdsUploads = true
 
     private var simulator: Simulator { self.cluster.simulator }
@@ -75,6 +81,8 @@ final class SafetyDriver: @unchecked Sendable {
 
     // MARK: Scenarios
 
+    /// Drains the holders of chunks that have no row yet, and which a drain therefore doesn't move.
+    /// The uploads must then fail, or commit without depending on the drained stores.
     private func replaceStoresDuringUploads() async throws {
         try await self.store(4)
         let (old, admin) = (Array(self.cluster.machines.suffix(3)), self.cluster.makeOperator())
@@ -85,6 +93,8 @@ final class SafetyDriver: @unchecked Sendable {
             group.addTask { try await self.uploadSlowly(inParts: false) }
             group.addTask { try await self.uploadSlowly(inParts: true) }
             try await self.simulator.loop.sleep(for: .seconds(1))
+            // Perhaps only one node stays. Three copies need two more, and 2+2 fragments need
+            // three.
             try await self.addNodes(self.layout?.coding == nil ? 2 : 3, by: admin)
             for machine in old {
                 try await self.drain(machine, by: admin)
@@ -97,6 +107,7 @@ final class SafetyDriver: @unchecked Sendable {
         try await self.store(1)
     }
 
+    /// Drains the only holder of all chunks. Even a forced drain must not finish before they move.
     private func moveSingleNode() async throws {
         try await self.store(30)
         let (old, admin) = (self.edge, self.cluster.makeOperator())
@@ -111,6 +122,8 @@ final class SafetyDriver: @unchecked Sendable {
         try await self.store(1)
     }
 
+    /// Takes a store back to before it had its chunks. The rows still list it as their holder, so
+    /// the cluster must find out that the copies are missing, and replace them.
     private func restoreStore() async throws {
         let machine = self.generator.pick(Array(self.cluster.machines.dropFirst())) ?? self.edge
         let snapshots = machine.disks.map { $0.snapshot() }
@@ -122,8 +135,10 @@ final class SafetyDriver: @unchecked Sendable {
         try await self.awaitRepair()
     }
 
+    /// Loses one store after another. Of seven it loses three, so the data survives only by repair.
     private func loseStoresInTurn() async throws {
         try await self.store(16)
+        // A majority of the machines stays.
         for _ in 0..<(self.cluster.machines.count - 1) / 2 {
             try await self.settle()
             try await self.loseLastStore()
@@ -131,9 +146,12 @@ final class SafetyDriver: @unchecked Sendable {
         }
     }
 
+    /// Loses a store while the others have little space for its chunks. The repair must finish once
+    /// new nodes provide some.
     private func loseStoreWhenNearlyFull() async throws {
         try await self.store(80)
         for disk in self.cluster.machines.flatMap(\.chunkDisks) {
+            // Shrink the disk until it is 80 % full, apart from the reserve.
             disk.sizeBytes = disk.usedBytes * 5 / 4 + self.cluster.settings.reserveBytes
             disk.capacityBytes = disk.sizeBytes
         }
@@ -178,6 +196,7 @@ final class SafetyDriver: @unchecked Sendable {
 
     /// Uploads a body that ends when `holdsUploads` does. The cluster may refuse it then.
     private func uploadSlowly(inParts: Bool) async throws {
+        // Any full chunks are stored at once, and grow old while the short last one waits.
         let sizeBytes = min(14 * self.cluster.settings.access.chunkBytes, 3 << 20) + 100
         let (key, body) = self.makeObject(sizeBytes: sizeBytes)
         let (bucket, edge) = (self.client.bucket, self.edge)

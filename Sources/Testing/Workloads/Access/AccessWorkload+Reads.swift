@@ -7,6 +7,13 @@ import Primitives
 import SimulatedRuntime
 import Simulation
 
+/// The reads of the workload. Permissions change while they run, so the model answers with a
+/// `Certainty`: what held `.always`, `.never` or `.maybe` in the time that the response may
+/// reflect.
+///
+/// Each read has two closures. The one for the request says whether it is allowed: with `.always`
+/// it must not be refused, with `.never` it must not succeed, and `.maybe` accepts both. The one
+/// for `checker.read` says whether a successful response's body is possible.
 extension AccessWorkload {
     /// Reads as a guest, through one of the endpoints that show names or content.
     func read(through machine: SimulatedNode) async {
@@ -24,6 +31,8 @@ extension AccessWorkload {
         } else {
             let (method, target) = self.pick(listings)
             let request = self.request(guest, method, target) { model in
+                // An uploader can't read a folder, but may open it over WebDAV, where it looks
+                // empty. `& .maybe` permits that without requiring it.
                 let isShared =
                     method == "PROPFIND" ? model.isShared(folder, with: guest.user) : .never
                 return model.reveals(folder, to: guest.user) | (isShared & .maybe)
@@ -46,6 +55,8 @@ extension AccessWorkload {
         guard let folder, page.unavailable.isEmpty, page.nextCursor == nil,
             page.content?.searched != false, page.content?.limited != true
         else { return true }
+        // Only items that were there all the time must appear. Those whose text isn't indexed yet
+        // may be missing, if the page counts them.
         let due = items.filter { model.isPresent($0) & model.isBelow($0, folder) == .always }
         let missing = Set(due.map(\.id)).subtracting(page.files.map(\.id))
         return missing.count <= page.content?.unindexed ?? 0
@@ -62,6 +73,7 @@ extension AccessWorkload {
             return model.reveals(folder, to: session.user)
         }
         await self.checker.read(request, through: machine) { response, model in
+            // Even the count of unindexed files must not reveal one that the user can't read.
             let readable = self.files.filter {
                 model.allows(session.user, .viewer, on: $0) != .never
             }
@@ -106,12 +118,15 @@ extension AccessWorkload {
                     "\($0)" == response.document?["role"]?.text
                 })
             else { return false }
+            // If the response says viewer, the user must possibly have had that role and each lower
+            // one (not `.never`), and possibly lacked each higher one (not `.always`).
             return DriveRole.allCases.allSatisfy {
                 model.has(session.user, $0, on: item) != Certainty($0 > role)
             }
         }
     }
 
+    /// Downloads a file with a session, and returns whether it was served.
     func download(_ file: Item, as session: Session, through machine: SimulatedNode) async -> Bool {
         let request = self.request(session, "GET", "/v1/content/\(file.id)") {
             $0.allows(session.user, .viewer, on: file)
@@ -121,6 +136,8 @@ extension AccessWorkload {
         } != nil
     }
 
+    /// Downloads through a share link or signed URL, and returns whether it was served. Either
+    /// works only while its creator has access. A signed URL also ends with the creator's session.
     @discardableResult
     func follow(_ link: CreatedLink, through machine: SimulatedNode) async -> Bool {
         let (file, user) = (link.file, link.creator.user)

@@ -16,7 +16,7 @@ indirect enum FileAction: Hashable {
 
     case createFolder(Place)
     case write(Place, HashedContent, if: Condition)
-    /// The last chunk of an upload, which may be sent more than once.
+    /// The last part of an upload, which may be sent more than once.
     case completeUpload(Place, HashedContent)
     case move(Place, to: Place, replaces: Bool)
     case copy(Place, to: Place, replaces: Bool)

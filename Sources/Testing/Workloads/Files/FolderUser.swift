@@ -100,32 +100,32 @@ struct FolderUser {
         await self.send(request)
     }
 
-    /// Sends a new file's chunks to any edges, last first, and repeats those that fail.
+    /// Sends a new file's parts to any edges, last first, and repeats those that fail.
     private func upload() async {
         let parent = self.clients.random.pick(self.folder.listing.filter(\.isFolder) + [nil]) ?? nil
         let name = self.clients.random.pick(Self.fileNames + [self.clients.name("u")]) ?? ""
         let place = Place(start: parent?.id ?? self.folder.id, names: [name])
-        let chunkBytes = HashedContent.blockBytes
+        let partBytes = HashedContent.blockBytes
         let bytes = self.clients.content(
-            sizeBytes: self.clients.random.chance(0.03) ? chunkBytes + 5000 : nil)
+            sizeBytes: self.clients.random.chance(0.03) ? partBytes + 5000 : nil)
         let plan: JSONValue = [
             "path": .text("\(place)"), "size": .integer(bytes.count), "if_absent": true,
-            "chunk_size": .integer(chunkBytes), "signed_urls": false,
+            "chunk_size": .integer(partBytes), "signed_urls": false,
         ]
         let timeout = self.clients.cluster.settings.sweep.uploadTimeout
         let expiry = self.clients.clocks.min().map { $0 + timeout }
         let opened = await self.user.send(
             "POST", "/v1/uploads", json: plan, through: self.clients.edge())
         guard opened?.isSuccess == true, let id = opened?.document?["id"]?.text else { return }
-        if bytes.count > chunkBytes {
+        if bytes.count > partBytes {
             let response = await self.user.send(
-                "PUT", "/v1/uploads/\(id)/chunks/2", body: Array(bytes[chunkBytes...]),
+                "PUT", "/v1/uploads/\(id)/chunks/2", body: Array(bytes[partBytes...]),
                 through: self.clients.edge())
             guard response?.isSuccess == true else { return }
         }
         var request = FileRequest(
             .completeUpload(place, HashedContent(bytes)), "PUT", "/v1/uploads/\(id)/chunks/1")
-        request.body = Array(bytes.prefix(chunkBytes))
+        request.body = Array(bytes.prefix(partBytes))
         request.uploadExpiry = expiry
         if await self.send(request) == nil, !self.folder.isRetired { await self.send(request) }
     }

@@ -16,8 +16,8 @@ import Simulation
 /// `5 2 3` has the content hash of `1 2 3`. The owner's upload of `1 2 3` sends nothing, and
 /// stores `5 2 3`.
 ///
-/// The editor searches for such chains: most uploads rearrange the chunks or blocks of a recent
-/// one, under another chunk size. The owner uploads what the editor's files claim to be.
+/// The editor searches for such chains: most uploads rearrange the parts or blocks of a recent
+/// one, under another part size. The owner uploads what the editor has declared.
 ///
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 final class HashWorkload: SimulatedWorkload, @unchecked Sendable {
@@ -38,7 +38,7 @@ final class HashWorkload: SimulatedWorkload, @unchecked Sendable {
         let name: String
         /// The content that its client declared, which it must have.
         let content: Pieces
-        let chunks: [Pieces]
+        let parts: [Pieces]
         /// The blocks of the files that it was built from, whose digests its chunks may still have.
         let earlierBlocks: [Pieces]
     }
@@ -60,7 +60,7 @@ final class HashWorkload: SimulatedWorkload, @unchecked Sendable {
     /// The versions that the editor may read, and those for which they declared a false hash.
     private var sources: [Version] = []
     private var decoys: [Version] = []
-    /// The chunks of the last abandoned upload.
+    /// The parts of the last abandoned upload.
     private var abandoned: [Pieces] = []
     /// The paths that may have old versions. Those can expire.
     private var replaced: Set<String> = []
@@ -137,23 +137,23 @@ final class HashWorkload: SimulatedWorkload, @unchecked Sendable {
 
     // MARK: The editor
 
-    /// Uploads a new arrangement of the source's blocks or chunks.
+    /// Uploads a new arrangement of the source's blocks or parts.
     private func recombine(_ source: Version?) async throws {
         let usesBlocks = source != nil && self.random.chance(self.isReusing ? 0.85 : 0.65)
         let announcement =
             usesBlocks
             ? .blocks
-            : self.pick([.chunks, .chunks, .chunks] + PieceUpload.Announcement.allCases)
+            : self.pick([.parts, .parts, .parts] + PieceUpload.Announcement.allCases)
         var stock =
-            usesBlocks ? self.alphabet.blocks(of: source?.content ?? []) : source?.chunks ?? []
+            usesBlocks ? self.alphabet.blocks(of: source?.content ?? []) : source?.parts ?? []
         if !usesBlocks { stock += self.abandoned }
         let segments = self.arrange(stock)
         let content = segments.flatMap { $0 }
-        // Only a chunk of several blocks can have a short block in front, which shifts the others.
+        // Only a part of several blocks can have a short block in front, which shifts the others.
         let length =
             usesBlocks && self.random.chance(0.9)
             ? content.count : self.pick([segments[0].count, 1 + self.random.below(content.count)])
-        let chunks = announcement.isPresignedAPI ? segments : content.batches(of: length)
+        let parts = announcement.isPresignedAPI ? segments : content.batches(of: length)
         // The presigned API writes only to the sender's drive, so the owner uses it on the share.
         let folder = source?.folder ?? self.folders[0]
         let isOwners = announcement.isPresignedAPI && folder.id == self.folders[0].id
@@ -164,20 +164,20 @@ final class HashWorkload: SimulatedWorkload, @unchecked Sendable {
             name = source.name
         }
         var upload = self.plan(
-            chunks, announcement, as: isOwners ? self.owner : self.editor, folder, name)
+            parts, announcement, as: isOwners ? self.owner : self.editor, folder, name)
         if !announcement.isPresignedAPI { upload.base = source }
         if usesBlocks, segments.count == upload.blocks.count { upload.blocks = segments }
-        upload.isAbandoned = announcement == .chunks && self.random.chance(0.25)
-        if upload.isAbandoned { self.abandoned = chunks }
+        upload.isAbandoned = announcement == .parts && self.random.chance(0.25)
+        if upload.isAbandoned { self.abandoned = parts }
 
         let earlier = source.map { $0.earlierBlocks + self.alphabet.blocks(of: $0.content) } ?? []
-        let claims = [content] + (usesBlocks ? self.guesses(for: content, among: earlier) : [])
+        let candidates = [content] + (usesBlocks ? self.guesses(for: content, among: earlier) : [])
         self.isReusing = true
-        for claim in claims {
-            upload.claim = claim
+        for declared in candidates {
+            upload.declared = declared
             do {
                 guard let version = try await self.perform(upload, earlier: earlier) else { return }
-                if claim != content { self.decoys.append(version) }
+                if declared != content { self.decoys.append(version) }
                 return self.sources.append(version)
             } catch let failure as PieceUpload.Failure
                 where failure.isMismatch && !upload.isHonest
@@ -235,19 +235,19 @@ final class HashWorkload: SimulatedWorkload, @unchecked Sendable {
             "POST", "/v1/files/\(source.id)/\(action)",
             isOld ? nil : ["parent_id": .text(folder.id), "name": .text(name)], as: self.editor)
         self.sources.append(
-            self.record(file, in: folder, source.content, source.chunks, source.earlierBlocks))
+            self.record(file, in: folder, source.content, source.parts, source.earlierBlocks))
     }
 
     // MARK: The owner
 
-    /// Uploads the content that an editor's file claims to have, or an edit of it.
+    /// Uploads the content that the editor has declared for a file, or an edit of it.
     private func uploadPrivately(like source: Version) async throws {
         let announcement = self.pick([.contentHash, .blocks] + PieceUpload.Announcement.allCases)
         var content = source.content
         if self.random.chance(0.3) {
             content[content.count - 1] = self.random.below(PieceAlphabet.pieceCount)
         }
-        let length = self.pick([source.chunks[0].count, self.alphabet.piecesPerBlock])
+        let length = self.pick([source.parts[0].count, self.alphabet.piecesPerBlock])
         var upload = self.plan(
             content.batches(of: length), announcement, as: self.owner, self.folders[1],
             self.newName())
@@ -260,26 +260,26 @@ final class HashWorkload: SimulatedWorkload, @unchecked Sendable {
     // MARK: Uploading
 
     private func plan(
-        _ chunks: [Pieces], _ announcement: PieceUpload.Announcement, as user: APIClient,
+        _ parts: [Pieces], _ announcement: PieceUpload.Announcement, as user: APIClient,
         _ folder: Folder, _ name: String
     ) -> PieceUpload {
-        let content = chunks.flatMap { $0 }
+        let content = parts.flatMap { $0 }
         return PieceUpload(
             workload: self, user: user, announcement: announcement, folder: folder, name: name,
-            chunks: chunks, claim: content, blocks: self.alphabet.blocks(of: content))
+            parts: parts, declared: content, blocks: self.alphabet.blocks(of: content))
     }
 
     private func perform(_ upload: PieceUpload, earlier: [Pieces]) async throws -> Version? {
         self.note(
-            "\(upload.user.name) uploads \(upload.name) by \(upload.announcement): chunks "
-                + "\(upload.chunks), blocks \(upload.blocks), claim \(upload.claim), "
+            "\(upload.user.name) uploads \(upload.name) by \(upload.announcement): parts "
+                + "\(upload.parts), blocks \(upload.blocks), declared \(upload.declared), "
                 + "base \(upload.base?.name ?? "none")")
         do {
             guard let file = try await upload.perform() else { return nil }
-            let chunks =
-                upload.claim == upload.chunks.flatMap { $0 }
-                ? upload.chunks : upload.claim.batches(of: upload.chunks[0].count)
-            return self.record(file, in: upload.folder, upload.claim, chunks, earlier)
+            let parts =
+                upload.declared == upload.parts.flatMap { $0 }
+                ? upload.parts : upload.declared.batches(of: upload.parts[0].count)
+            return self.record(file, in: upload.folder, upload.declared, parts, earlier)
         } catch let failure as PieceUpload.Failure where failure.isMismatch && upload.isHonest {
             self.fail("the honest upload of \(upload.name) was refused as a mismatch")
             throw failure
@@ -287,12 +287,12 @@ final class HashWorkload: SimulatedWorkload, @unchecked Sendable {
     }
 
     private func record(
-        _ file: JSONValue, in folder: Folder, _ content: Pieces, _ chunks: [Pieces],
+        _ file: JSONValue, in folder: Folder, _ content: Pieces, _ parts: [Pieces],
         _ earlier: [Pieces]
     ) -> Version {
         let version = Version(
             id: file["id"]?.text ?? "", version: file["version_id"]?.text ?? "", folder: folder,
-            name: file["name"]?.text ?? "", content: content, chunks: chunks, earlierBlocks: earlier
+            name: file["name"]?.text ?? "", content: content, parts: parts, earlierBlocks: earlier
         )
         self.versions.append(version)
         return version

@@ -2,7 +2,7 @@
 // to another without reloading.
 //
 // Browsers send cookies to all ports of a host, so the session works on all edges of this host. Edges on other hosts
-// accept only chunks, whose URLs are signed.
+// accept only parts, whose URLs are signed.
 
 import {mayBeSignedIn} from "../core/storage.js";
 
@@ -18,7 +18,7 @@ let sameHost = [location.origin];
 let otherHosts = [];
 /** An edge is `{origin, abandoned, abandon}`. The signal `abandoned` aborts its requests on failover. */
 let current = createEdge(location.origin);
-/** An edge on another host that takes chunks while no edge on this host responds. */
+/** An edge on another host that takes parts while no edge on this host responds. */
 let fallback = null;
 let checking = null;
 
@@ -51,7 +51,7 @@ export function edgeURL(path) {
     return current.origin + path;
 }
 
-export function edgeForChunks() {
+export function edgeForParts() {
     return fallback ?? current;
 }
 

@@ -61,13 +61,14 @@ export function overwrite(file, bytes, encoding, etag = "*") {
  * Creates a file unless the name is taken, and returns its base.
  *
  * @param {string} folder
+ * @param {{untrusted?: boolean}} query
  */
-export function create(folder, name, bytes, encoding) {
-    return put(`${contentURL(folder)}/${encodeURIComponent(name)}`, bytes, encoding, {"If-None-Match": "*"});
+export function create(folder, name, bytes, encoding, query = {}) {
+    return put(`${contentURL(folder)}/${encodeURIComponent(name)}`, bytes, encoding, {"If-None-Match": "*"}, query);
 }
 
-async function put(path, bytes, encoding, headers) {
-    const url = path + queryString({encoding});
+async function put(path, bytes, encoding, headers, query = {}) {
+    const url = path + queryString({encoding, ...query});
     let etag;
     const options = {
         headers, usesSession: true, attempts: 1, signal: new AbortController().signal, onProgress() {},
@@ -78,7 +79,7 @@ async function put(path, bytes, encoding, headers) {
         return {file, bytes, etag};
     } catch (error) {
         // Until an upgrade is confirmed, the server can store the text but not its encoding.
-        if (encoding && error.status === 501) return put(path, bytes, null, headers);
+        if (encoding && error.status === 501) return put(path, bytes, null, headers, query);
         throw error;
     }
 }

@@ -51,7 +51,7 @@ export class AppServer {
     async read() {
         this.#requireUser();
         try {
-            const [reply] = await Promise.all([send("GET", `files/${this.id}/text`), this.#updateFile()]);
+            const [reply] = await Promise.all([send("GET", `files/${this.id}/text`), this.updateFile()]);
             [this.#isPlain, this.#isConfirmed] = [false, true];
             return versionOf(reply);
         } catch (error) {
@@ -76,14 +76,15 @@ export class AppServer {
         // The save's ID makes it safe to repeat at another edge.
         const {etag} = await readContent(`/v1/files/${this.id}/text?${query}`, response => response.json(),
             {...options, signal: AbortSignal.timeout(requestMilliseconds)});
-        await this.#updateFile();
         return etag;
     }
 
     /** The folder may be gone, full or not ours to write to, but the user's own drive can still take the text. */
     async create(name, bytes, encoding) {
         this.#requireUser();
-        const createIn = folder => create(folder, name, bytes, encoding).catch(error => {
+        // A visitor may have typed some of it, and the original, which would show that, may be gone.
+        const query = this.#isPlain ? {} : {untrusted: true};
+        const createIn = folder => create(folder, name, bytes, encoding, query).catch(error => {
             if (error.status !== 412) throw error;
         });
         await createIn(this.file.parent_id ?? ownDrivePath()).catch(error => {
@@ -97,7 +98,7 @@ export class AppServer {
     }
 
     /** Only the name and the details that the app shows depend on this, so a failure keeps the old ones. */
-    async #updateFile() {
+    async updateFile() {
         this.file = await drive.get(this.id).catch(() => this.file);
     }
 }

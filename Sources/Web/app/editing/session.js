@@ -214,10 +214,14 @@ export class EditingSession extends EventTarget {
         }
         if (!isRestored && draft.text !== this.content.text) return void this.#conflicts.push(draft);
         this.keepDraft();
+        // The old draft goes only once ours is written, so that the text is in storage at every
+        // moment.
         if (this.#is.kept) this.#drafts.remove(draft);
     }
 
     async #read() {
+        // Cleared before the request, so that a change which is announced during it causes another
+        // read.
         const wasStale = this.#is.stale;
         this.#is.stale = false;
         const endRead = this.#peers?.beginRead();
@@ -235,6 +239,8 @@ export class EditingSession extends EventTarget {
         // The peer's word was false, or is too old to check. Changes that we took for saved may be in no draft now.
         if (this.#is.hearsay && !version.saveIDs?.includes(this.#base.lastSave ?? "")) old.inheritAll();
         const newest = version.saveIDs?.find(id => id.startsWith(old.epoch.slice(0, epochDigits)));
+        // A save whose response was lost may have succeeded. If so, its changes must not be carried
+        // over again.
         if (attempt && (this.#is.alone ? attempt.content.text === text : attempt.id === newest)) {
             this.#markSaved(attempt.doc, {...this.#base, content: attempt.content, lastSave: attempt.id});
         }
@@ -285,13 +291,16 @@ export class EditingSession extends EventTarget {
 
     // Saving
 
-    /** @param {{saves?: boolean, converts?: boolean}} options */
-    #takeTurn({saves = false, converts = false}) {
+    /** @param {{saves?: boolean, converts?: boolean, takesOver?: boolean}} options */
+    #takeTurn({saves = false, converts = false, takesOver = false}) {
+        const {etag} = this.#base;
         this.#waitingTurns += 1;
         return this.#turns = this.#turns.then(async () => {
             try {
                 for (let round = 0; round < maxRounds && !this.#is.closed; round += 1) {
                     if (this.#is.stale || (this.#is.hearsay && !this.#shared.isDirty)) await this.#read();
+                    // Someone is saving after all. If every member tried again at once, they would keep refusing each other.
+                    if (takesOver && this.#base.etag !== etag) break;
                     if (this.#is.stale || !saves || await this.#write(converts)) break;
                 }
                 await this.#copyConflicts();
@@ -331,14 +340,17 @@ export class EditingSession extends EventTarget {
                 etag: base.etag, id, bytes, keeps: this.#is.firstSave || converts, encoding: nameToRemember(content),
                 state: concatenate(hasState ? [new TextEncoder().encode(shared.epoch), state] : []),
             });
+            // This comes before any other request, since peers take over if they don't hear of a save in time.
+            this.#peers?.sendSaved({id, etag, previous: hasState && !converts ? base.etag : null}, update);
+            await this.#server.updateFile?.();
             [this.#attempt, this.#is.hearsay, this.#scanWait.count] = [null, false, 0];
             this.#markSaved(attempt.doc, {etag, content, lastSave: id, time: this.#clock.now()});
-            this.#peers?.sendSaved({id, etag, previous: hasState && !converts ? base.etag : null}, update);
             this.#is.stale ||= !hasState;
             this.#emit("file");
             return true;
         } catch (error) {
             this.#is.stale = true;
+            // Somebody else has saved first.
             if (error.status === 412) return false;
             throw error.isTransient === false && error.kind !== "quarantined" ? {state: "refused", message: error.message} : error;
         }
@@ -374,6 +386,7 @@ export class EditingSession extends EventTarget {
                 if (error.isTransient !== false) throw error;
                 return null;
             });
+            // If the copy was refused, the draft stays until the user discards it.
             if (name) discard();
             this.#conflicts.shift();
             this.#emit("conflict", {name, text: conflict.text, discard});
@@ -436,7 +449,7 @@ export class EditingSession extends EventTarget {
         } else if (isDirty || this.#problem) {
             const rank = Math.min(this.#peers?.rank ?? 0, maxTakeoverRank);
             const delay = this.#is.scanned ? scannedSaveMilliseconds : saveMilliseconds;
-            this.#timers.start("save", delay + rank * takeoverMilliseconds, () => this.save());
+            this.#timers.start("save", delay + rank * takeoverMilliseconds, () => this.#takeTurn({saves: true, takesOver: rank > 0}));
         } else {
             this.#timers.cancel("save");
         }

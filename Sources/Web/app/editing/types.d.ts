@@ -43,6 +43,8 @@ declare namespace Editing {
         read(): Promise<Version>;
         /** Returns the new ETag. */
         save(save: Save): Promise<string>;
+        /** Brings `file` up to date after a save. It never fails. */
+        updateFile?(): Promise<void>;
         /** Creates another file, unless it exists. */
         create(name: string, bytes: Uint8Array, encoding: string | null): Promise<void>;
         /** Returns null while the user isn't signed in. */

@@ -5,7 +5,7 @@ import {button, element, icon} from "../core/dom.js";
 
 /** The browser's viewer holds the whole file in memory. */
 const maxEmbeddedBytes = 200_000_000;
-/** A file can claim any number of pages. */
+/** A file can declare any number of pages. */
 const maxPages = 5_000;
 
 /**
@@ -18,7 +18,7 @@ const maxPages = 5_000;
  * @returns {Promise<HTMLElement>}
  */
 export async function createPDF(file, {readCached, locate, readPage, signal}) {
-    // iOS claims to have a viewer, but shows only the first page in a frame.
+    // iOS reports a viewer, but shows only the first page in a frame.
     if (navigator.pdfViewerEnabled && !matchMedia("(pointer: coarse)").matches && Number(file.size) <= maxEmbeddedBytes) {
         // The viewer takes its title and the name of a download from the end of the URL. For a blob that is a UUID, and
         // only Firefox looks in the fragment instead.

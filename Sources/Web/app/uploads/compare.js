@@ -2,7 +2,7 @@
 
 import {send} from "../api/client.js";
 import {blockBytes, contentHash, hexadecimal, sha256} from "../core/content-hash.js";
-import {chunksOf} from "./chunks.js";
+import {partsOf} from "./parts.js";
 
 /** @typedef {{signal?: AbortSignal, onProgress?(fraction: number): void}} Progress */
 import {modifiedAt} from "./transfer.js";
@@ -30,19 +30,19 @@ export async function isSame(file, stored, {name = file.name, ...options} = {}) 
 }
 
 /**
- * Whether a file matches the chunks that the server has received. Name, size and time aren't enough, because some
+ * Whether a file matches the parts that the server has received. Name, size and time aren't enough, because some
  * programs preserve the time when they change a file.
  *
  * @param options `signal`; `onProgress(fraction)`
  */
-export async function hasChunksOf(file, uploadID, options) {
+export async function hasPartsOf(file, uploadID, options) {
     const {signal} = options;
     const upload = await send("GET", `uploads/${uploadID}`, {signal});
     if (upload.status === "uploaded") {
         const stored = await send("GET", `files/${upload.file_id}`, {signal});
         return isSame(file, stored, {name: stored.name, ...options});
     }
-    const received = chunksOf(upload).filter(({url}) => url === null);
+    const received = partsOf(upload).filter(({url}) => url === null);
     const pieces = received.map(({number}) => pieceOf(file, number - 1, Number(upload.chunk_size)));
     for await (const [index, hash] of hashesOf(pieces, options)) {
         if (hexadecimal(hash) !== received[index].sha256) return false;

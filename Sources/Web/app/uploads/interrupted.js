@@ -1,4 +1,4 @@
-// Uploads that were interrupted in any browser. The server keeps their chunks for several days.
+// Uploads that were interrupted in any browser. The server keeps their parts for several days.
 
 import {send} from "../api/client.js";
 import * as drive from "../api/drive.js";

@@ -1,8 +1,8 @@
 // Sends a file through a link (WebUI+Uploads.swift). Failures are `{status, message}`, with status 0 for no response.
 
-/** A smaller file would be a single chunk. */
+/** A smaller file would be a single part. */
 const minResumableBytes = 4 << 20;
-const parallelChunks = 3;
+const parallelParts = 3;
 /** The waits before retries add up to about two minutes. */
 const retrySeconds = [1, 2, 4, 8, 15, 30, 30, 30];
 /** A request that has made no progress for this long is given up. */
@@ -16,7 +16,7 @@ const tooManyUploadsStatus = 409;
 export async function uploadThroughLink(url, file, sender, onProgress) {
     if (sender !== null && file.size > minResumableBytes) {
         try {
-            return await sendChunks(url, file, sender, onProgress);
+            return await sendParts(url, file, sender, onProgress);
         } catch (error) {
             if (error.status !== tooManyUploadsStatus) throw error;
         }
@@ -34,18 +34,18 @@ export async function uploadThroughLink(url, file, sender, onProgress) {
     await retrying(() => request("POST", url, {}, body, onSent).finally(() => { sentBytes = 0; }), [429]);
 }
 
-async function sendChunks(url, file, sender, onProgress) {
+async function sendParts(url, file, sender, onProgress) {
     const headers = {"Upload-Key": `${browserKey()}-${file.lastModified}`};
     const put = async (target, body, onSent) => JSON.parse(await request("PUT", target, headers, body, onSent));
     const plan = {name: file.name, size: file.size, sender, modified_at: new Date(file.lastModified)};
-    const {id, chunk_size: chunkBytes, missing} = await retrying(() => put(`${url}?upload`, JSON.stringify(plan)));
-    const chunk = number => file.slice((number - 1) * chunkBytes, number * chunkBytes);
-    let sentBytes = missing.reduce((bytes, number) => bytes - chunk(number).size, file.size);
+    const {id, chunk_size: partBytes, missing} = await retrying(() => put(`${url}?upload`, JSON.stringify(plan)));
+    const part = number => file.slice((number - 1) * partBytes, number * partBytes);
+    let sentBytes = missing.reduce((bytes, number) => bytes - part(number).size, file.size);
     let isComplete = false;
     const send = async number => {
         let attemptBytes = 0;
         try {
-            const {complete} = await put(`${url}?upload=${id}&chunk=${number}`, chunk(number), bytes => {
+            const {complete} = await put(`${url}?upload=${id}&chunk=${number}`, part(number), bytes => {
                 attemptBytes += bytes;
                 onProgress(sentBytes += bytes, bytes);
             });
@@ -55,7 +55,7 @@ async function sendChunks(url, file, sender, onProgress) {
             throw error;
         }
     };
-    const outcomes = await Promise.allSettled(Array.from({length: parallelChunks}, async () => {
+    const outcomes = await Promise.allSettled(Array.from({length: parallelParts}, async () => {
         while (missing.length > 0) {
             const number = missing.shift();
             await retrying(() => send(number)).catch(error => {

@@ -4,8 +4,8 @@ import {backOff, Problem, scaled, sleep} from "../api/client.js";
 import * as drive from "../api/drive.js";
 import {toast} from "../components/toasts.js";
 import {rootOf} from "../core/locations.js";
-import {chunkedThresholdBytes, openUpload, sendChunks} from "./chunks.js";
-import {hasChunksOf, isSame} from "./compare.js";
+import {multipartThresholdBytes, openUpload, sendParts} from "./parts.js";
+import {hasPartsOf, isSame} from "./compare.js";
 import {discardUpload, matchesFile, hasNameAndSize, withUploadLock, rememberFile} from "./interrupted.js";
 import {isReadableFile} from "./readable.js";
 import {Semaphore} from "./semaphore.js";
@@ -27,7 +27,7 @@ const costOfFileBytes = 100_000;
 
 /**
  * An upload is `{id, file, path, name, size, isNew, state, sentBytes, problem, attempts, serverID, folderID, origin,
- * isUnchecked, compared}`. `serverID` is the API's ID of a chunked upload, and `origin` comes from plan.js.
+ * isUnchecked, compared}`. `serverID` is the API's ID of a resumable upload, and `origin` comes from plan.js.
  * `isUnchecked` means that another tab started the upload, possibly with other content; `compared` is the progress of
  * verifying that, from 0 to 1. The states are:
  * - `interrupted`: known only to the server, until the user chooses the file again
@@ -151,7 +151,7 @@ export class UploadQueue extends EventTarget {
         return others;
     }
 
-    /** Cancels an upload and discards its chunks on the server. */
+    /** Cancels an upload and discards its parts on the server. */
     cancel(upload) {
         if (["done", "failed", "cancelled"].includes(upload.state)) return;
         if (upload.state === "interrupted") this.#totalCost += costOf(upload);
@@ -185,10 +185,11 @@ export class UploadQueue extends EventTarget {
         this.#start();
     }
 
-    /** Abandons a suspended queue. The server keeps the chunks of large files, and the browser a record of the rest. */
+    /** Abandons a suspended queue. The server keeps the parts of large files, and the browser a record of the rest. */
     stop() {
         this.#record.close();
         this.#opening?.reject(new DOMException("", "AbortError"));
+        // Without their IDs, `cancelAll` leaves the parts on the server.
         for (const upload of this.uploads) upload.serverID = null;
         this.cancelAll();
     }
@@ -293,8 +294,10 @@ export class UploadQueue extends EventTarget {
         while (!this.isPaused && !this.isSuspended && this.#running.size < scaled(maxConcurrentUploads)
             && this.#waiting.length > 0) {
             const upload = this.#waiting.shift();
+            // It was cancelled while it waited.
             if (upload.state !== "waiting") continue;
             const full = this.#fullDrives.get(driveOf(upload));
+            // An upload that the server has already opened has reserved its quota.
             if (full && upload.serverID === null && upload.size >= full.size) {
                 this.#fail(upload, full.problem);
                 continue;
@@ -317,6 +320,8 @@ export class UploadQueue extends EventTarget {
                 if (!signal.aborted) this.#end(upload, "done");
                 return;
             } catch (error) {
+                // A file that was changed or deleted can fail like a lost connection, which would
+                // be retried forever.
                 const isReadable = await isReadableFile(upload.file);
                 if (signal.aborted) return;
                 const mustWait = error.isBusy || unreachableStatuses.includes(error.status);
@@ -344,7 +349,7 @@ export class UploadQueue extends EventTarget {
     async #send(upload, signal) {
         upload.attempts += 1;
         this.#setState(upload, "sending");
-        if (upload.serverID !== null || upload.size > chunkedThresholdBytes) return this.#sendChunks(upload, signal);
+        if (upload.serverID !== null || upload.size > multipartThresholdBytes) return this.#sendParts(upload, signal);
         upload.sentBytes = 0;
         const {file, path, isNew, attempts} = upload;
         const onProgress = bytes => this.#progressed(upload, bytes);
@@ -356,7 +361,7 @@ export class UploadQueue extends EventTarget {
         }
     }
 
-    async #sendChunks(upload, signal) {
+    async #sendParts(upload, signal) {
         if (upload.isUnchecked) await this.#check(upload, signal);
         const {file, path, isNew} = upload;
         if (upload.serverID === null) {
@@ -368,13 +373,14 @@ export class UploadQueue extends EventTarget {
         const options = {
             path, semaphore: this.#semaphore, signal,
             onStart: bytes => {
+                // Only attempts without progress count towards `maxAttempts`.
                 if (bytes > upload.receivedBytes) upload.attempts = 1;
                 upload.receivedBytes = upload.sentBytes = bytes;
             },
             onProgress: bytes => this.#progressed(upload, bytes),
         };
         try {
-            await withUploadLock(upload.serverID, signal, () => sendChunks(file, upload.serverID, options));
+            await withUploadLock(upload.serverID, signal, () => sendParts(file, upload.serverID, options));
         } catch (error) {
             // The next attempt creates a new upload.
             if (error.kind === "upload-completed") upload.serverID = null;
@@ -382,7 +388,7 @@ export class UploadQueue extends EventTarget {
         }
     }
 
-    /** Starts over if the chosen file differs from the chunks on the server. */
+    /** Starts over if the chosen file differs from the parts on the server. */
     async #check(upload, signal) {
         const {file, serverID, folderID, name} = upload;
         const onProgress = fraction => {
@@ -391,7 +397,7 @@ export class UploadQueue extends EventTarget {
         };
         onProgress(0);
         if (serverID === null || !matchesFile(upload, file)
-            || !await hasChunksOf(file, serverID, {signal, onProgress})) {
+            || !await hasPartsOf(file, serverID, {signal, onProgress})) {
             // The old upload has reserved quota that the new one may need.
             await this.#discard(upload);
             upload.path = `${folderID}/${name}`;

@@ -36,7 +36,7 @@ export function sendFile(file, path, {isNew, attempts, signal, onProgress}) {
 }
 
 /**
- * Sends a file or chunk to an edge with PUT, compressed if that saves time, and returns the response's JSON.
+ * Sends a file or part to an edge with PUT, compressed if that saves time, and returns the response's JSON.
  *
  * @param options `usesSession`: false for signed URLs, which also work on edges that don't accept the cookie;
  * `onResponse(request)`, to read headers

@@ -71,10 +71,6 @@ public struct MailOutbox {
     }
 }
 
-extension OpenEntry {
-    var outbox: MailOutbox { MailOutbox(entry: self) }
-}
-
 /// The mails that count against one of a user's rate limits in its current period.
 @Wire struct MailCount: WireMessage, Equatable {
     let start: Timestamp
@@ -83,7 +79,7 @@ extension OpenEntry {
 }
 
 /// Queues a share link or an address's confirmation for a user, or a health check for the leader.
-@Wire public struct QueueMail: Command {
+@Wire public struct QueueMail: DelegatedCommand {
     public static let rules = CommandRules(
         tag: 22, scope: .dataGroups, proposer: .operator, isIdempotent: true)
     public static let maxRecipients = 20

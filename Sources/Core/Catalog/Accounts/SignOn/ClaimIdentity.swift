@@ -2,8 +2,11 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Leads from an identity at the provider to its user. It counts only while that user's row agrees,
-/// so it is never deleted, only replaced. All claims are in `AccountPolicy.slot`.
+/// Leads from an identity at the single sign-on provider to its user. See ops/design/sign-on.md.
+///
+/// The user's row may be in another group, so a crash can fall between writing the two. A claim
+/// therefore counts only while that user's row agrees, and is never deleted, only replaced. All
+/// claims are in `AccountPolicy.slot`.
 @Wire public struct IdentityClaim: WireMessage, Equatable {
     public static let maxSignIns = 100
 
@@ -23,6 +26,10 @@ import Wire
 
 /// Spends an ID token's nonce, and claims its identity for a user, unless the claim has changed
 /// since the caller read it.
+///
+/// Spending the nonce keeps anyone from signing in with the same token again. The condition keeps
+/// an identity from getting two accounts: if two first sign-ins find no claim, and choose the names
+/// ada and ada-2, the second gets `nameTaken`.
 @Wire public struct ClaimIdentity: Command {
     public static let rules = CommandRules(
         tag: 98, scope: .dataGroups, proposer: .metaNode, isIdempotent: true)
@@ -32,6 +39,7 @@ import Wire
 
     @Label("_") public let id: TokenHash
     @Label("for") public let user: UserName
+    /// The user in the claim that the caller read, or `nil` if there was none.
     @Label("replacing") public let previous: UserName?
     public let signIn: IdentityClaim.SignIn
 
@@ -53,6 +61,9 @@ import Wire
             guard earlier.attempt == self.signIn.attempt else { return .nonceSpent }
         } else {
             if claim.signIns.count == IdentityClaim.maxSignIns {
+                // Forgetting a nonce while its token is valid would allow a replay, so refuse
+                // instead. A negative age means that the clock was set back. Refusing then would
+                // lock the user out until it has caught up.
                 let age = entry.clock.age(of: claim.signIns.removeFirst().time)
                 if (.zero..<Self.nonceLifetime).contains(age) { return .limitReached }
             }
@@ -75,6 +86,8 @@ import Wire
     public var slot: Slot? { AccountPolicy.slot }
 
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<UserName> {
+        // Try the hash as a session's, and then as an identity's. They can't be confused, since the
+        // hashed text begins with the name of the token's field.
         let rows = Tables.identitiesBySession.prefix(AccountPolicy.slot, self.hash.sha256)
         let id = try view.scan(rows).next()?.fields().2 ?? self.hash.sha256
         return try view.get(Tables.identityClaims[AccountPolicy.slot, id]).map { .found($0.user) }

@@ -22,9 +22,9 @@ import Wire
     /// What the provider adds to the user's profile.
     public var profile = UserChanges()
     /// Whether the sign-in may stem from an old session at the provider, and so neither postpones
-    /// nor ends a suspension. It needs `ClusterVersion.secondRelease`.
+    /// nor ends a suspension.
     public var isAgeUnknown: Bool = false
-    /// Whether lost teams are recorded in their logs. It needs `ClusterVersion.secondRelease`.
+    /// Whether lost teams are recorded in their logs.
     public var auditsTeams: Bool = false
 
     public typealias Outcome = CreateUserSession.Outcome

@@ -49,7 +49,7 @@ import Wire
 
 /// Removes a user's identity and its mapped rights, so that they can be invited again. It revokes
 /// their sessions and access keys, which the provider would no longer control.
-@Wire public struct UnlinkIdentity: Command {
+@Wire public struct UnlinkIdentity: DelegatedCommand {
     public static let rules = CommandRules(
         tag: 100, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 

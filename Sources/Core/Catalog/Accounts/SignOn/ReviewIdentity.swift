@@ -10,7 +10,7 @@ import Wire
     @Label("of") public let name: UserName
     public let maxAgeSeconds: UInt32
     public let isProviderUp: Bool
-    /// Whether lost teams are recorded in their logs. It needs `ClusterVersion.secondRelease`.
+    /// Whether lost teams are recorded in their logs.
     public var auditsTeams: Bool = false
 
     public enum Outcome: UInt8, CommandOutcome {

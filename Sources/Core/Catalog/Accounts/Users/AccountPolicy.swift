@@ -4,9 +4,8 @@ import Wire
 
 /// The rules that administrators set for all accounts.
 @Wire public struct AccountPolicy: WireMessage, Equatable {
-    /// The slot of the policy's row. It is arbitrary, but never changes. Unlike a row of group 0, a
-    /// slot's row is backed up and accepts administrators' commands without further code.
-    public static let slot = Slot(rawValue: 1_024)
+    /// The slot of the policy's row.
+    public static let slot = ClusterConfig.slot
 
     /// Whether users may search for other users and teams.
     public var hasDirectory = true
@@ -17,7 +16,7 @@ import Wire
 }
 
 /// Changes the account policy. A `nil` property leaves its rule unchanged.
-@Wire public struct ChangeAccountPolicy: Command {
+@Wire public struct ChangeAccountPolicy: DelegatedCommand {
     public static let rules = CommandRules(
         tag: 120, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 

@@ -15,7 +15,7 @@ import Wire
 }
 
 /// Replaces the branding.
-@Wire public struct SetBranding: Command {
+@Wire public struct SetBranding: DelegatedCommand {
     public static let rules = CommandRules(
         tag: 181, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 

@@ -4,7 +4,7 @@ import Wire
 
 /// Updates an account. Users may change their own profile, and administrators anything. Disabling a
 /// user suspends all their credentials.
-@Wire public struct ChangeUser: Command {
+@Wire public struct ChangeUser: DelegatedCommand {
     public static let rules = CommandRules(
         tag: 50, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
@@ -76,29 +76,5 @@ extension UserChanges {
     public init(confirming address: EmailAddress) {
         self.init()
         (self.email, self.confirmsEmail) = (address.text, true)
-    }
-}
-
-extension OpenEntry {
-    func set(_ user: User) throws(StoreError) {
-        try self.set(Tables.users[user.name], to: user.consistent)
-        self.wakeClients(of: user.name)
-        self.invalidateAccess(to: user.name.drive)
-    }
-
-    func set(_ team: Team) throws(StoreError) { try self.set(Tables.teams[team.name], to: team) }
-
-    func set(_ factor: TwoFactor?, of user: UserName) throws(StoreError) {
-        try self.set(Tables.twoFactors[user], to: factor)
-    }
-
-    /// Wakes a user's long polls and WebSockets, which then check their credentials again.
-    func wakeClients(of user: UserName) { self.invalidate(.drive(user.drive)) }
-
-    /// Makes the listeners of a user, or of a team's members, read their shares, drives and
-    /// notifications again.
-    func announceAccount(of name: UserName) {
-        self.wakeClients(of: name)
-        self.invalidate(.account(of: name))
     }
 }

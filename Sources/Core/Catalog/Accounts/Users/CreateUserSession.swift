@@ -89,7 +89,7 @@ import Wire
     public var proof: TwoFactorProof?
     public var origin: RequestOrigin?
     public var purpose: SignInPurpose = .session
-    /// A hash of the client's network. It needs `ClusterVersion.secondRelease`.
+    /// A hash of the client's network.
     public var network: UInt64?
 }
 

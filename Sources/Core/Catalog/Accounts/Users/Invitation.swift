@@ -11,7 +11,7 @@ import Wire
 
 /// Invites a user to set a password, and revokes their old password, sessions and access keys.
 /// If they have a confirmed address, a second link for the same invitation is mailed to it.
-@Wire public struct InviteUser: Command {
+@Wire public struct InviteUser: DelegatedCommand {
     public static let rules = CommandRules(
         tag: 53, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
@@ -46,7 +46,7 @@ import Wire
 
 /// Sets a password with the token of an invitation or a reset link. Only the leader proposes this,
 /// after verifying the secret.
-@Wire public struct AcceptInvitation: PasswordCommand {
+@Wire public struct AcceptInvitation: PasswordCommand, DelegatedCommand {
     public static let rules = CommandRules(
         tag: 54, scope: .dataGroups, proposer: .leader, isIdempotent: true)
 
@@ -94,15 +94,5 @@ import Wire
             .passwordRecovered, for: name, about: DriveItem(.root, in: drive), named: name.text,
             by: name.text, from: drive)
         return .passwordSet
-    }
-}
-
-extension OpenEntry {
-    /// Returns whether a token is that of the user's pending invitation, or of its mailed link.
-    func isInvited(_ user: User, by token: TokenHash) throws(StoreError) -> Bool {
-        guard let invitation = user.invitation, invitation.expires > self.now else { return false }
-        let mailed = try self.view.get(Tables.mailTokens[user.name.slot, token.sha256])
-        return invitation.token == token
-            || mailed?.purpose == .invitation && mailed?.isValid(for: user, at: self.now) == true
     }
 }

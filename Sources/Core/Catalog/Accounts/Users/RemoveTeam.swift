@@ -4,7 +4,7 @@ import Wire
 
 /// Permanently deletes a team, after its members and drives have been removed. The name is never
 /// reused.
-@Wire public struct RemoveTeam: Command {
+@Wire public struct RemoveTeam: DelegatedCommand {
     public static let rules = CommandRules(
         tag: 61, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 

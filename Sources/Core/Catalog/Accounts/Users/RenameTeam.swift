@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Sets a team's display name. Administrators and the team's managers may do this.
-@Wire public struct RenameTeam: Command {
+@Wire public struct RenameTeam: DelegatedCommand {
     public static let rules = CommandRules(
         tag: 121, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Updates a team's member list. The authoritative role is in the user's row: see `SetMembership`.
-@Wire public struct SetTeamMember: Command {
+@Wire public struct SetTeamMember: DelegatedCommand {
     public static let rules = CommandRules(
         tag: 59, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 
@@ -42,7 +42,7 @@ import Wire
 
 /// Sets or removes a user's role in a team. Authorization uses this row, not the team's member
 /// list.
-@Wire public struct SetMembership: Command {
+@Wire public struct SetMembership: DelegatedCommand {
     public static let rules = CommandRules(
         tag: 60, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 

@@ -10,7 +10,7 @@ public protocol PasswordCommand: Command {
 
 /// Sets a user's password, and revokes their sessions and access keys. Users may change their own
 /// password shortly after entering the old one.
-@Wire public struct SetPassword: PasswordCommand {
+@Wire public struct SetPassword: PasswordCommand, DelegatedCommand {
     public static let rules = CommandRules(
         tag: 49, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 

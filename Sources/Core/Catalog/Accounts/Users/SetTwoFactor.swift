@@ -4,7 +4,7 @@ import Wire
 
 /// Enables or disables two-factor authentication. Users may do this for themselves shortly after
 /// signing in. Administrators can only disable it, for a user who has lost their authenticator.
-@Wire public struct SetTwoFactor: Command {
+@Wire public struct SetTwoFactor: DelegatedCommand {
     public static let rules = CommandRules(
         tag: 57, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 

@@ -71,3 +71,12 @@ import Wire
     @Limit(1...24) public let costBits: UInt8
     @Limit(32...32) public let sha256: [UInt8]
 }
+
+extension AccessKey {
+    /// Returns whether a password change has revoked the key.
+    ///
+    /// - Parameter user: The key's owner, or `nil` if the owner isn't a user.
+    public func isRevoked(by user: User?) -> Bool {
+        self.epoch != user?.keyEpoch ?? 0
+    }
+}

@@ -32,3 +32,16 @@ public enum VerifiedCredential: Equatable, Sendable {
         return signedIn.user.name.owner == owner
     }
 }
+
+/// A command that a leader may propose on behalf of a user. No credential allows any other.
+public protocol DelegatedCommand: Command {
+    /// Returns whether a user with this credential may have the command proposed.
+    func isAllowed(to proof: VerifiedCredential) -> Bool
+}
+
+extension AnyCommand {
+    /// Returns whether this is a `DelegatedCommand` that the credential allows.
+    public func isAllowed(to proof: VerifiedCredential) -> Bool {
+        (self.command as? any DelegatedCommand)?.isAllowed(to: proof) ?? false
+    }
+}

@@ -31,13 +31,3 @@ import Wire
     /// The user's time zone, for photos whose own is unknown.
     public var utcOffsetMinutes: Int64 = 0
 }
-
-/// The types by which a search can filter. The files API exposes the case names.
-public enum ItemType: UInt8, CaseIterable, WireMessage {
-    case folder, image, video, audio, pdf, document, spreadsheet, presentation, archive, other
-
-    /// Whether the timeline shows files of this type.
-    public var isPhoto: Bool { self == .image || self == .video }
-
-    init(of item: Item) { self = item.format.type }
-}

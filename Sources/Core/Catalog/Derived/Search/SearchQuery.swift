@@ -23,8 +23,7 @@ import Wire
     /// The folders that a timeline leaves out, except for `tops` below them.
     @Limit(PhotoFolders.maxCount) public var excluded: [ItemNumber] = []
     /// The keyed hashes of the words to find in contents, if the order is by relevance. Files whose
-    /// filters have them all follow the matching names, as *candidates*. Like `pairsPhotos`, it
-    /// needs `ClusterVersion.secondRelease`.
+    /// filters have them all follow the matching names, as *candidates*.
     @Limit(WordQuery.maxTerms) public var tokens: [UInt64] = []
     /// Whether a timeline has one result for a photo and its video or raw file.
     public var pairsPhotos = false

@@ -12,8 +12,7 @@ import Wire
     public private(set) var version: VersionID?
     @Label("in") public let drive: BucketName
     @Label("for") @Convertible public let subject: Subject
-    /// Whether outdated thumbnails or details count as missing, and a failure has its reason. It
-    /// needs `ClusterVersion.secondRelease`.
+    /// Whether outdated thumbnails or details count as missing, and a failure has its reason.
     public var refreshes = false
 
     public func answer(in drive: DriveView, from view: CatalogView) throws -> FoundThumbnail {

@@ -41,7 +41,7 @@ struct AuditQueue {
         guard try self.entry.view.get(new.key) == nil else { return }
         guard try self.isFull(for: new.drive) else { return try self.replace(nil, with: new) }
         guard self.isRevocation else { throw self.entry.abort(with: .refused(.auditQueueFull)) }
-        let sender = ItemQuota.sender(new.event.user, kind: new.event.action.rawValue)
+        let sender = ItemWeight.sender(new.event.user, kind: new.event.action.rawValue)
         let last = try self.entry.view.get(Tables.queuedAudit[new.slot, new.drive, (sender, .max)])
         // Known bug: ops/reference/known-bugs.md#audit-event-counted-twice
         let summary = QueuedAudit(
@@ -97,5 +97,11 @@ struct AuditQueue {
         let after = before.adding(size(new) - size(old))
         try self.entry.set(key, to: after == 0 ? nil : Backlog(sizeBytes: after))
         self.entry.put(queued.key, new)
+    }
+}
+
+extension QueuedAudit {
+    var key: RowKey<Self> {
+        Tables.queuedAudit[self.slot, self.drive, (self.position, self.ordinal)]
     }
 }

@@ -9,8 +9,7 @@ import Wire
 
     @Label("_") @Limit(CatalogLimits.auditEntriesPerCommand) public let entries: [AuditEntry]
     @Label("in") public let drive: BucketName
-    /// Whether the team's managers are notified of the members that the entries add. It needs
-    /// `ClusterVersion.secondRelease`.
+    /// Whether the team's managers are notified of the members that the entries add.
     public private(set) var notifiesManagers: Bool = false
 
     public enum Outcome: UInt8, CommandOutcome {

@@ -48,7 +48,7 @@ struct DriveClaims {
     /// is safe, so that addresses alone can't destroy what somebody has sent.
     ///
     /// - Throws: `.limitReached` unless that division has at least two more than the sender's own,
-    ///   or the sender's has none and the upload has less than a chunk.
+    ///   or the sender's has none and the upload has less than a part.
     private func evictUpload(
         of user: UserName, startingWith link: [UInt8], for sender: [UInt64]
     ) throws {
@@ -73,7 +73,7 @@ struct DriveClaims {
                 let group = groups[division(upload.plan.divisions)] ?? []
                 if group.count > largest.count { largest = group }
             }
-            let yields = own.isEmpty && largest.contains { held($0) < $0.plan.chunkBytes }
+            let yields = own.isEmpty && largest.contains { held($0) < $0.plan.partBytes }
             if yields || largest.count > own.count + 1 { isOwn = false }
             uploads = isOwn ? own : largest
         }

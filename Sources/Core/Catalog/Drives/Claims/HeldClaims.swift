@@ -61,12 +61,11 @@ public struct HeldClaims: Sendable {
     /// - Parameter user: The holder's account, read after the claims. An earlier copy could lack a
     ///   team that they have just joined, and a valid claim would be released.
     /// - Throws: `StoreError` if a row can't be read.
-    public func releases(given user: User, in view: CatalogView, version: ClusterVersion)
-        throws(StoreError) -> [AnyCommand]
+    public func releases(given user: User, in view: CatalogView) throws(StoreError) -> [AnyCommand]
     {
         let revoke = RevokeClaims(
             of: self.holder, in: self.drive, keeping: user.isActive ? user.teams : nil,
-            only: version >= .secondRelease ? self.ids.sorted() : nil)
+            only: self.ids.sorted())
         guard self.bases.allSatisfy(revoke.remains) else { return [AnyCommand(revoke)] }
         let drive = view.drive(self.drive)
         let subject = Subject(self.holder, teams: user.teams)

@@ -15,8 +15,8 @@ import Wire
     @Label("in") public let drive: BucketName
     /// The teams that the holder is still in, or `nil` if they have lost all access.
     @Label("keeping") @Limit(CatalogLimits.teamsPerUser) public let teams: [Membership]?
-    /// The IDs of the claims that may be released. Before `ClusterVersion.secondRelease` it must be
-    /// `nil`, which means all.
+    /// The IDs of the claims that may be released. Commands of release 0.1.0 have `nil`, which
+    /// means all.
     @Limit(CatalogLimits.claimsPerDrive * 2) public var only: [UInt64]?
 
     @Wire public enum Outcome: CommandOutcome {

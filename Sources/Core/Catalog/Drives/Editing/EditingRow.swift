@@ -16,7 +16,7 @@ import Wire
         static let maxSavers = 32
 
         let start: Timestamp
-        /// Those whose saves are in the audit log already. See `ItemQuota.sender`.
+        /// Those whose saves are in the audit log already. See `ItemWeight.sender`.
         @Limit(Self.maxSavers) var savers: [UInt64] = []
     }
 
@@ -35,6 +35,9 @@ import Wire
     @Limit(Self.maxReceipts) var receipts: [Receipt] = []
     /// Whether search and webhooks were woken since the last save.
     var isSettled = true
+    /// Whether a link's visitor was ever among the editors. The row then lasts as long as the file.
+    /// See `AdmitVisitor`.
+    var hadVisitor = false
 
     var lifespan: Lifespan {
         Lifespan(from: self.updated, for: self.isSettled ? Self.lifetime : Self.settlingTime)
@@ -42,7 +45,7 @@ import Wire
 
     /// What the state counts against the drive's allowance, including its rows.
     var chargedBytes: Int64 {
-        self.state.map { Int64(clamping: $0.size) &+ Int64(ItemQuota.bytesPerItem) } ?? 0
+        self.state.map { Int64(clamping: $0.size) &+ Int64(ItemWeight.bytesPerItem) } ?? 0
     }
 
     static func expire(_ row: Self, at key: RowKey<Self>, in entry: OpenEntry) throws(StoreError) {
@@ -51,9 +54,11 @@ import Wire
         var next = row
         if row.isSettled {
             try tree.editing.releaseState(of: &next)
-            return try entry.set(key, to: nil)
+            guard row.hadVisitor else { return try entry.set(key, to: nil) }
+            (next.run, next.receipts) = (nil, [])
+        } else {
+            next.isSettled = try tree.editing.settle(number)
         }
-        next.isSettled = try tree.editing.settle(number)
         next.updated = entry.now
         try entry.set(key, to: next)
     }

@@ -119,20 +119,17 @@ import Wire
         let run = row.run.flatMap { self.continues($0, over: old, at: entry.now) ? $0 : nil }
         try tree.requireSpace(
             for: self.file.size, at: target.path, sharedBytes: run == nil ? 0 : old.head.size)
-        let head = ObjectHead(
-            version: entry.version, manifest: ManifestID(entry.version),
-            isInline: self.content.manifest.isInline, sealedFor: tree.sealedFor,
-            size: self.file.size, modified: entry.now, etag: self.file.etag,
-            sha256: self.file.sha256, checksums: self.file.checksums,
-            attributes: old.head.attributes)
-        var file = StoredFile(head: head, details: self.file.details)
+        var file = self.file.stored(
+            as: ManifestID(entry.version), isInline: self.content.manifest.isInline,
+            attributes: old.head.attributes, in: tree)
+        let head = file.head
         file.details.encoding = file.details.encoding ?? old.details.encoding
         file.details.createdSeconds = old.details.createdSeconds
         try entry.manifests.add(self.content, as: head.manifest, in: self.drive)
 
         // The audit log gets one entry for each user who saves during a run.
         var (subject, next) = (self.subject, run ?? EditingRow.Run(start: entry.now))
-        let saver = ItemQuota.sender(subject.user, kind: subject.link == nil ? 0 : 1)
+        let saver = ItemWeight.sender(subject.user, kind: subject.link == nil ? 0 : 1)
         if next.savers.contains(saver) { subject.origin = nil } else { next.savers.append(saver) }
         // `store` releases the old state.
         (row.state, row.run, row.isSettled) = (nil, next, run == nil)

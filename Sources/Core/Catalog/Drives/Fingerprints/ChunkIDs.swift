@@ -2,11 +2,13 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// One page of the SHA-256s by which a client has named the chunks of an upload.
+/// One page of the SHA-256s by which a client has named the parts of an upload.
 /// They are only shown to that user again, and are deleted when the upload ends.
+///
+/// The type's name is recorded in `Tests/Formats`, and dates from when a part was called a chunk.
 @Wire public struct ChunkIDs: WireMessage, Equatable {
-    public static let chunksPerPage = 2_048
-    private static let maxBytes = 32 * ChunkIDs.chunksPerPage
+    public static let partsPerPage = 2_048
+    private static let maxBytes = 32 * ChunkIDs.partsPerPage
 
     /// The concatenated hashes.
     @Label("_") @Limit(Self.maxBytes) public let hashes: [UInt8]
@@ -17,7 +19,7 @@ import Wire
         let details = upload.plan.details
         guard upload.finished == nil, details.fingerprint != nil || details.hashState == .sound
         else { return 0..<0 }
-        let count = (upload.plan.chunkCount - 1) / Self.chunksPerPage + 1
+        let count = (upload.plan.partCount - 1) / Self.partsPerPage + 1
         return 0..<UInt8(clamping: count)
     }
 }
@@ -38,13 +40,13 @@ import Wire
         if let open = try entry.view.fileUpload(self.upload),
             ChunkIDs.pages(of: open).contains(self.page)
         {
-            entry.put(Tables.chunkIDs[self.upload.bucket, self.upload.id, self.page], self.ids)
+            entry.put(Tables.partIDs[self.upload.bucket, self.upload.id, self.page], self.ids)
         }
         return .workRecorded
     }
 }
 
-/// Returns a page of `ChunkIDs`, which is empty if the client has named no chunks.
+/// Returns a page of `ChunkIDs`, which is empty if the client has named no parts.
 @Wire public struct ChunkIDsQuery: Query {
     public static let rules = QueryRules(tag: 244, mayAnswerFromMemory: false)
 
@@ -54,7 +56,7 @@ import Wire
     public var slot: Slot? { self.upload.bucket.slot }
 
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<ChunkIDs> {
-        let key = Tables.chunkIDs[self.upload.bucket, self.upload.id, self.page]
+        let key = Tables.partIDs[self.upload.bucket, self.upload.id, self.page]
         return .found(try view.get(key) ?? ChunkIDs([]))
     }
 }

@@ -32,8 +32,7 @@ struct GlobalIndex {
     /// Queues a notice for each entry that a row gains or loses. Call it before the row is written.
     func note(_ row: SlotRowName, becoming value: [UInt8]?) throws(StoreError) {
         // A group without a build may still have replicas of a release that lacks these tables.
-        guard row.section.kind.listed != nil, let source = row.slot,
-            try self.entry.view.contains(Tables.indexBuild.key)
+        guard let source = row.slot, try self.entry.view.contains(Tables.indexBuild.key)
         else { return }
         let old = try row.globalEntries(of: self.entry.view.value(of: row))
         let new: [GlobalEntry]
@@ -124,9 +123,36 @@ struct GlobalIndex {
 extension SlotRowName {
     /// Returns the entries that this row has in the global index if its value is `value`.
     func globalEntries(of value: [UInt8]?) throws(StoreError) -> [GlobalEntry] {
-        guard let value, let listed = self.section.kind.listed else { return [] }
-        do throws(FormatError) { return try listed(value) } catch {
+        guard let value, let listing = self.section.kind.observer as? GlobalListing else {
+            return []
+        }
+        do throws(FormatError) { return try listing.entries(value) } catch {
             throw .undecodable(self.key, error)
         }
     }
+}
+
+/// Keeps the entries of a table's rows in the `GlobalIndex`.
+private struct GlobalListing: RowObserver {
+    let entries: @Sendable (_ value: [UInt8]) throws(FormatError) -> [GlobalEntry]
+
+    func note(_ row: SlotRowName, becoming value: [UInt8]?, in entry: OpenEntry) throws(StoreError)
+    {
+        try entry.globalIndex.note(row, becoming: value)
+    }
+}
+
+extension TableObserver where Value: WireMessage {
+    /// Declares the entries that each row has in the `GlobalIndex`.
+    static func listed(_ entries: @escaping @Sendable (Value) -> [GlobalEntry]) -> Self {
+        let listing = GlobalListing { (bytes) throws(FormatError) in
+            entries(try Value(decoding: bytes))
+        }
+        return Self(base: listing)
+    }
+}
+
+extension RowKind {
+    /// Whether the table's rows have entries in the `GlobalIndex`.
+    var isListed: Bool { self.observer is GlobalListing }
 }

@@ -22,7 +22,7 @@ import Wire
     let pass: UInt64
     public let stage: Stage
 
-    private static let sections = SlotSection.allCases.filter { $0.kind.listed != nil }
+    private static let sections = SlotSection.allCases.filter { $0.kind.isListed }
 
     /// Returns the beginning of the pass that follows a build, or of the first one for `nil`.
     public static func start(after old: Self?) -> Self {

@@ -24,7 +24,6 @@ import Wire
         /// The client's description of itself, opaque to the catalog. At most
         /// `CatalogLimits.lockOwnerBytes`.
         @Limit(CatalogLimits.lockOwnerBytes) public private(set) var owner = ""
-        /// Any but the default needs `ClusterVersion.secondRelease`.
         public private(set) var kind: Kind = .token
     }
 

@@ -18,13 +18,17 @@ struct DriveScans {
     var policy: ScanPolicy? { self.tree.drive.derived.coverage.scan }
 
     /// Notes that a file gets some content, as its current or an old version. In a drive that was
-    /// never scanned, a user's write reads no row.
+    /// never scanned, a user's upload reads no row.
     func admit(_ file: StoredFile, to item: ItemNumber) throws(StoreError) {
-        // Known bug: ops/reference/known-bugs.md#text-typed-by-visitors
         // A visitor's upload is marked even while the drive has no policy. The policy may be on its
         // way, and the content would then count as a user's own forever. `checksHashes` shows that
         // all replicas know the row.
-        let isByVisitor = self.tree.subject?.link != nil
+        var isByVisitor = self.tree.subject?.link != nil || file.details.isUntrusted
+        // A user's browser also saves what visitors have typed.
+        if !isByVisitor, self.entry.command is SaveText {
+            let editing = try self.entry.view.get(Tables.editing[self.tree.name, item])
+            isByVisitor = editing?.hadVisitor == true
+        }
         guard self.policy != nil || (isByVisitor && self.tree.drive.derived.coverage.checksHashes)
         else { return }
         let key = Tables.scans[self.tree.name, file.head.manifest]

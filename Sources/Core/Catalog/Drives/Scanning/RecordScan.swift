@@ -109,7 +109,7 @@ import Wire
 
 /// Has all content of all drives scanned again. Verdicts hold until they are replaced. It needs
 /// `ClusterVersion.thirdRelease`.
-@Wire public struct RequestRescan: Command {
+@Wire public struct RequestRescan: DelegatedCommand {
     public static let rules = CommandRules(
         tag: 35, scope: .dataGroups, proposer: .operator, isIdempotent: true)
     public typealias Outcome = AdvanceWork.Outcome

@@ -56,7 +56,7 @@ import Wire
 
 /// Lets everybody who has access read infected or unscanned content, and records that in its
 /// drive's audit log. It needs `ClusterVersion.thirdRelease`.
-@Wire public struct ReleaseFinding: ScopedCommand {
+@Wire public struct ReleaseFinding: ScopedCommand, DelegatedCommand {
     public static let rules = CommandRules(
         tag: 36, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 

@@ -6,7 +6,8 @@ import Wire
 /// and so the verdict. The row is deleted with the manifest.
 @Wire struct ScanRow: WireMessage, Equatable {
     var verdict: ScanVerdict = .pending
-    /// Whether the content came through a share link or a file request.
+    /// Whether the content came through a share link or a file request, or a visitor may have
+    /// typed some of it.
     var isFromStranger: Bool
     /// The `ScanPolicy.generation` of the last scan.
     var generation: UInt64 = 0

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Sets whether a team's editors may have share links in one of its drives.
-@Wire public struct AllowMemberLinks: Command {
+@Wire public struct AllowMemberLinks: DelegatedCommand {
     public static let rules = CommandRules(
         tag: 231, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 

@@ -82,7 +82,7 @@ extension NamedShareLink {
 
 /// Revokes a share link by its public ID, for its creator or for an administrator. Neither needs
 /// access to the item.
-@Wire public struct RevokeShareLink: ScopedCommand {
+@Wire public struct RevokeShareLink: ScopedCommand, DelegatedCommand {
     public static let rules = CommandRules(
         tag: 41, scope: .dataGroups, proposer: .operator, isIdempotent: true)
     /// How many bytes of a token's hash are its ID.

@@ -180,3 +180,25 @@ extension ShareLink {
         return access?.role == .manager || isOwn && access != nil
     }
 }
+
+extension AuditDetails {
+    /// Describes a link's label, and its settings that differ from before.
+    ///
+    /// - Parameter before: The previous state, or `nil` for a new link.
+    init(of link: ShareLink, after before: ShareLink?) {
+        self = [.label: link.label.isEmpty ? nil : link.label]
+        if link.options.role != before?.options.role { self[.role] = "\(link.options.role)" }
+        if link.expires != before?.expires {
+            self[.expires] = Self.text(link.expires?.milliseconds)
+        }
+        if link.password != before?.password {
+            self[.password] = link.password == nil ? "none" : "set"
+        }
+        if link.options.maxDownloads != before?.options.maxDownloads {
+            self[.maxDownloads] = Self.text(link.options.maxDownloads)
+        }
+        if link.options.publicCacheSeconds != before?.options.publicCacheSeconds {
+            self[.publicCache] = Self.text(link.options.publicCacheSeconds)
+        }
+    }
+}

@@ -46,7 +46,7 @@ extension DriveView {
     }
 
     /// Returns whether an unfinished upload is one that the subject could resume.
-    func mayReuseChunks(of upload: FileUpload, as subject: Subject) throws -> Bool {
+    func mayReuseParts(of upload: FileUpload, as subject: Subject) throws -> Bool {
         // The senders of a file request upload in the name of its creator.
         guard upload.user == subject.user, upload.plan.details.sender == nil else { return false }
         let target = try self.find(ItemPath(from: upload.isNewItem ? upload.folder : upload.item))

@@ -2,8 +2,8 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Turns a `FileUpload` into a file once all its chunks have arrived. Repeating the command returns
-/// the same file.
+/// Turns a planned `FileUpload` into a file once all its parts have arrived. Repeating the command
+/// returns the same file. An open-ended upload ends with `PutFile` instead.
 @Wire public struct CompleteFileUpload: ItemCommand {
     public static let rules = CommandRules(
         tag: 81, scope: .dataGroups, proposer: .edge, grows: true)
@@ -24,9 +24,9 @@ import Wire
     /// the one that the upload replaces.
     public var shared: SharedBytes?
     public var blocks = SpanningBlocks()
-    /// See `FileDetails.chunkListHash`.
-    @Limit(32...32) public var chunkListHash: [UInt8]?
-    /// The file's SHA-256, if it is one chunk or one block. It needs `ClusterVersion.thirdRelease`.
+    /// See `FileDetails.partListHash`.
+    @Limit(32...32) public var partListHash: [UInt8]?
+    /// The file's SHA-256, if it is one part or one block. It needs `ClusterVersion.thirdRelease`.
     @Limit(32...32) public var sha256: [UInt8]?
 
     /// See `FileVersion.sharedBytes`.
@@ -51,14 +51,16 @@ import Wire
             else { throw DriveRefusal.noSuchItem }
             return try tree.report(item, in: found.folders, for: self.subject, as: nil)
         }
+        // The edge has computed the hashes from the parts at `revision`. If a part was replaced
+        // since, they would describe other bytes than the file has, so the edge must start again.
         guard upload.isComplete,
-            self.parts.sizeBytes == upload.plan.sizeBytes || upload.plan.isUneven,
+            self.parts.sizeBytes == upload.plan.sizeBytes || upload.plan.mode == .uneven,
             try entry.view.progress(of: name)?.revision == self.revision
         else { throw DriveRefusal.changed }
         if self.contradicts(upload.plan) {
             // A client that learns of a wrong size cleans up by `DELETE /files/ID`. Without the
             // upload, that would delete the file which it was going to replace.
-            if !upload.plan.isUneven { try entry.uploads.abort(name) }
+            if upload.plan.mode != .uneven { try entry.uploads.abort(name) }
             throw DriveRefusal.contentMismatch
         }
         let place = try upload.place(at: self.path, for: self.subject, in: tree)
@@ -71,23 +73,20 @@ import Wire
         try entry.uploads.assemble(self.parts, self.blocks, of: name)
         var details = upload.plan.details
         details.contentHash = self.contentHash
-        details.chunkListHash = self.chunkListHash
-        let file = StoredFile(
-            head: ObjectHead(
-                version: entry.version, manifest: self.id.manifest, isInline: false,
-                sealedFor: tree.sealedFor, size: size, modified: entry.now,
-                etag: self.etag, sha256: self.sha256, checksums: self.checksums,
-                attributes: upload.plan.attributes),
-            details: details)
+        details.partListHash = self.partListHash
+        let file = NewFile(
+            size: size, etag: self.etag, sha256: self.sha256, checksums: self.checksums,
+            attributes: upload.plan.attributes, details: details
+        ).stored(as: self.id.manifest, isInline: false, in: tree)
         return try entry.uploads.finish(
             &upload, as: file, at: place, in: tree, by: self.subject, sharedBytes: sharedBytes)
     }
 
-    /// Returns whether the chunks have another size or hash than the client has announced.
+    /// Returns whether the parts have another size or hash than the client has announced.
     private func contradicts(_ plan: FileUpload.Plan) -> Bool {
         let hashes = [
             (plan.details.contentHash, self.contentHash),
-            (plan.announcedListHash, self.chunkListHash),
+            (plan.announcedListHash, self.partListHash),
         ]
         return self.parts.sizeBytes != plan.sizeBytes
             || hashes.contains { $0.0 != nil && $0.1 != nil && $0.0 != $0.1 }

@@ -1,18 +1,18 @@
 import OrderedStorage
 import Primitives
 
-/// A drive's index of its large files by content hash and by `FileDetails.chunkListHash`. An upload
+/// A drive's index of its large files by content hash and by `FileDetails.partListHash`. An upload
 /// of such content needs no bytes. Both hash a list of the hashes of consecutive pieces, so equal
 /// values mean equal content, whichever kind they are.
 enum ContentIndex {
     /// Smaller files are sent quickly enough, and are most of a drive's files. They are indexed
-    /// only if they were uploaded in chunks.
+    /// only if they were uploaded in parts.
     static let minFileBytes: UInt64 = 1 << 20
 
     /// Returns the item's index keys.
     static func keys(of item: Item, in drive: BucketName) -> [RowKey<Void>] {
         guard let file = item.file,
-            item.bytes >= Self.minFileBytes || file.details.chunkListHash != nil
+            item.bytes >= Self.minFileBytes || file.details.partListHash != nil
         else { return [] }
         let position = file.head.version.position
         return Self.hashes(of: file).map {
@@ -21,8 +21,8 @@ enum ContentIndex {
     }
 
     private static func hashes(of file: StoredFile) -> [[UInt8]] {
-        let (content, chunks) = (file.details.contentHash, file.details.chunkListHash)
-        let hashes: [[UInt8]?] = content == chunks ? [content] : [content, chunks]
+        let (content, parts) = (file.details.contentHash, file.details.partListHash)
+        let hashes: [[UInt8]?] = content == parts ? [content] : [content, parts]
         return hashes.compactMap { $0 }
     }
 

@@ -2,11 +2,29 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// A resumable upload of a file, which may take days. It is built on a multipart upload, with one
-/// part per chunk.
+/// A resumable upload of a file to a drive, which may take days.
 ///
-/// The upload reserves the file's item number and quota. It survives a closed browser tab, a change
-/// of the client's address or session, and a rename of its folder.
+/// The parts belong to a multipart `Upload` with the same ID, as in S3. This row adds what a drive
+/// needs: whose upload it is, which file it will become, and which parts are missing. It names
+/// items by number, so it survives a rename of its folder, and a change of the client's address or
+/// session.
+///
+/// What is known in advance depends on the client's protocol. See `Plan.Mode`:
+///
+///     mode        declared at the start          ends with            then this row
+///     even        destination, size, part size   CompleteFileUpload   stays for a day
+///     uneven      destination, size, part count  CompleteFileUpload   stays for a day
+///     openEnded   nothing that is enforced       PutFile              is deleted
+///
+/// For example, Ada plans `a.mp4` of 9 MiB in even parts of 4 MiB. That reserves an item number and
+/// 9 MiB of the quota. Parts 3, 1 and 2 arrive at different edges, and the edge that finds none
+/// missing completes the upload. If its response is lost, Ada sends part 2 again, and `finished`
+/// leads to her file. Nextcloud's clients instead send parts of any size, and only their last
+/// request says where the file goes. That is an ordinary `PutFile` whose content is an upload.
+///
+/// Both commands get their file from `NewFile.stored`, and its manifest from `Uploads.assemble`.
+/// Neither accepts the other's uploads: `PutFile` would skip the checks of the plan's size and
+/// hashes, and an open-ended upload is never `isComplete`.
 @Wire public struct FileUpload: WireMessage, Equatable {
     public let id: UploadID
     public let user: UserName
@@ -23,12 +41,12 @@ import Wire
     public let opened: Timestamp
     let kind: ClaimKind
     let basis: ClaimBasis
-    /// The chunks that are durably stored, numbered from 1.
+    /// The parts that are durably stored, numbered from 1.
     public internal(set) var received = PartSet()
     /// The resulting file and the time of completion. Kept for a day, for clients that missed the
     /// response.
     public internal(set) var finished: Finish?
-    /// The total size of the stored chunks if the plan is uneven, and otherwise 0.
+    /// The total size of the stored parts if the plan is uneven, and otherwise 0.
     var unevenBytes: UInt64 = 0
 
     /// The file that a completed upload stored, and when.
@@ -47,36 +65,50 @@ import Wire
     /// The client's description of the upload.
     @Wire public struct Plan: WireMessage, Equatable {
         @Limit(CatalogLimits.objectBytes) public let sizeBytes: UInt64
-        /// The size of every chunk except the last, unless the plan is uneven. It is positive.
-        @Limit(1...CatalogLimits.objectBytes) public internal(set) var chunkBytes: UInt64
+        /// The size of every part except the last, if the `mode` is `even`. It is positive.
+        @Limit(1...CatalogLimits.objectBytes) public internal(set) var partBytes: UInt64
         public var attributes = ObjectAttributes()
-        /// Its `contentHash` is the client's claim, which is verified on completion.
+        /// Its `contentHash` is declared by the client, and verified on completion.
         public var details = FileDetails()
         /// A condition on the file to be overwritten, checked on completion.
         public var precondition: ItemPrecondition = .none
         /// Whether to store the file under a new name if the precondition fails.
         public var keepsBoth = false
-        /// A client-computed hash of all chunk hashes, by which the client can find the upload
+        /// A client-computed hash of all part hashes, by which the client can find the upload
         /// again.
         @Limit(32...32) public var resumeKey: [UInt8]?
-        /// Whether the file is described only at the end, by a `PutFile`. Until then the upload
-        /// takes parts of any size, which count against the quota as they arrive. Its `item` and
-        /// `folder` are the item whose editors may send them.
-        public var isOpenEnded = false
+        /// How the `mode` `openEnded` is stored.
+        public private(set) var isOpenEnded = false
         /// Whether an open-ended upload may be meant for any drive that its user has mounted.
         public var isForAnyDrive = false
-        /// Whether the client has named each chunk by its hash, and so can't resume an upload with
-        /// another chunk size.
-        public var namesChunks = false
+        /// Whether the client has named each part by its hash, and so can't resume an upload with
+        /// another part size.
+        public var namesParts = false
         /// Hashes of a visitor's link and of where they are, from the widest division
-        /// to the narrowest. It needs `ClusterVersion.secondRelease`.
+        /// to the narrowest.
         @Limit(8) public var divisions: [UInt64] = []
-        /// The number of chunks if they have unequal or unknown sizes, and otherwise 0. Each gets
-        /// its size when it arrives, and they must add up to `sizeBytes`. Such a plan names its
-        /// chunks, and needs `ClusterVersion.thirdRelease`.
-        public var unevenChunkCount: UInt16 = 0
+        /// How the `mode` `uneven` is stored: its number of parts. It is 0 in the other modes.
+        public private(set) var unevenPartCount: UInt16 = 0
 
-        public var isUneven: Bool { self.unevenChunkCount > 0 }
+        /// What a plan fixes about the parts.
+        public enum Mode: Equatable, Sendable {
+            /// Each part has `partBytes`, except the last, which has the rest of `sizeBytes`.
+            case even
+            /// Only the number of parts is fixed. Each gets its size when it arrives, and they must
+            /// add up to `sizeBytes`. Such a plan names its parts, and needs
+            /// `ClusterVersion.thirdRelease`.
+            case uneven
+            /// The file is described only at the end, by a `PutFile`. Until then the upload takes
+            /// parts of any size, which count against the quota as they arrive. Its `item` and
+            /// `folder` are the item whose editors may send them.
+            case openEnded
+        }
+
+        /// The mode. It is computed, because the format of the fields is released.
+        public var mode: Mode {
+            if self.isOpenEnded { return .openEnded }
+            return self.unevenPartCount > 0 ? .uneven : .even
+        }
 
         /// Returns whether the precondition rules out replacing `item`, or creating the file if it
         /// is `nil`, at every step. Only an upload that declares its content hash is that strict.
@@ -89,36 +121,41 @@ import Wire
         /// has its name. An upload that must create its file follows none.
         func target(given item: Item?) -> Item? { self.precondition == .absent ? nil : item }
 
-        /// The number of chunks. An empty file has one.
-        public var chunkCount: Int {
-            if self.isUneven { return Int(self.unevenChunkCount) }
-            return max(1, Int(clamping: (self.sizeBytes + self.chunkBytes - 1) / self.chunkBytes))
+        /// The number of parts. An empty file has one. For an open-ended plan it is an estimate.
+        public var partCount: Int {
+            if self.unevenPartCount > 0 { return Int(self.unevenPartCount) }
+            return max(1, Int(clamping: (self.sizeBytes + self.partBytes - 1) / self.partBytes))
         }
 
-        /// Returns the size of a chunk in bytes, or `nil` if the plan doesn't fix it.
-        public func size(of chunk: PartNumber) -> UInt64? {
-            self.isUneven ? nil : self.sizes(of: chunk)?.lowerBound
+        /// Returns the size of a part in bytes, or `nil` if the plan doesn't fix it.
+        public func size(of part: PartNumber) -> UInt64? {
+            self.mode == .even ? self.sizes(of: part)?.lowerBound : nil
         }
 
-        /// Returns the sizes in bytes that a chunk may have, or `nil` if it isn't planned.
-        public func sizes(of chunk: PartNumber) -> ClosedRange<UInt64>? {
-            guard !self.isOpenEnded, Int(chunk.rawValue) <= self.chunkCount else { return nil }
-            if self.isUneven { return 1...max(1, self.sizeBytes) }
-            let start = UInt64(chunk.rawValue - 1) * self.chunkBytes
-            let size = min(self.chunkBytes, self.sizeBytes - start)
-            return size...size
+        /// Returns the sizes in bytes that a part may have, or `nil` if it isn't planned.
+        public func sizes(of part: PartNumber) -> ClosedRange<UInt64>? {
+            guard Int(part.rawValue) <= self.partCount else { return nil }
+            switch self.mode {
+            case .even:
+                let start = UInt64(part.rawValue - 1) * self.partBytes
+                let size = min(self.partBytes, self.sizeBytes - start)
+                return size...size
+            case .uneven: return 1...max(1, self.sizeBytes)
+            case .openEnded: return nil
+            }
         }
 
-        /// The `FileDetails.chunkListHash` that the client has announced, if the plan has it.
+        /// The `FileDetails.partListHash` that the client has announced, if the plan has it.
         var announcedListHash: [UInt8]? {
-            self.namesChunks && self.details.contentHash == nil ? self.resumeKey : nil
+            self.namesParts && self.details.contentHash == nil ? self.resumeKey : nil
         }
 
-        private var isWellFormed: Bool { self.chunkCount <= Int(CatalogLimits.partsPerUpload) }
+        private var isWellFormed: Bool { self.partCount <= Int(CatalogLimits.partsPerUpload) }
     }
 
+    /// Whether all planned parts have arrived. An open-ended upload records none in `received`.
     public var isComplete: Bool {
-        self.finished != nil || self.received.count == self.plan.chunkCount
+        self.finished != nil || self.received.count == self.plan.partCount
     }
 
     func indexKeys(in drive: BucketName) -> [RowKey<Void>] {
@@ -135,12 +172,12 @@ import Wire
         -> Bool
     {
         self.finished == nil && self.user == user && self.folder == folder
-            && self.name == name && self.plan.resumeKey != nil && !self.plan.isOpenEnded
+            && self.name == name && self.plan.resumeKey != nil && self.plan.mode != .openEnded
             && self.plan.resumeKey == plan.resumeKey
             && self.plan.sizeBytes == plan.sizeBytes
-            && self.plan.unevenChunkCount == plan.unevenChunkCount
-            && (self.plan.chunkBytes == plan.chunkBytes
-                || (plan.details.contentHash != nil && !plan.namesChunks))
+            && self.plan.unevenPartCount == plan.unevenPartCount
+            && (self.plan.partBytes == plan.partBytes
+                || (plan.details.contentHash != nil && !plan.namesParts))
     }
 }
 
@@ -151,7 +188,7 @@ extension Uploads {
         let growth = count(upload) - count(before)
         if growth < 0, let before {
             for page in ChunkIDs.pages(of: before) {
-                self.entry.delete(Tables.chunkIDs[name.bucket, name.id, page])
+                self.entry.delete(Tables.partIDs[name.bucket, name.id, page])
             }
         }
         if growth != 0, let tree = try self.entry.tree(of: name.bucket) {
@@ -160,14 +197,20 @@ extension Uploads {
         try self.entry.set(Tables.fileUploads[name.bucket, name.id], to: upload)
     }
 
-    /// Records the arrival of a chunk, if the upload is a `FileUpload` that plans its chunks.
+    /// Records the arrival of a part, if the upload is a `FileUpload` that plans its parts.
     ///
-    /// - Parameter growthBytes: The chunk's size, less that of the one that it replaces.
-    func received(_ chunk: PartNumber, of name: UploadName, growthBytes: Int64) throws(StoreError) {
-        guard var upload = try self.entry.view.fileUpload(name), !upload.plan.isOpenEnded,
-            upload.received.insert(chunk) || upload.plan.isUneven
-        else { return }
-        if upload.plan.isUneven { upload.unevenBytes = upload.unevenBytes.adding(growthBytes) }
+    /// - Parameter growthBytes: The part's size, less that of the one that it replaces.
+    func received(_ part: PartNumber, of name: UploadName, growthBytes: Int64) throws(StoreError) {
+        guard var upload = try self.entry.view.fileUpload(name) else { return }
+        switch upload.plan.mode {
+        case .even:
+            // A part that is sent again has the same size, so the row doesn't change.
+            guard upload.received.insert(part) else { return }
+        case .uneven:
+            _ = upload.received.insert(part)
+            upload.unevenBytes = upload.unevenBytes.adding(growthBytes)
+        case .openEnded: return
+        }
         try self.set(upload, name)
     }
 

@@ -45,7 +45,7 @@ import Wire
         else { throw DriveRefusal.noSuchUpload }
         try self.requireBase(in: tree)
         for part in self.parts
-        where !upload.received.contains(part.number) && !upload.plan.isOpenEnded {
+        where !upload.received.contains(part.number) && upload.plan.mode != .openEnded {
             _ = try part.apply(to: entry)
         }
         return .fileUploadOpened(try entry.view.fileUpload(self.upload) ?? upload)
@@ -55,7 +55,7 @@ import Wire
     private func requireBase(in tree: DriveTree) throws {
         let name = UploadName(bucket: self.drive, id: UploadID(self.base.version))
         if let other = try tree.entry.view.fileUpload(name), other.finished == nil {
-            guard try tree.view.mayReuseChunks(of: other, as: self.subject) else {
+            guard try tree.view.mayReuseParts(of: other, as: self.subject) else {
                 throw DriveRefusal.noSuchItem
             }
         } else {

@@ -35,7 +35,7 @@ import Wire
     }
 
     private func open(in tree: DriveTree) throws -> FileUpload {
-        if self.plan.isOpenEnded { return try self.openWithoutDestination(in: tree) }
+        if self.plan.mode == .openEnded { return try self.openWithoutDestination(in: tree) }
         var found = try tree.view.find(self.path)
         var later: [ItemName] = []
         let free = try tree.uploaderDestination(
@@ -78,7 +78,7 @@ import Wire
             item: target?.number ?? tree.allocateNumber(), isNewItem: target == nil,
             folder: (folders.last ?? parent).number, deferredFolders: later, name: name,
             plan: self.plan, base: self.base, opened: entry.now, kind: self.kind, basis: basis)
-        // An uploader may be anonymous, so only the chunks that they send count against the quota.
+        // An uploader may be anonymous, so only the parts that they send count against the quota.
         return try self.add(upload, reservedBytes: free == nil ? reservedBytes : 0, to: tree)
     }
 
@@ -125,7 +125,7 @@ import Wire
         return upload
     }
 
-    /// Returns the bytes that count against the quota before any chunk arrives.
+    /// Returns the bytes that count against the quota before any part arrives.
     ///
     /// - Throws: `.quotaExceeded` if the unfinished uploads would exceed the quota. The check of
     ///   the file's size doesn't prevent that, since it lets a full drive's files be replaced.
@@ -138,7 +138,7 @@ import Wire
         let all = others.adding(Int64(clamping: size))
         guard others == 0 || all <= quota else { throw DriveRefusal.quotaExceeded }
         // Announcing a file costs nothing, so other users reserve at most half of the free space.
-        // Beyond that, their chunks count as they arrive.
+        // Beyond that, their parts count as they arrive.
         let free = try tree.view.item(.root).flatMap(tree.drive.freeBytes) ?? 0
         let leavesHalf = all.adding(Int64(clamping: size)) <= free
         return leavesHalf || self.subject.user.owner == tree.owner ? size : 0
@@ -149,10 +149,10 @@ import Wire
         _ known: FileUpload, at found: FoundPath, in tree: DriveTree
     ) throws(StoreError) -> FileUpload {
         var upload = known
-        upload.plan = self.plan.with(\.chunkBytes, known.plan.chunkBytes)
+        upload.plan = self.plan.with(\.partBytes, known.plan.partBytes)
         upload.plan.details.fingerprint =
             self.plan.details.fingerprint ?? known.plan.details.fingerprint
-        // Chunks that it already has may be from release 0.2.0.
+        // Parts that it already has may be from release 0.2.0.
         upload.plan.details.hashState = known.plan.details.hashState
         upload.base = self.base
         // The precondition has just been checked against the file that has the name now.
@@ -184,7 +184,7 @@ import Wire
         let head = known.head.copied(as: entry.version, at: entry.now, self.plan.attributes)
         var details = upload.plan.details
         details.contentHash = known.details.contentHash
-        details.chunkListHash = known.details.chunkListHash
+        details.partListHash = known.details.partListHash
         _ = try entry.uploads.finish(
             &upload, as: StoredFile(head: head, details: details), at: place, in: tree,
             by: self.subject, sharedBytes: sharedBytes)
@@ -201,7 +201,7 @@ import Wire
         if file == nil, let sha256 = self.plan.details.fingerprint?.sha256 {
             let index = FingerprintIndex(drive: tree.view, sha256: sha256, subject: self.subject)
             file = try index.matches().verified?.item.file
-            if let found = file, try self.namesOtherChunks(than: found, in: tree) { return nil }
+            if let found = file, try self.namesOtherParts(than: found, in: tree) { return nil }
         }
         // A fingerprint vouches for the bytes, but not for the other hashes that come with them.
         guard let file, file.head.size == size, file.hasTrustedHashes,
@@ -212,20 +212,22 @@ import Wire
     }
 
     /// Returns whether the plan divides the content as a file was divided, but has other hashes.
-    /// Its fingerprint is then false. Chunks of another size can't be compared.
-    private func namesOtherChunks(than file: StoredFile, in tree: DriveTree) throws -> Bool {
-        guard let announced = self.plan.announcedListHash, !self.plan.isUneven else { return false }
-        let stored = file.details.chunkListHash ?? file.details.contentHash
+    /// Its fingerprint is then false. Parts of another size can't be compared.
+    private func namesOtherParts(than file: StoredFile, in tree: DriveTree) throws -> Bool {
+        guard let announced = self.plan.announcedListHash, self.plan.mode != .uneven else {
+            return false
+        }
+        let stored = file.details.partListHash ?? file.details.contentHash
         guard let stored, stored != announced else { return false }
-        guard file.details.chunkListHash != nil else {
-            return min(self.plan.chunkBytes, file.head.size)
+        guard file.details.partListHash != nil else {
+            return min(self.plan.partBytes, file.head.size)
                 == min(CatalogLimits.blockBytes, file.head.size)
         }
         guard
             case .parts(let parts) = try tree.entry.view.manifest(
                 file.head.manifest, in: self.drive)
         else { return false }
-        return parts.partCount == self.plan.chunkCount
+        return parts.partCount == self.plan.partCount
             && parts.runs.allSatisfy {
                 self.plan.size(of: $0.first) == $0.partBytes
                     && self.plan.size(of: $0.last) == $0.partBytes
@@ -243,7 +245,7 @@ import Wire
 
     private func check(_ found: FoundPath, in tree: DriveTree) throws {
         try tree.view.require(.editor, of: self.subject, on: found.items)
-        // Completion checks locks again, but the chunks shouldn't be sent in vain.
+        // Completion checks locks again, but the parts shouldn't be sent in vain.
         let changed = self.plan.keepsBoth ? found.folders : found.items
         guard try tree.locks.view.allowsChanging(changed, by: self.subject) else {
             throw DriveRefusal.locked

@@ -19,7 +19,7 @@ import Wire
     public let isSuspended: Bool
     /// The `Webhook.encryptedURL` for a webhook that was created without one.
     @Limit(Webhook.maxEncryptedURLBytes) public var encryptedURL: [UInt8]?
-    /// Whether the creator is notified of a deletion. It needs `ClusterVersion.secondRelease`.
+    /// Whether the creator is notified of a deletion.
     public var notifies: Bool = false
 
     @Wire public enum Outcome: CommandOutcome {

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Creates a webhook on a folder that its creator can read. It begins with the next change.
-@Wire public struct CreateWebhook: ScopedCommand {
+@Wire public struct CreateWebhook: ScopedCommand, DelegatedCommand {
     public static let rules = CommandRules(
         tag: 139, scope: .dataGroups, proposer: .operator, isIdempotent: true, grows: true)
 
@@ -67,7 +67,7 @@ import Wire
 }
 
 /// Deletes, enables or tests a webhook. Only its creator may, but administrators can delete any.
-@Wire public struct ChangeWebhook: Command {
+@Wire public struct ChangeWebhook: DelegatedCommand {
     public static let rules = CommandRules(
         tag: 140, scope: .dataGroups, proposer: .operator, isIdempotent: true)
 

@@ -3,17 +3,6 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// The cluster-wide ID of a webhook, such as `ada:1f3c`.
-@Wire public struct WebhookID: WireMessage, Hashable, CustomStringConvertible {
-    @Label("_") public let number: UInt64
-    @Label("in") public let drive: BucketName
-
-    public var description: String { "\(self.drive):\(String(self.number, radix: 16))" }
-
-    var key: RowKey<Webhook> { Tables.webhooks[self.drive, self.number] }
-    var messageKey: RowKey<WebhookMessage> { Tables.webhookMessages[self.drive, self.number] }
-}
-
 /// A cursor in a folder's changes, and the URL to which they are sent. See ops/design/webhooks.md.
 @Wire public struct Webhook: WireMessage, Equatable {
     public static let maxURLBytes = 1_024
@@ -55,7 +44,7 @@ import Wire
     var test: WebhookMessage?
     /// The latest attempts, newest first.
     @Limit(Self.maxDeliveries) public internal(set) var deliveries: [WebhookDelivery] = []
-    /// The whole URL, encrypted by `WebhookCipher`. It needs `ClusterVersion.secondRelease`.
+    /// The whole URL, encrypted by `WebhookCipher`.
     @Limit(Self.maxEncryptedURLBytes) public internal(set) var encryptedURL: [UInt8]?
 
     public enum DisableReason: UInt8, WireMessage {
@@ -178,4 +167,9 @@ extension DriveTree {
             try self.entry.set(webhook.id.key, to: webhook)
         }
     }
+}
+
+extension WebhookID {
+    var key: RowKey<Webhook> { Tables.webhooks[self.drive, self.number] }
+    var messageKey: RowKey<WebhookMessage> { Tables.webhookMessages[self.drive, self.number] }
 }

@@ -2,8 +2,7 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Counts the files in a group's drives that wait for each `DecoderPackage`. It needs
-/// `ClusterVersion.secondRelease`.
+/// Counts the files in a group's drives that wait for each `DecoderPackage`.
 @Wire public struct AwaitedPackagesQuery: Query {
     public static let rules = QueryRules(tag: 248, mayAnswerFromMemory: false)
     /// Further backlogs aren't counted.

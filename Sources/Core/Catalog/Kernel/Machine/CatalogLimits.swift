@@ -198,7 +198,6 @@ public enum CatalogLimits {
     public static let uploadsAbortedWithBucket = 1_000
     /// The maximum number of abandoned uploads or unreferenced manifests read at once.
     public static let sweepPage = 256
-    public static let macsPerQuery = 256
     /// The maximum compression and encryption overhead of a chunk.
     public static let chunkSealBytes: UInt32 = 64 << 10
     /// The maximum number of holders that a manifest lists for a chunk.

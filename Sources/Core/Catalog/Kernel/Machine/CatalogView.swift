@@ -1,5 +1,4 @@
 import OrderedStorage
-import Placement
 import Primitives
 import Wire
 
@@ -101,19 +100,8 @@ public struct CatalogView: Sendable {
             from: query.rules.mayAnswerFromMemory ? self : self.metered)
     }
 
-    /// Answers a search, and keeps the drive's index in `loan`.
-    ///
-    /// - Parameter isOverdue: Whether to answer now, with whatever has been found.
-    public func answer(
-        _ query: SearchQuery, using loan: inout SearchCache.Loan,
-        isOverdue: @escaping () -> Bool = { false }
-    ) throws(StoreError) -> CatalogAnswer {
-        if let refusal = try self.refusal(for: query.slot) { return refusal }
-        return SearchQuery.erase(
-            try query.answer(from: self.metered, using: &loan, isOverdue: isOverdue))
-    }
-
-    private func refusal(for slot: Slot?) throws(StoreError) -> CatalogAnswer? {
+    /// Returns the answer to a query about a slot that the group doesn't own, and otherwise `nil`.
+    func refusal(for slot: Slot?) throws(StoreError) -> CatalogAnswer? {
         guard let slot else { return nil }
         switch try self.ownership(of: slot) {
         case .owned: return nil
@@ -121,9 +109,6 @@ public struct CatalogView: Sendable {
         case nil: return .slotNotOwned(Epoch(0))
         }
     }
-
-    public var users: UsersView { UsersView(self) }
-    public func drive(_ name: BucketName) -> DriveView { DriveView(self, name) }
 
     // Any group.
 
@@ -137,6 +122,12 @@ public struct CatalogView: Sendable {
 
     public func streamCount() throws(StoreError) -> UInt64 {
         try self.get(Tables.streamCount.key)?.value ?? 0
+    }
+
+    /// Returns the last applied Raft configuration, or `nil` if the group still has its initial
+    /// one.
+    public func configuration() throws(StoreError) -> [UInt8]? {
+        try self.reader.get(CatalogFamilies.rows, Tables.configuration.key.bytes)
     }
 
     // Data groups.
@@ -160,95 +151,58 @@ public struct CatalogView: Sendable {
         }
     }
 
-    public func indexBuild() throws(StoreError) -> IndexBuild? {
-        try self.get(Tables.indexBuild.key)
+    func value(of row: SlotRowName) throws(StoreError) -> [UInt8]? {
+        try self.value(row.section.family, row.key)
     }
 
-    public func bucket(_ name: BucketName) throws(StoreError) -> Bucket? {
-        try self.get(Tables.buckets[name])
+    /// Returns a summary of the slots that the group owns.
+    public func ownedSlots() throws(StoreError) -> SlotTally {
+        try self.get(Tables.ownedSlots.key) ?? SlotTally()
     }
 
-    public func hasBucket(_ name: BucketName) throws(StoreError) -> Bool {
-        try self.contains(Tables.buckets[name])
+    /// Returns the imports in progress, in slot order. There are few, because each belongs to a
+    /// move recorded in group 0.
+    func slotImports() throws(StoreError) -> [SlotImport] {
+        try self.values(Tables.slotImports.all)
     }
 
-    /// Returns whether the bucket has any object version or delete marker.
-    public func hasObjects(_ bucket: BucketName) throws(StoreError) -> Bool {
-        if try self.contains(Tables.heads.prefix(bucket)) { return true }
-        return try self.contains(Tables.versions.prefix(bucket))
+    func slotDrops() throws(StoreError) -> [SlotDrop] { try self.values(Tables.slotDrops.all) }
+
+    // MARK: Rows that expire
+
+    /// The maximum number of queue entries that one call scans.
+    private static let maxExpiryEntriesRead = 10_000
+
+    /// Returns the group's clock as of the last entry, or as an entry at `reading` would have it.
+    public func clock(at reading: ClockReading? = nil) throws(StoreError) -> GroupClock {
+        var clock: GroupClock = try self.get(Tables.clock.key) ?? GroupClock()
+        clock.time = try self.applied()?.time ?? clock.time
+        if let reading { clock.follow(reading) }
+        return clock
     }
 
-    public func head(_ key: ObjectKey, in bucket: BucketName) throws(StoreError) -> ObjectHead? {
-        try self.get(Tables.heads[bucket, key.utf8])
-    }
-
-    public func manifest(_ id: ManifestID, in bucket: BucketName) throws(StoreError) -> Manifest? {
-        try self.get(Tables.manifests[bucket, id])
-    }
-
-    /// Returns the number of versions and parts that reference the manifest, which must exist.
-    public func references(to id: ManifestID, in bucket: BucketName) throws(StoreError) -> UInt64 {
-        try self.get(Tables.manifestReferences[bucket, id])?.value ?? 1
-    }
-
-    /// Returns the row of a chunk, given its name or that of any of its fragments.
-    public func chunk(_ name: ChunkName, in slot: Slot) throws(StoreError) -> ChunkRow? {
-        try self.get(Tables.chunks[ChunkKey(slot: slot, name: name.whole)])
-    }
-
-    func chunk(_ key: ChunkKey) throws(StoreError) -> ChunkRow? {
-        try self.chunk(key.name, in: key.slot)
-    }
-
-    /// Returns the result of decoding a file's content, or `nil` if it hasn't been decoded yet.
-    public func thumbnails(
-        of manifest: ManifestID, in drive: BucketName
-    ) throws(StoreError) -> ThumbnailRow? {
-        try self.get(Tables.thumbnails[drive, manifest])
-    }
-
-    /// Returns the coverage of the last `CoverNewDrives`.
-    public func coverageOfNewDrives() throws(StoreError) -> Coverage {
-        try self.get(Tables.coverage.key) ?? Coverage()
-    }
-
-    public func accessKey(_ id: AccessKeyID) throws(StoreError) -> AccessKey? {
-        try self.get(Tables.accessKeys[id])
-    }
-
-    // The system group.
-
-    public func cluster() throws(StoreError) -> Cluster? { try self.get(Tables.cluster.key) }
-
-    public func layout() throws(StoreError) -> Layout? { try self.get(Tables.layout.key) }
-
-    public func groupTable() throws(StoreError) -> GroupTable? {
-        try self.get(Tables.groupTable.key)
-    }
-
-    /// Returns the last applied Raft configuration, or `nil` if the group still has its initial
-    /// one.
-    public func configuration() throws(StoreError) -> [UInt8]? {
-        try self.reader.get(CatalogFamilies.rows, Tables.configuration.key.bytes)
-    }
-
-    public func node(_ id: NodeID) throws(StoreError) -> NodeRecord? {
-        try self.get(Tables.nodes[id])
-    }
-
-    /// Returns all nodes in ID order.
-    public func nodes() throws(StoreError) -> [NodeRecord] { try self.values(Tables.nodes.all) }
-
-    /// Returns all URL signing keys in ID order. Their private keys are wrapped.
-    public func urlKeys() throws(StoreError) -> [URLKey] { try self.values(Tables.urlKeys.all) }
-
-    /// Returns the number of changes to node records, or 0 before bootstrap.
-    func nodesVersion() throws(StoreError) -> UInt64 {
-        try self.get(Tables.nodesVersion.key)?.value ?? 0
-    }
-
-    func maxNodeID() throws(StoreError) -> NodeID {
-        NodeID(UInt32(truncatingIfNeeded: try self.get(Tables.maxNodeID.key)?.value ?? 0))
+    /// Returns the first `CatalogLimits.expiredRowsPerCommand` rows in a range of dates in
+    /// `Tables.expiries`.
+    func queuedRows(
+        of section: SlotSection?, after start: Timestamp = Timestamp(milliseconds: .min),
+        through end: Timestamp = Timestamp(milliseconds: .max)
+    ) throws(StoreError) -> [SlotRowName] {
+        guard start < end else { return [] }
+        let keys = [start, end].map {
+            Tables.expiries.prefix(section?.rawValue ?? 0, $0 + .milliseconds(1)).prefix
+        }
+        let cursor = self.scan(
+            RowRange(table: Tables.expiries, prefix: [], start: keys[0], end: keys[1]))
+        var rows: [SlotRowName] = []
+        var read = 0
+        while rows.count < CatalogLimits.expiredRowsPerCommand, read < Self.maxExpiryEntriesRead,
+            let row = try cursor.next()?.fields().2
+        {
+            read += 1
+            // Rows in other groups' slots are expired by their owner.
+            if try self.owns(row) { rows.append(row) }
+        }
+        return rows
     }
 }
 

@@ -25,10 +25,6 @@ public protocol Command: WireMessage, Equatable {
     /// Who may propose this command. Implement it only if `rules.proposer` is `nil`.
     var proposer: CommandProposer { get }
 
-    /// Returns whether the leader may propose this command on behalf of a user with this
-    /// credential.
-    func isAllowed(to proof: VerifiedCredential) -> Bool
-
     /// Whether this command permanently enlarges the state. Leaders refuse such commands while
     /// disks are full. Implement it only if the answer depends on the command's fields.
     ///
@@ -53,7 +49,6 @@ extension Command {
     /// Defaults to the leader if neither the rules nor the command specify a proposer.
     public var proposer: CommandProposer { Self.rules.proposer ?? .leader }
     public var grows: Bool { Self.rules.grows }
-    public func isAllowed(to proof: VerifiedCredential) -> Bool { false }
 
     public func result(in entry: OpenEntry) throws(StoreError) -> CommandResult {
         CommandResult(try self.apply(to: entry))
@@ -102,27 +97,9 @@ public struct AnyCommand: Equatable, Sendable {
     public var slot: Slot? { self.command.slot }
     public var proposer: CommandProposer { self.command.proposer }
     public var grows: Bool { self.command.grows }
-    public func isAllowed(to proof: VerifiedCredential) -> Bool {
-        self.command.isAllowed(to: proof)
-    }
     public var isIdempotent: Bool { self.rules.isIdempotent }
 
     public static func == (a: Self, b: Self) -> Bool { a.command.isEqual(to: b.command) }
-}
-
-extension AnyCommand: WireMessage {
-    public func encode(into writer: inout ByteWriter) {
-        CommandTag.write(self.rules.tag, into: &writer)
-        self.command.encode(into: &writer)
-    }
-
-    public init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        guard let type = CommandTable.type(of: try CommandTag.read(from: &reader)) else {
-            throw .invalid(field: "operation", offset: at)
-        }
-        self.init(try type.init(from: &reader))
-    }
 }
 
 /// A placeholder for a command that this release can't decode, which lets the rest of its entry be

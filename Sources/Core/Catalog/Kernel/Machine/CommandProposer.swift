@@ -1,5 +1,4 @@
 import Primitives
-import Wire
 
 /// Who proposes a command. `CallTable` enforces it for commands that arrive over the network.
 ///
@@ -24,29 +23,4 @@ public enum CommandProposer: Equatable, Sendable {
     /// The node ID of the operator's processes. It is the maximum; real nodes are numbered from the
     /// bottom.
     public static let operatorNode = NodeID(.max)
-}
-
-extension CatalogCommand {
-    /// Returns who may propose an encoded command, decoding it only if that depends on its fields.
-    ///
-    /// - Throws: `FormatError` if this release can't decode the command, which no node may then
-    ///   propose.
-    public static func proposer(ofEncoded bytes: [UInt8]) throws(FormatError) -> CommandProposer {
-        guard let type = CommandTable.type(of: Self.peek(bytes).tag) else {
-            throw .invalid(field: "operation", offset: 0)
-        }
-        if let proposer = type.rules.proposer { return proposer }
-        return try CatalogCommand(decoding: bytes).operation.proposer
-    }
-
-    /// Returns an encoded command's tag, and whether it has neither identity nor audit entries. If
-    /// the input is malformed, returns the unused tag 0.
-    public static func peek(_ bytes: [UInt8]) -> (tag: UInt16, isBare: Bool) {
-        var reader = ByteReader(bytes)
-        do throws(FormatError) {
-            let fields = try reader.readFieldCount(2, to: .max)
-            let identity = try reader.readOptionalMessage(CommandIdentity.self)
-            return (try CommandTag.read(from: &reader), identity == nil && fields == 2)
-        } catch { return (0, true) }
-    }
 }

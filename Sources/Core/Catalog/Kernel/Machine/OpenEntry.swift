@@ -5,8 +5,9 @@ import Wire
 /// The transaction in which a log entry is evaluated. It buffers the writes of the entry's commands
 /// and caches the rows that they read repeatedly.
 ///
-/// Commands change the state through small per-domain types, such as `Chunks` and `Objects`, which
-/// share the entry.
+/// It knows no domain. Each area adds small writers that share the entry, such as `Chunks` and
+/// `Objects`, and keeps what they must remember in an `EntryCache`. `CommandRunner` decides which
+/// steps a command takes.
 public final class OpenEntry {
     let view: CatalogView
     /// The current version's position within the entry. Each command takes at least one.
@@ -23,21 +24,15 @@ public final class OpenEntry {
     /// The running command, or `nil` between commands.
     private(set) var command: (any Command)?
     /// The current command's result, if it has aborted.
-    private var abortResult: CommandResult?
+    private(set) var abortResult: CommandResult?
     /// Whether an invalid row was written between commands, which fails the whole entry.
     private var hasInvalidRow = false
     /// The command streams used in this entry. Their rows are written once, at the end.
     var streams: [CommandStreamID: StreamState] = [:]
     private var ownerships: [Slot: SlotOwnership] = [:]
-    /// The buckets read in this entry, including their changes so far.
-    private var buckets: [BucketName: Bucket] = [:]
-    /// The repair ledger, loaded on first use.
-    private var ledger: RepairLedger?
-    private var isLedgerChanged = false
+    /// What the areas have cached, at most one of each type.
+    private var caches: [any EntryCache] = []
     private let overlay: OverlayReader
-    /// The drive trees being changed. Their rows are written after the last of a run of drive
-    /// commands.
-    private var trees: [DriveTree] = []
     private var base: Savepoint
 
     struct Output {
@@ -62,6 +57,8 @@ public final class OpenEntry {
         fileprivate var written: OverlayReader?
         fileprivate var ordinal = -1
         fileprivate var output: Output
+        /// Whether the clock has a new anchor, which the entry must store before its commands run.
+        let hasNewAnchor: Bool
 
         init(
             of group: GroupID, at index: LogIndex, _ reading: ClockReading, history: UInt64,
@@ -70,13 +67,10 @@ public final class OpenEntry {
             (self.group, self.index, self.reading, self.store) = (group, index, reading, store)
             self.history = history
             self.output = Output(random: SeededGenerator(seed: history ^ index.rawValue))
-            self.clock = try CatalogView(store).clock()
-            let anchor = self.clock.anchor
-            self.clock.follow(reading)
-            guard self.clock.anchor != anchor else { return }
-            let entry = OpenEntry(from: self)
-            try entry.setClock(self.clock)
-            self.written = try entry.save().written
+            var clock = try CatalogView(store).clock()
+            let anchor = clock.anchor
+            clock.follow(reading)
+            (self.clock, self.hasNewAnchor) = (clock, clock.anchor != anchor)
         }
     }
 
@@ -89,24 +83,12 @@ public final class OpenEntry {
         self.view = CatalogView(self.meter)
     }
 
-    // The per-domain writers. Each may call only those listed before it.
-
-    var notifications: Notifications { Notifications(entry: self) }
-    var globalIndex: GlobalIndex { GlobalIndex(entry: self) }
-    var auditQueue: AuditQueue { AuditQueue(entry: self) }
-    var chunks: Chunks { Chunks(entry: self) }
-    var quotas: Quotas { Quotas(entry: self) }
-    var manifests: Manifests { Manifests(entry: self) }
-    var objects: Objects { Objects(entry: self) }
-    var uploads: Uploads { Uploads(entry: self) }
-    var secrets: Secrets { Secrets(entry: self) }
-    var revocations: URLRevocations { URLRevocations(entry: self) }
-    var slots: Slots { Slots(entry: self) }
     var slotRows: SlotRows { SlotRows(entry: self) }
-    var system: SystemRows { SystemRows(entry: self) }
 
     /// The position of the current command in the entry.
     var commandIndex: Int { self.output.results.count }
+    /// The rows that the entry's commands have read and written.
+    var totalRows: Int { self.output.totalRows }
     /// The state before the entry. Its reads count against no budget.
     var viewBefore: CatalogView { CatalogView(self.base.store) }
     var group: GroupID { self.base.group }
@@ -116,46 +98,25 @@ public final class OpenEntry {
     /// The log time, for stamps and for refusing what has expired. Ask `clock` before deleting.
     var now: Timestamp { self.base.clock.time }
 
-    /// Stores the clock, and cuts the backup hold to its lifetime if log time has gone back.
-    func setClock(_ clock: GroupClock) throws(StoreError) {
+    /// Stores the clock. Call `setClock`, which also corrects what depends on it.
+    func storeClock(_ clock: GroupClock) {
         self.base.clock = clock
         self.put(Tables.clock.key, clock)
-        guard let hold = try self.view.backupHold(), hold.lifespan.start > self.now else { return }
-        let cut = BackupHold(holder: hold.holder, expires: self.now + BackupHold.lifetime)
-        self.put(Tables.backupHold.key, cut)
     }
 
-    /// Performs the commands that have no result yet, until one aborts or the entry is full.
-    ///
-    /// - Returns: The command that aborted, or `nil`. After an abort, the entry must be discarded.
-    func performRemaining(
-        _ commands: ArraySlice<CatalogCommand>,
-        until isFull: (_ next: Int, _ rows: Int) -> Bool = { _, _ in false }
-    ) throws(StoreError) -> (index: Int, result: CommandResult)? {
-        for index in self.output.results.count..<commands.endIndex {
-            if isFull(index, self.output.totalRows) { break }
-            do throws(StoreError) { try self.perform(commands[index]) } catch {
-                guard error == .aborted else { throw error }
-                return (index, self.abortResult ?? .refused(.overBudget))
-            }
-        }
-        return nil
-    }
-
-    /// Performs a command at most once per command stream and records its result.
-    ///
-    /// - Parameter rejection: A result to record instead of running the command.
+    /// Gets a command's result from `body` at most once per command stream, and records it.
     func perform(
-        _ command: CatalogCommand, rejectedWith rejection: CommandResult? = nil
+        _ operation: AnyCommand, as identity: CommandIdentity?,
+        _ body: () throws(StoreError) -> CommandResult
     ) throws(StoreError) {
         self.takeNextVersion()
         let rowsBefore = self.rowsUsed
         self.output.rowCounts.append(0)
         defer { self.charge(rows: self.rowsUsed - rowsBefore) }
-        let result = try self.earlyResult(of: command)
+        let result = try self.earlyResult(of: operation.rules, as: identity)
         if let result { return self.output.results.append(result) }
-        let outcome = if let rejection { rejection } else { try self.run(command) }
-        if let identity = command.identity { self.record(outcome, of: identity) }
+        let outcome = try body()
+        if let identity { self.record(outcome, of: identity) }
         self.output.results.append(outcome)
     }
 
@@ -169,10 +130,11 @@ public final class OpenEntry {
     }
 
     /// Returns the result of a command that must not run, because it is misdirected or a duplicate.
-    private func earlyResult(of command: CatalogCommand) throws(StoreError) -> CommandResult? {
-        let rules = command.operation.rules
+    private func earlyResult(
+        of rules: CommandRules, as identity: CommandIdentity?
+    ) throws(StoreError) -> CommandResult? {
         guard rules.scope.contains(self.group) else { return .refused(.wrongGroup) }
-        guard let identity = command.identity else {
+        guard let identity else {
             return rules.isIdempotent ? nil : .refused(.malformed)
         }
         // Check the command stream before slot ownership, so that a duplicate gets its original
@@ -186,46 +148,32 @@ public final class OpenEntry {
         }
     }
 
-    private func run(_ request: CatalogCommand) throws(StoreError) -> CommandResult {
-        let command = request.operation.command
-        // Other commands access drive rows directly, so cached trees must be written first.
-        try self.finishTrees(unless: command)
+    /// Makes new versions follow those of a command's slot.
+    ///
+    /// - Returns: The command's refusal if the group doesn't own the slot, and otherwise `nil`.
+    func admit(_ command: any Command) throws(StoreError) -> CommandResult? {
         self.versionBase = 0
-        if let slot = command.slot {
-            switch try self.ownership(of: slot) {
-            case .owned(_, let base): self.versionBase = base
-            case .released(let epoch, _): return .refused(.slotNotOwned(epoch))
-            case nil: return .refused(.slotNotOwned(Epoch(0)))
-            }
+        guard let slot = command.slot else { return nil }
+        switch try self.ownership(of: slot) {
+        case .owned(_, let base): self.versionBase = base
+        case .released(let epoch, _): return .refused(.slotNotOwned(epoch))
+        case nil: return .refused(.slotNotOwned(Epoch(0)))
         }
-        if let refusal = command.scopeRefusal { return refusal }
-        self.begin(command)
-        let result = try command.result(in: self)
-        if let audit = request.audit, audit.result ?? result == result {
-            for new in audit.entries where new.slot == command.slot { try self.auditQueue.add(new) }
-        }
-        if command is CopyObject { try self.runPlantedBug() }
-        if CommandBug.dutyCrash.isPlanted, command is AuthorizeDeletions {
-            throw .misuse("a planted bug crashes the leader")
-        }
-        guard self.meter.remainingRows >= 0 else { throw .aborted }
-        self.begin(nil)
-        try self.finishTrees(unless: command)
-        return result
+        return nil
     }
 
-    private func runPlantedBug() throws(StoreError) {
-        switch CommandBug.allCases.first(where: \.isPlanted) {
-        case nil, .dutyCrash: break
-        case .crash: throw .misuse("a planted bug crashes the leader")
-        case .endlessLoop: while true { try self.meter.countRow() }
-        case .invalidRow: self.put(CatalogFamilies.rows, Tables.repairLedger.key.bytes, [])
-        case .longKey: self.delete(CatalogFamilies.rows, Array(repeating: 0, count: 1 << 16))
-        case .hugeEntry:
-            let value = [UInt8](repeating: 0, count: CatalogLimits.entryBytes)
-            self.put(CatalogFamilies.rows, Tables.configuration.key.bytes, value)
-        case .failure: throw .corrupt("a planted bug fails the command")
-        }
+    /// Applies a command within its budget of rows, which also covers `epilogue`.
+    ///
+    /// - Throws: `StoreError.aborted` if either aborts or exceeds the budget.
+    func run(
+        _ command: any Command, epilogue: (CommandResult) throws(StoreError) -> Void
+    ) throws(StoreError) -> CommandResult {
+        self.begin(command)
+        let result = try command.result(in: self)
+        try epilogue(result)
+        guard self.meter.remainingRows >= 0 else { throw .aborted }
+        self.begin(nil)
+        return result
     }
 
     /// Makes new versions follow those of a slot, for a command that spans several slots.
@@ -233,7 +181,7 @@ public final class OpenEntry {
     /// - Returns: Whether the group owns the slot.
     func enter(_ slot: Slot) throws(StoreError) -> Bool {
         guard case .owned(_, let base) = try self.ownership(of: slot) else { return false }
-        if base != self.versionBase { try self.finishTrees() }
+        if base != self.versionBase { try self.settleCaches() }
         self.versionBase = base
         return true
     }
@@ -265,34 +213,15 @@ public final class OpenEntry {
             && writtenBytes < CatalogLimits.entryBytes / 2
     }
 
-    private func finishTrees(unless command: any Command) throws(StoreError) {
-        guard !self.trees.isEmpty, !(command is any ItemCommand) else { return }
-        try self.finishTrees()
+    private func settleCaches() throws(StoreError) {
+        for cache in self.caches { try cache.settle() }
     }
 
-    private func finishTrees() throws(StoreError) {
-        for tree in self.trees { try tree.finish() }
-        self.trees = []
-    }
-
-    /// Returns a drive's tree, or `nil` if the drive doesn't exist.
-    ///
-    /// - Throws: `StoreError.aborted` if the command's client has been fenced.
-    func tree(of drive: BucketName) throws(StoreError) -> DriveTree? {
-        let known = self.trees.first { $0.name == drive }
-        guard let tree = try known == nil ? DriveTree(self, drive) : known else { return nil }
-        if known == nil { self.trees.append(tree) }
-        try FenceWriter.check(tree)
-        return tree
-    }
-
-    /// Writes the cached drive trees, command streams and repair ledger.
+    /// Writes the command streams, and all that the caches have held back.
     private func flush() throws(StoreError) {
-        try self.finishTrees()
+        try self.settleCaches()
         self.writeStreams()
-        if let ledger = self.ledger, self.isLedgerChanged {
-            self.put(Tables.repairLedger.key, ledger)
-        }
+        for cache in self.caches { cache.flush(to: self) }
         if self.hasInvalidRow { throw .aborted }
     }
 
@@ -340,15 +269,9 @@ public final class OpenEntry {
         self.ordinal + count + CatalogLimits.commandsPerEntry <= VersionID.maxPerEntry
     }
 
-    /// Returns the version for an object that the current command creates. It is numbered if the
-    /// bucket has versioning enabled.
-    func version(in bucket: Bucket) -> VersionID {
-        bucket.versioning == .enabled ? self.version.numbered : self.version
-    }
-
     // Writes.
 
-    /// Writes a slot's row, and updates its `IndexEntries` and the `GlobalIndex`. A `nil` value
+    /// Writes a slot's row, updates its `IndexEntries` and calls its `RowObserver`. A `nil` value
     /// deletes the row.
     func set<Value: WireMessage>(_ key: RowKey<Value>, to value: Value?) throws(StoreError) {
         let row = ImportedRow(name: key.name, value: value?.row)
@@ -356,7 +279,7 @@ public final class OpenEntry {
         if let bytes = row.value {
             indexes = try self.slotRows.indexEntries(ofNew: row.name, bytes)
         }
-        try self.globalIndex.note(row.name, becoming: row.value)
+        try key.kind.observer?.note(row.name, becoming: row.value, in: self)
         try self.slotRows.replace(row, indexes)
     }
 
@@ -364,7 +287,7 @@ public final class OpenEntry {
     func add<Value: WireMessage>(_ key: RowKey<Value>, _ value: Value) throws(StoreError) {
         let (row, bytes) = (key.name, value.row)
         let indexes = try self.slotRows.indexEntries(ofNew: row, bytes)
-        try self.globalIndex.note(row, becoming: bytes)
+        try key.kind.observer?.note(row, becoming: bytes, in: self)
         try self.slotRows.write(row, bytes, indexes)
     }
 
@@ -423,29 +346,21 @@ public final class OpenEntry {
 
     // Cached rows.
 
-    /// Returns an S3 bucket. Returns `nil` for a drive, so that object commands can't modify one.
-    func bucket(_ name: BucketName) throws(StoreError) -> Bucket? {
-        try self.anyBucket(name).flatMap { $0.isDrive ? nil : $0 }
-    }
-
-    /// Returns a bucket, even if it belongs to a drive.
-    func anyBucket(_ name: BucketName) throws(StoreError) -> Bucket? {
-        if let known = self.buckets[name] {
-            try self.meter.countRow()
-            return known
+    /// Returns the entry's cache of a type, and creates it on first use.
+    func cache<Cache: EntryCache>(_: Cache.Type) -> Cache {
+        // There are only a few, and comparing types is much cheaper than hashing or casting.
+        for cache in self.caches where type(of: cache) == Cache.self {
+            return unsafeDowncast(cache, to: Cache.self)
         }
-        let bucket = try self.view.bucket(name)
-        self.buckets[name] = bucket
-        return bucket
+        let cache = Cache()
+        self.caches.append(cache)
+        return cache
     }
 
-    func setBucket(_ name: BucketName, _ bucket: Bucket?) {
-        self.buckets[name] = bucket
-        self.put(Tables.buckets[name], bucket)
+    /// Notifies the caches that a row of a section was written past them.
+    func forgetCached(_ section: SlotSection) {
+        for cache in self.caches { cache.forget(section) }
     }
-
-    /// Drops the bucket cache. Call it after changing bucket rows without `setBucket`.
-    func forgetCachedBuckets() { self.buckets = [:] }
 
     func ownership(of slot: Slot) throws(StoreError) -> SlotOwnership? {
         if let known = self.ownerships[slot] {
@@ -460,18 +375,5 @@ public final class OpenEntry {
     func setOwnership(of slot: Slot, _ ownership: SlotOwnership) {
         self.ownerships[slot] = ownership
         self.put(Tables.slots[slot], ownership)
-    }
-
-    /// Returns the repair ledger, including this entry's changes. It is written once, at the end.
-    func repairLedger() throws(StoreError) -> RepairLedger {
-        if let ledger = self.ledger { return ledger }
-        let ledger = try self.view.repairLedger()
-        self.ledger = ledger
-        return ledger
-    }
-
-    func setRepairLedger(_ ledger: RepairLedger) {
-        self.isLedgerChanged = self.isLedgerChanged || ledger != self.ledger
-        self.ledger = ledger
     }
 }

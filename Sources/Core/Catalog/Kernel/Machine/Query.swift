@@ -135,18 +135,3 @@ extension Query {
         }
     }
 }
-
-extension AnyQuery: WireMessage {
-    public func encode(into writer: inout ByteWriter) {
-        writer.write(self.rules.tag)
-        self.query.encode(into: &writer)
-    }
-
-    public init(from reader: inout ByteReader) throws(FormatError) {
-        let at = reader.offset
-        guard let type = QueryTable.type(of: try reader.read()) else {
-            throw .invalid(field: "query", offset: at)
-        }
-        self.init(try type.init(from: &reader))
-    }
-}

@@ -44,73 +44,6 @@ import Wire
     }
 }
 
-/// The current version of an object.
-@Wire public struct ObjectHead: WireMessage, Equatable {
-    public let version: VersionID
-    public let manifest: ManifestID
-    /// Whether the manifest holds the object's data. An inline manifest references no chunks, so it
-    /// can be deleted without being read.
-    public let isInline: Bool
-    /// The version of the bucket whose key encrypts the data. Readers get it together with the
-    /// manifest ID, so they never use the key of an earlier bucket with the same name.
-    public let sealedFor: VersionID
-    public let size: UInt64
-    public let modified: Timestamp
-    public let etag: ObjectETag
-    @Limit(32...32) public internal(set) var sha256: [UInt8]?
-    @Limit(CatalogLimits.checksumsPerObject) public let checksums: [ObjectChecksum]
-    public var attributes: ObjectAttributes
-}
-
-/// A bucket's row.
-@Wire public struct Bucket: WireMessage, Equatable {
-    public let name: BucketName
-    /// Distinguishes the bucket from earlier ones with the same name, which had different keys.
-    public let version: VersionID
-    public internal(set) var owner: OwnerID
-    /// When the bucket was created. A restore resets it for drives, which gives them a new restore
-    /// generation.
-    public internal(set) var created: Timestamp
-    /// The bucket's key, wrapped by the master key. It is empty if it was omitted from an answer.
-    @Limit(CatalogLimits.wrappedBytes) public internal(set) var wrappedKey: [UInt8]
-    public internal(set) var revocations: URLRevocationState
-    @Limit(CatalogLimits.crossOriginRules) public var crossOrigin: [CrossOriginRule]
-    public var versioning: Versioning
-    public var settings: BucketSettings
-    /// Whether the bucket backs a drive. A drive's files have no object keys, so commands and
-    /// queries that address objects by key find nothing in it.
-    public let isDrive: Bool
-
-    /// Whether every body gets a `BlockDigest` for each block, and a CRC-32.
-    public var hasBlockDigests: Bool { self.isDrive }
-
-    /// Creates a bucket's row. Pass `nil` as `revocations` for a new bucket.
-    public init(
-        name: BucketName, version: VersionID, owner: OwnerID, created: Timestamp,
-        wrappedKey: [UInt8], revocations: URLRevocationState? = nil,
-        crossOrigin: [CrossOriginRule] = [],
-        versioning: Versioning = .never, settings: BucketSettings = BucketSettings(),
-        isDrive: Bool = false
-    ) {
-        self.name = name
-        self.version = version
-        self.owner = owner
-        self.created = created
-        self.wrappedKey = wrappedKey
-        self.revocations = revocations ?? URLRevocationState(epoch: version)
-        self.crossOrigin = crossOrigin
-        self.versioning = versioning
-        self.settings = settings
-        self.isDrive = isDrive
-    }
-
-    public var withoutKey: Bucket { self.with(\.wrappedKey, []) }
-
-    public var withoutCrossOrigin: Bucket { self.with(\.crossOrigin, []) }
-
-    private var isWellFormed: Bool { CrossOriginRule.areWithinLimits(self.crossOrigin) }
-}
-
 /// A group's ownership of a slot.
 @Wire public enum SlotOwnership: WireMessage, Equatable {
     /// The group owns the slot, and adds `versionBase` to the log index in the slot's versions.
@@ -137,12 +70,4 @@ import Wire
     public var firstUnused: UInt64
     /// The log time of the last use, accurate to `CatalogLimits.streamTouchInterval`.
     public var lastUsed: Timestamp
-}
-
-/// The cluster's row in group 0.
-@Wire public struct Cluster: WireMessage, Equatable {
-    public let id: ClusterID
-    public let created: Timestamp
-    /// The initial access key, until its data group has stored it.
-    public internal(set) var firstAccessKey: AccessKey?
 }

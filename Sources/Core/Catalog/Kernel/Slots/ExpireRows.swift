@@ -59,8 +59,7 @@ extension ExpireRows {
         var expired: [(rank: Int, end: Timestamp, row: SlotRowName)] = []
         for section in SlotSection.allCases where section.isIndexed {
             let first = try view.queuedRows(of: section, through: clock.time)
-            let weight =
-                section == Tables.lifecycleScans.section ? CatalogLimits.expiredRowsPerCommand : 1
+            let weight = section.kind.expiryWeight
             for (rank, row) in first.enumerated() {
                 guard let value = try view.value(of: row), let span = try row.lifespan(value) else {
                     continue

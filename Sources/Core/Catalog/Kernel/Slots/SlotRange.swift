@@ -11,3 +11,16 @@ import Wire
 
     private var isWellFormed: Bool { self.first <= self.last }
 }
+
+extension Epoch {
+    /// The epoch in which slots get their first owner.
+    public static let firstOfSlots = Epoch(1)
+}
+
+extension SlotRange {
+    public var count: Int { Int(self.last.rawValue) - Int(self.first.rawValue) + 1 }
+
+    public func overlaps(_ other: SlotRange) -> Bool {
+        self.first <= other.last && other.first <= self.last
+    }
+}

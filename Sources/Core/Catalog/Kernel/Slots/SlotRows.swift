@@ -46,15 +46,8 @@ struct SlotRows {
     private func eraseIndexEntries(of row: SlotRowName, _ value: [UInt8]) throws(StoreError) {
         let indexes = try row.section.kind.indexEntries(ofStored: row.key, value)
         for key in indexes.keys { self.entry.delete(key) }
-        if let secret = indexes.secret {
-            try self.entry.secrets.count(secret.envelope, isAdded: false)
-        }
-        try self.entry.chunks.countRepairs(indexes.repairs, isAdded: false)
-        self.forgetCached(row)
-    }
-
-    private func forgetCached(_ row: SlotRowName) {
-        if row.section == Tables.buckets.section { self.entry.forgetCachedBuckets() }
+        try indexes.tally?.count(in: self.entry, isAdded: false)
+        self.entry.forgetCached(row.section)
     }
 
     // MARK: Writing
@@ -75,39 +68,14 @@ struct SlotRows {
             self.entry.delete(row.name.section.family, row.name.key)
             return
         }
-        try self.write(row.name, try self.translated(value, of: row.name), indexes)
+        try self.write(row.name, value, indexes)
     }
 
     func write(_ row: SlotRowName, _ value: [UInt8], _ indexes: IndexEntries) throws(StoreError) {
         self.entry.put(row.section.family, row.key, value)
         for key in indexes.keys { self.entry.put(key) }
-        if let secret = indexes.secret {
-            try self.entry.secrets.count(secret.envelope, isAdded: true)
-        }
-        try self.entry.chunks.countRepairs(indexes.repairs, isAdded: true)
-        self.forgetCached(row)
-    }
-
-    /// Replaces the old group's log indices in a chunk row, since they are meaningless here. As a
-    /// result, this group's earlier recounts can't correct the chunk, and pending copies are
-    /// requested again.
-    private func translated(_ value: [UInt8], of row: SlotRowName) throws(StoreError) -> [UInt8] {
-        guard var chunk = try row.key(in: Tables.chunks)?.decode(value) else { return value }
-        chunk.corrected = self.entry.index
-        for record in chunk.records {
-            chunk[record.fragment].repair?.instructedAt = self.entry.index
-        }
-        return chunk.row
-    }
-
-    /// Returns whether adding these secrets stays within `CatalogLimits.masterKeys`.
-    func canCount(_ secrets: [[UInt8]]) throws(StoreError) -> Bool {
-        guard !secrets.isEmpty else { return true }
-        var keys = Set(try self.entry.view.masterKeys().secrets.map(\.key))
-        for secret in secrets {
-            if let key = WrappedSecret.masterKey(of: secret) { keys.insert(key) }
-        }
-        return keys.count <= CatalogLimits.masterKeys
+        try indexes.tally?.count(in: self.entry, isAdded: true)
+        self.entry.forgetCached(row.section)
     }
 
     func setImport(_ pending: SlotImport) {

@@ -21,7 +21,7 @@ public struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable,
         self.rawValue = section
     }
 
-    public static let first = Tables.buckets.section
+    public static let first = SlotSection(of: kinds[0])
     public static let allCases = kinds.enumerated().map { place, kind in
         invariant(kind.section == UInt8(place + 1), "section \(place + 1) is missing or repeated")
         return SlotSection(of: kind)

@@ -90,7 +90,6 @@ extension UInt16: KeyNumber {}
 extension UInt64: KeyNumber {}
 extension UInt128: KeyNumber {}
 extension Int64: KeyNumber {}
-extension ChunkQueue: KeyNumber {}
 extension ItemNumber: KeyNumber {}
 extension ManifestID: KeyNumber {}
 extension NodeID: KeyNumber {}
@@ -98,7 +97,6 @@ extension CommandStreamID: KeyNumber {}
 extension Slot: KeyNumber {}
 extension SlotSection: KeyNumber {}
 extension UploadID: KeyNumber {}
-extension UserNotification.Kind: KeyNumber {}
 extension VersionID: KeyNumber {}
 
 extension Timestamp: KeyNumber {

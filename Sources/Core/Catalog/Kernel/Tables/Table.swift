@@ -66,8 +66,11 @@ extension Table where Key == NoKey {
 }
 
 extension Table where Value == Void {
-    init(_ byte: UInt8, section: UInt8? = nil, paidBy payer: RowPayer) {
-        self.kind = RowKind(byte: byte, section: section, payer: payer) {
+    init(
+        _ byte: UInt8, section: UInt8? = nil, paidBy payer: RowPayer,
+        restore: RestoreRule<Key, Value>? = nil
+    ) {
+        self.kind = RowKind(byte: byte, section: section, payer: payer, restorer: restore?.base) {
             (key) throws(FormatError) in
             try Self.parse(key, after: byte)
         }
@@ -84,33 +87,30 @@ extension Table where Value: WireMessage {
     ///     slot or index a slot's rows; the others belong to the group itself. It never changes.
     ///   - section: The table's number in slot moves. Numbers have no gaps, and never change.
     ///   - payer: What keeps a user from piling up rows.
-    ///   - isRestored: Whether restoring a backup brings the rows back.
+    ///   - restore: What restoring a backup does with the rows. A table with a section must say.
     ///   - matches: Whether a value may be stored under a key.
-    ///   - listed: The row's entries in the `GlobalIndex`. Commands that change them use `set`.
+    ///   - observer: What must see a row's changes. Commands that it concerns use `OpenEntry.set`.
     ///   - secret: The row's wrapped secret, which is counted and rewrapped.
     ///   - lifespan: How long the row is kept, or `nil` if it never expires.
     ///   - expire: Expires a row instead of just deleting it, or does a bounded part of that work.
     ///     Afterwards the row is deleted, has a later expiry, or stays queued for the rest.
+    ///   - expiryWeight: How many rows of other tables expire for each of these when all wait.
     ///   - restamp: Corrects a row whose `Lifespan.stamp` is in the future. By default it expires.
     init(
         _ byte: UInt8? = nil, in family: Family = CatalogFamilies.rows, section: UInt8? = nil,
-        paidBy payer: RowPayer, isRestored: Bool = true,
+        paidBy payer: RowPayer, restore: RestoreRule<Key, Value>? = nil,
         matches: (@Sendable (Key.Field, Value) -> Bool)? = nil,
         indexes: (@Sendable (Key.Field, Value) -> IndexEntries)? = nil,
-        listed: (@Sendable (Value) -> [GlobalEntry])? = nil,
-        secret: (@Sendable (Key.Field, Value) -> StoredSecret?)? = nil,
+        observer: TableObserver<Value>? = nil,
+        secret: (@Sendable (Key.Field, Value) -> (any RowTally)?)? = nil,
         lifespan: (@Sendable (Value) -> Lifespan?)? = nil,
-        expire: Action? = nil, restamp: Action? = nil
+        expire: Action? = nil, expiryWeight: Int = 1, restamp: Action? = nil
     ) {
-        var listing: RowKind.Listing?
-        if let listed {
-            listing = { (bytes) throws(FormatError) in listed(try Value(decoding: bytes)) }
-        }
         let needsKey = matches != nil || indexes != nil || secret != nil
         self.kind = RowKind(
             byte: byte, family: family, section: section, payer: payer, valueType: Value.self,
-            isRestored: isRestored, isIndexed: needsKey || lifespan != nil,
-            hasSecrets: secret != nil, listed: listing,
+            restorer: restore?.base, isIndexed: needsKey || lifespan != nil,
+            hasSecrets: secret != nil, observer: observer?.base, expiryWeight: expiryWeight,
             parseKey: { (key) throws(FormatError) in try Self.parse(key, after: byte) },
             derive: { (key, bytes) throws(FormatError) in
                 let value = try Value(decoding: bytes)
@@ -120,7 +120,8 @@ extension Table where Value: WireMessage {
                     throw .invalid(field: "row key", offset: 0)
                 }
                 var entries = indexes?(fields, value) ?? IndexEntries()
-                (entries.secret, entries.lifespan) = (secret?(fields, value), lifespan?(value))
+                if let secret { entries.tally = secret(fields, value) }
+                entries.lifespan = lifespan?(value)
                 return entries
             },
             expire: { (row, bytes, isStampedAhead, entry) throws(StoreError) in
@@ -137,7 +138,6 @@ extension Table where Value: WireMessage {
 package final class RowKind: Sendable {
     typealias KeyParser = @Sendable ([UInt8]) throws(FormatError) -> Any
     typealias Derivation = @Sendable (_ key: [UInt8], [UInt8]) throws(FormatError) -> IndexEntries
-    typealias Listing = @Sendable (_ value: [UInt8]) throws(FormatError) -> [GlobalEntry]
     typealias Expiry =
         @Sendable (SlotRowName, [UInt8], _ isStampedAhead: Bool, OpenEntry) throws(StoreError) ->
         Void
@@ -147,27 +147,32 @@ package final class RowKind: Sendable {
     let section: UInt8?
     package let payer: RowPayer
     let valueType: (any WireMessage.Type)?
-    let isRestored: Bool
+    /// The `RestoreRule` of a table with a section.
+    let restorer: RowRestorer?
     /// Whether the rows have `IndexEntries`. If not, a slot's rows can be erased as one range.
     let isIndexed: Bool
     let hasSecrets: Bool
-    /// Returns a row's entries in the `GlobalIndex`, if the table has any.
-    let listed: Listing?
+    let observer: (any RowObserver)?
+    let expiryWeight: Int
     let parseKey: KeyParser
     let expire: Expiry?
     private let derive: Derivation?
 
     fileprivate init(
         byte: UInt8?, family: Family = CatalogFamilies.rows, section: UInt8?, payer: RowPayer,
-        valueType: (any WireMessage.Type)? = nil, isRestored: Bool = true, isIndexed: Bool = false,
-        hasSecrets: Bool = false, listed: Listing? = nil, parseKey: @escaping KeyParser,
-        derive: Derivation? = nil,
-        expire: Expiry? = nil
+        valueType: (any WireMessage.Type)? = nil, restorer: RowRestorer?, isIndexed: Bool = false,
+        hasSecrets: Bool = false, observer: (any RowObserver)? = nil, expiryWeight: Int = 1,
+        parseKey: @escaping KeyParser, derive: Derivation? = nil, expire: Expiry? = nil
     ) {
+        invariant(
+            (section == nil) == (restorer == nil), "a section and a restore rule belong together")
+        invariant(
+            !hasSecrets || restorer?.rewrite == nil || restorer?.rewrap != nil,
+            "a restored secret must be rewrapped")
         (self.byte, self.family, self.section, self.valueType) = (byte, family, section, valueType)
-        (self.isRestored, self.isIndexed, self.hasSecrets) = (isRestored, isIndexed, hasSecrets)
+        (self.restorer, self.isIndexed, self.hasSecrets) = (restorer, isIndexed, hasSecrets)
         (self.payer, self.parseKey, self.derive, self.expire) = (payer, parseKey, derive, expire)
-        self.listed = listed
+        (self.observer, self.expiryWeight) = (observer, expiryWeight)
     }
 
     func key(_ fields: (inout KeyWriter) -> Void) -> [UInt8] {
@@ -211,9 +216,25 @@ package final class RowKind: Sendable {
 /// missing row or omits an existing one.
 struct IndexEntries {
     var keys: [RowKey<Void>] = []
-    /// A wrapped secret, which is counted under its master key.
-    var secret: StoredSecret?
-    /// A chunk's outstanding repairs, which are counted in the ledger.
-    var repairs = RepairCount()
+    var tally: (any RowTally)?
     var lifespan: Lifespan?
+}
+
+/// What a row adds to a total that its group keeps, such as the secrets under each master key. It
+/// follows the row everywhere, so slot moves count it too.
+protocol RowTally {
+    /// Adds this to the total, or subtracts it.
+    func count(in entry: OpenEntry, isAdded: Bool) throws(StoreError)
+}
+
+/// Code of an area that sees the changes that commands make to a table. Unlike a `RowTally`, it
+/// doesn't see slot moves, in which a row only changes its group.
+protocol RowObserver: Sendable {
+    /// Notes a change before it is written. A `nil` value deletes the row.
+    func note(_ row: SlotRowName, becoming value: [UInt8]?, in entry: OpenEntry) throws(StoreError)
+}
+
+/// A `RowObserver` of a table of `Value`s. Areas add a static function for each kind of observer.
+struct TableObserver<Value> {
+    let base: any RowObserver
 }

@@ -15,7 +15,7 @@ import Wire
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let known = try entry.view.ownerships(of: self.slots)
-        let vacancy = try entry.view.vacancy(of: self.slots, known, for: self.epoch)
+        let vacancy = try self.vacancy(known, in: entry.view)
         guard vacancy == .vacant else { return vacancy }
         var tally = try entry.view.ownedSlots()
         for case (let slot, .owned(let epoch, let base)) in known {
@@ -27,6 +27,28 @@ import Wire
         entry.invalidate(.slots(self.slots))
         return .vacant
     }
+
+    /// Returns whether a restore may replace the slots, whose ownerships are `known`.
+    fileprivate func vacancy(
+        _ known: [(Slot, SlotOwnership)], in view: CatalogView
+    ) throws(StoreError) -> Vacancy {
+        let (slots, epoch) = (self.slots, self.epoch)
+        guard known.count == slots.count, known.allSatisfy({ $0.1.epoch <= epoch }) else {
+            return .slotsBusy
+        }
+        let owned = known.filter { if case .owned = $0.1 { true } else { false } }
+        if owned.isEmpty { return .vacant }
+        if owned.allSatisfy({ $0.1.epoch == epoch }) { return .restored }
+        // Every user and team has a drive, and every drive has a bucket row and a root item.
+        let drive = UserName.firstAdministrator.drive
+        for allowed in [Tables.buckets[drive].name, Tables.itemLocations[drive, .root].name] {
+            let cursor = view.scan(allowed.section.family, allowed.section.keys(of: slots))
+            while let row = try cursor.next() {
+                if row.key != allowed.key { return .inUse }
+            }
+        }
+        return .vacant
+    }
 }
 
 /// Returns the outcome that `VacateSlots` would have.
@@ -36,8 +58,6 @@ import Wire
     @Label("_") public let command: VacateSlots
 
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Vacancy> {
-        let slots = self.command.slots
-        return .found(
-            try view.vacancy(of: slots, try view.ownerships(of: slots), for: self.command.epoch))
+        .found(try self.command.vacancy(try view.ownerships(of: self.command.slots), in: view))
     }
 }

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// A bucket's tags as the S3 API encodes them. They have their own row, because every request reads
-/// the bucket's row, and none depends on them. They need `ClusterVersion.bucketTags`.
+/// the bucket's row, and none depends on them.
 @Wire struct BucketTags: WireMessage {
     @Label("_") @Limit(CatalogLimits.bucketTagsBytes) let bytes: [UInt8]
 }

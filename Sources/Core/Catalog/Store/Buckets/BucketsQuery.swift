@@ -11,8 +11,7 @@ import Wire
     /// The page begins after this bucket.
     public private(set) var after: BucketName?
     @Limit(CatalogLimits.bucketPage) public private(set) var limit: Int = CatalogLimits.bucketPage
-    /// Selects the buckets that have this name among their `BucketPolicy.grantees`. It needs
-    /// `ClusterVersion.secondRelease`.
+    /// Selects the buckets that have this name among their `BucketPolicy.grantees`.
     public private(set) var grantee: OwnerID?
 
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<BucketPage> {

@@ -25,14 +25,14 @@ import Wire
     @Label("_") public let change: Change
     /// The owner for whom the change was authorized. The name may have passed to another since.
     public private(set) var owner: OwnerID?
-    /// See `BucketUsage.epoch`. It needs `ClusterVersion.secondRelease`.
+    /// See `BucketUsage.epoch`.
     public var reservesQuota: Bool = false
     /// The entries to queue if the command succeeds. See `QueuedAudit`.
     @Limit(QueuedAudit.maxPerChange) public var audit: [AuditEntry] = []
     /// The `BucketSettings.digest` from which the changes were derived. If the bucket has another
-    /// one, they are refused. It needs `ClusterVersion.secondRelease`.
+    /// one, they are refused.
     public var basis: UInt64?
-    /// Changes that follow `change`: all or none apply. They need `ClusterVersion.secondRelease`.
+    /// Changes that follow `change`: all or none apply.
     @Limit(Self.maxFurtherChanges) public var furtherChanges: [Change] = []
 
     @Wire public enum Outcome: CommandOutcome {
@@ -69,9 +69,12 @@ import Wire
         else { return .noSuchBucket }
         guard !bucket.isDrive else { return .bucketRefused(.isDrive) }
         let (rules, policy) = (bucket.settings.lifecycle, bucket.settings.policy)
+        // The edge derived the changes from settings that it had read. Applying them now could undo
+        // what somebody else has changed since.
         if let basis = self.basis, basis != bucket.settings.digest {
             return .bucketRefused(.settingsChanged)
         }
+        // These change only a copy of the row, so a refusal leaves all settings as they were.
         for change in self.changes {
             if let refusal = Self.apply(change, to: &bucket, at: entry.now) {
                 return .bucketRefused(refusal)
@@ -84,6 +87,7 @@ import Wire
             try entry.globalIndex.note(Tables.buckets[self.bucket].name, becoming: bucket.row)
         }
         entry.setBucket(self.bucket, bucket)
+        // Leases that were issued under the old settings would otherwise keep allowing downloads.
         entry.invalidateAccess(to: self.bucket)
         if bucket.settings.lifecycle != rules { try LifecycleScan.start(in: self.bucket, entry) }
         if self.reservesQuota { try entry.quotas.requireReservations(in: bucket) }
@@ -107,10 +111,12 @@ import Wire
             if isPublic, let refusal = old.publicACLRefusal { return refusal }
             bucket.settings.isListable = isPublic
         case .lifecycle(let rules):
+            // Putting the same rules again keeps their time of change, and starts no new scan.
             guard rules != old.lifecycle?.rules else { break }
             bucket.settings.lifecycle =
                 rules.isEmpty ? nil : LifecycleConfiguration(rules: rules, changed: now)
         case .objectLock(let configuration):
+            // A lock protects versions. Without versioning, a write would replace a locked object.
             guard bucket.versioning == .enabled else { return .lockNeedsVersioning }
             bucket.settings.objectLock = configuration
         case .versioning(let isEnabled):

@@ -15,7 +15,7 @@ import Wire
     public private(set) var maxItems: UInt64 = .max
     /// With object lock, versioning is enabled too.
     public private(set) var settings = BucketSettings()
-    /// See `BucketUsage.epoch`. It needs `ClusterVersion.secondRelease`.
+    /// See `BucketUsage.epoch`.
     public var reservesQuota: Bool = false
     /// The entries to queue if the command succeeds. See `QueuedAudit`.
     @Limit(QueuedAudit.maxPerChange) public var audit: [AuditEntry] = []

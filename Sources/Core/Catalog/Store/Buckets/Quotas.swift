@@ -76,10 +76,9 @@ struct Quotas {
     }
 
     private func abort() -> StoreError {
-        let scoped = (self.entry.command as? any ScopedCommand)?.outcome(refusedFor: .limitReached)
+        let own = (self.entry.command as? any ItemLimitRefusing)?.resultAtItemLimit
         // All other commands that add items have this outcome, under the same tag.
-        return self.entry.abort(
-            with: scoped.map { CommandResult($0) } ?? CommandResult(PutObject.Outcome.tooManyFiles))
+        return self.entry.abort(with: own ?? CommandResult(PutObject.Outcome.tooManyFiles))
     }
 
     func set(_ usage: BucketUsage) {
@@ -107,14 +106,10 @@ struct Quotas {
     func deleteUsage(of bucket: BucketName, ownedBy owner: OwnerID) {
         self.entry.delete(Tables.usages[bucket, owner])
     }
+}
 
-    /// Replaces a drive's charges, and adjusts its reserved bytes.
-    func set(_ charges: BucketCharges, of drive: BucketName) throws(StoreError) {
-        let before = try self.entry.view.bucketCharges(of: drive)
-        guard charges != before else { return }
-        try self.addUsage(
-            Int64(clamping: charges.totalBytes) - Int64(clamping: before.totalBytes), to: drive)
-        try self.entry.tree(of: drive)?.drive.bucketItems = charges.totalItems
-        try self.entry.set(Tables.charges[drive], to: charges == BucketCharges() ? nil : charges)
-    }
+/// A command that has an outcome of its own for when `Quotas` rolls it back.
+public protocol ItemLimitRefusing {
+    /// The result if the items that the command adds don't fit.
+    var resultAtItemLimit: CommandResult { get }
 }

@@ -4,6 +4,15 @@ import Primitives
 import Wire
 
 extension CatalogView {
+    /// Returns the row of a chunk, given its name or that of any of its fragments.
+    public func chunk(_ name: ChunkName, in slot: Slot) throws(StoreError) -> ChunkRow? {
+        try self.get(Tables.chunks[ChunkKey(slot: slot, name: name.whole)])
+    }
+
+    func chunk(_ key: ChunkKey) throws(StoreError) -> ChunkRow? {
+        try self.chunk(key.name, in: key.slot)
+    }
+
     // MARK: Deletion
 
     /// Returns one page of the chunks that a node must delete.
@@ -107,11 +116,6 @@ extension CatalogView {
             held += records.map { key.with($0.fragment) }
         }
         return Page(held, next: page.next)
-    }
-
-    /// Returns the last hold, which may have expired.
-    public func backupHold() throws(StoreError) -> BackupHold? {
-        try self.get(Tables.backupHold.key)
     }
 
     /// Returns whether a backup forbids the deletion of chunks.

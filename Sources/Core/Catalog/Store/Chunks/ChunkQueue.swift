@@ -62,3 +62,5 @@ extension ChunkRow {
         return keys
     }
 }
+
+extension ChunkQueue: KeyNumber {}

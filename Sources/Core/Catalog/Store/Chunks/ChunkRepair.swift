@@ -117,7 +117,3 @@ import Wire
 
 /// The log index and log time of an instruction to a store.
 typealias InstructionTime = (index: LogIndex, date: Timestamp)
-
-extension OpenEntry {
-    var instructionTime: InstructionTime { (self.index, self.now) }
-}

@@ -35,6 +35,14 @@ extension ChunkRow {
     /// only waits for stores. The leader calls this to select chunks for `PlaceChunks`, which calls
     /// it again to update the rows.
     ///
+    /// A chunk changes between whole copies and fragments in several steps. The old form is retired
+    /// only once the new one is complete, so a conversion never leaves the chunk with neither. For
+    /// example, three copies become fragments like this:
+    ///
+    /// 1. Once the copies are healthy, the phase becomes `.encoding`, and each home is asked for
+    ///    its fragment. Only the copies count so far.
+    /// 2. Once all homes have confirmed, the phase becomes `.coded`, and the copies are retired.
+    ///
     /// - Parameters:
     ///   - uncounted: Nodes whose copies don't count, because they were removed or have long been
     ///     unreachable.
@@ -52,7 +60,9 @@ extension ChunkRow {
             record.instruct(at: (index, time)) { $0.isUnplaced = false }
             row[record.fragment] = record
         }
+        // A chunk with another code skips this, and is decoded to whole copies first.
         if case .fragments(let code, let homes) = chunk.form, row.coding?.code ?? code == code {
+            // Until the fragments are verified, the copies are all there is, and need repair too.
             if row.verifiedCoding == nil { row[nil].place(at: chunk.homes, (index, time)) }
             if row.coding == nil, row.isReadyForCoding {
                 row.coding = ChunkCoding(code: code, phase: .encoding, since: time)
@@ -74,10 +84,12 @@ extension ChunkRow {
 
     /// Asks for whole copies, and deletes the fragments once all exist.
     private mutating func placeCopies(of chunk: PlacedChunk, _ time: InstructionTime) {
+        // This abandons an encoding that hasn't finished.
         self.coding = self.verifiedCoding
         if self.coding?.phase == .coded { self.coding?.since = time.date }
         self.coding?.phase = chunk.form == .urgentCopies ? .evacuating : .decoding
         self[nil].place(at: chunk.homes, time)
+        // Keep the fragments until the copies alone survive the loss of two nodes.
         guard self[nil].pendingCopies.isEmpty,
             self.coding == nil || self.holders.count > ChunkCoding.minMargin
         else { return }
@@ -94,6 +106,8 @@ extension ChunkRow {
         let isComplete = missing <= (PlantedBug.deleteCopiesEarly.isPlanted ? 1 : 0)
         if coding.phase == .encoding {
             guard isComplete else { return }
+            // One node took part in every confirmation, so it could have forged all digests.
+            // Abandon the encoding instead of deleting the copies on its word.
             guard coding.reliesOn.isEmpty else { return self.coding = nil }
         }
         (coding.phase, coding.since) = (.coded, nil)

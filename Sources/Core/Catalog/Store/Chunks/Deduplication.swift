@@ -26,7 +26,8 @@ public struct ChunkFingerprint: Hashable, Comparable, Sendable {
         public let mac: ChunkFingerprint
     }
 
-    /// The chunks to index, in ascending order of position. Only edges of release 0.1.0 send any.
+    /// The chunks to index, in ascending order of position. Only commands of release 0.1.0 have
+    /// any, and those may still be in a log.
     @Limit(CatalogLimits.chunksPerRow) public var entries: [Entry] = []
     /// The positions of reused chunks, in ascending order. If one is no longer live when the
     /// command is applied, the command is refused with `.chunkMarkedForDeletion`.

@@ -12,7 +12,6 @@ import Wire
     public let layout: LayoutVersion
     /// The log index at which the completed scan began, or `nil` when adopting a new layout.
     public private(set) var scannedFrom: LogIndex?
-    /// It needs `ClusterVersion.secondRelease`.
     public private(set) var holderRule: HolderRule = HolderRule()
 
     public typealias Outcome = LayoutOutcome

@@ -8,7 +8,7 @@ import Wire
 /// therefore *retires* a store before a drain counts its rows: an earlier commit is counted, and a
 /// later one is refused. A silent store isn't retired.
 ///
-/// The default accepts everything. Storing or sending another needs `ClusterVersion.secondRelease`.
+/// The default accepts everything.
 @Wire public struct HolderRule: WireMessage, Equatable {
     /// The layout from which `minCopies` and `draining` come.
     public private(set) var layout: LayoutVersion = .none

@@ -1,3 +1,4 @@
+import OrderedStorage
 import Placement
 import Primitives
 import Wire
@@ -96,5 +97,17 @@ import Wire
         self.chunksCoded = combined(self.chunksCoded, other.chunksCoded)
         self.bytesCoded = combined(self.bytesCoded, other.bytesCoded)
         self.codedDiskBytes = combined(self.codedDiskBytes, other.codedDiskBytes)
+    }
+}
+
+extension RepairCount: RowTally {
+    /// The count as a chunk's tally. It is `nil` for most chunks, which saves an allocation.
+    var tally: (any RowTally)? {
+        if self == RepairCount() { return nil }
+        return self
+    }
+
+    func count(in entry: OpenEntry, isAdded: Bool) throws(StoreError) {
+        try entry.chunks.countRepairs(self, isAdded: isAdded)
     }
 }

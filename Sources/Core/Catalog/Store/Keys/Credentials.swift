@@ -13,13 +13,6 @@ import Wire
     public private(set) var scope: KeyScope?
 
     public var withoutSecret: AccessKey { self.with(\.wrappedSecret, []) }
-
-    /// Returns whether a password change has revoked the key.
-    ///
-    /// - Parameter user: The key's owner, or `nil` if the owner isn't a user.
-    public func isRevoked(by user: User?) -> Bool {
-        self.epoch != user?.keyEpoch ?? 0
-    }
 }
 
 /// Whether an access key can be used. Raw values never change.

@@ -2,11 +2,18 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Adds and releases manifests. Each has one reference unless `Tables.manifestReferences` says
-/// otherwise.
+/// Adds and releases manifests.
+///
+/// A copy of an object shares the original's manifest, so manifests count their references: the
+/// versions and parts that name them. Most have only one, so `Tables.manifestReferences` has a row
+/// only for two or more. A manifest references its chunks once, however often it is shared.
+///
+/// For example, copying a.txt to b.txt adds a row with the count 2. Deleting a.txt deletes only
+/// that row. Deleting b.txt then deletes the manifest, and releases its chunks.
 struct Manifests {
     let entry: OpenEntry
 
+    /// Stores a new manifest with one reference, and retains its chunks.
     func add(
         _ content: ObjectContent, as id: ManifestID, in bucket: BucketName
     ) throws(StoreError) {
@@ -14,13 +21,16 @@ struct Manifests {
         try self.entry.chunks.retain(content, in: bucket.slot)
     }
 
+    /// Adds a reference to a manifest, which must exist.
     func retain(_ id: ManifestID, in bucket: BucketName) throws(StoreError) {
         let references = try self.entry.view.references(to: id, in: bucket)
         self.entry.put(Tables.manifestReferences[bucket, id], StoredCount(references + 1))
     }
 
+    /// Removes a version's reference, and deletes the manifest if that was the last.
     func releaseManifest(of head: ObjectHead, in bucket: BucketName) throws(StoreError) {
         guard try self.isLastReference(to: head.manifest, in: bucket) else { return }
+        // An inline manifest has no chunks to release, so don't read its content just to delete it.
         if head.isInline {
             try self.deleteDerived(from: head.manifest, in: bucket)
             self.entry.delete(Tables.manifests[bucket, head.manifest])
@@ -35,6 +45,7 @@ struct Manifests {
     ) throws(StoreError) -> Bool {
         let key = Tables.manifestReferences[bucket, id]
         switch try self.entry.view.references(to: id, in: bucket) {
+        // No row should hold 0. If one does, it must not underflow below.
         case 0, 1: return true
         case 2: self.entry.delete(key)
         case let references:
@@ -44,7 +55,7 @@ struct Manifests {
     }
 
     /// Deletes an unreferenced manifest. Chunks are released immediately, and parts later by the
-    /// sweep.
+    /// sweep: a row lists at most 64 chunks, but 10,000 parts would be too much work for one entry.
     ///
     /// Does nothing if a wrong count has left the manifest missing: that must not crash the leader.
     /// The reference recount finds the chunks whose counts are then too high.
@@ -71,7 +82,7 @@ struct Manifests {
     /// Deletes a part's row and releases its content.
     func delete(_ part: ManifestPart, of id: ManifestID, in bucket: BucketName) throws(StoreError) {
         self.entry.delete(Tables.parts[bucket, id, part.number.rawValue])
-        try AnnouncedChunks(entry: self.entry, drive: bucket).remove(part, of: id)
+        try AnnouncedParts(entry: self.entry, drive: bucket).remove(part, of: id)
         try self.entry.quotas.addUsage(0, items: -part.weight, paidBy: part.payer, to: bucket)
         try self.release(part.content, in: bucket)
     }
@@ -82,6 +93,7 @@ struct Manifests {
         case .chunks(let chunks):
             for chunk in chunks { try self.entry.chunks.release(chunk, in: bucket.slot) }
         case .manifest(let id):
+            // The recursion ends there, because `delete` only queues that manifest's own parts.
             if try self.isLastReference(to: id, in: bucket) { try self.delete(id, in: bucket) }
         }
     }

@@ -20,7 +20,7 @@ import Wire
         let all = self.headers + self.metadata
         let textBytes = (self.contentType?.utf8.count ?? 0) + (key?.utf8.count ?? 0)
         // Each name and value is stored with its length.
-        return ItemQuota.weight(
+        return ItemWeight.of(
             metadataBytes: textBytes + ObjectHeader.sizeBytes(of: all) + 8 * all.count
                 + self.controls.tagBytes)
     }

@@ -29,7 +29,7 @@ public struct AccessRequest: Sendable {
     public var teams: [Membership] = []
     public var scope: KeyScope?
     public var time = Timestamp(milliseconds: 0)
-    /// It is `nil` behind a cache node, whose claims aren't trusted.
+    /// It is `nil` behind a cache node, whose word isn't trusted.
     public var client: Client?
     /// The values of condition keys such as `s3:prefix`, as the operation will use them.
     public var values: [ConditionKey: String] = [:]

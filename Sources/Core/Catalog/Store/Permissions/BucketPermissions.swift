@@ -2,6 +2,20 @@ import Primitives
 import Signing
 
 /// Decides every request for a bucket, whatever its API. See `ops/design/buckets.md`.
+///
+/// The first of these rules that applies decides:
+///
+/// 1. A key's scope denies whatever lies outside it, even to the owner. A retention that conflicts
+///    with the bucket's default is denied too.
+/// 2. The owner is allowed actions of the kind `.own` whatever the policy says.
+/// 3. In a drive, everyone else needs a role.
+/// 4. A Deny statement denies, and so does a policy that can't be parsed or evaluated.
+/// 5. The owner is allowed. So is a user or team that an Allow statement names, unless the policy
+///    is public and the bucket restricts public policies.
+/// 6. An Allow for everyone, or an ACL, allows unless public access is blocked.
+///
+/// For example, if a policy allows everyone to read `photos/*` and denies everyone
+/// `photos/private/*`, not even the owner can read `photos/private/a.jpg`.
 public final class BucketPermissions: Sendable {
     public enum Decision: Equatable, Sendable {
         case denied(BucketDenial)
@@ -76,6 +90,8 @@ public final class BucketPermissions: Sendable {
     public func decide(_ request: AccessRequest, within budget: inout MatchBudget) -> Decision {
         let decision = self.decideAction(request, &budget)
         guard decision.denial == nil, let read = request.impliedRead else { return decision }
+        // A write with `If-Match` reveals whether the object has that ETag. Without this, a user
+        // who may only write could test guesses about its content.
         let reading = self.decideAction(read, &budget)
         return reading.denial != nil || reading == .allowedPublicly ? reading : decision
     }
@@ -91,6 +107,7 @@ public final class BucketPermissions: Sendable {
             now.settings == then.settings, request.teams == old.teams,
             request.allowsPublicAccess == old.allowsPublicAccess
         else { return false }
+        // The settings are the same, but time has passed, which may have changed a condition.
         var budget = MatchBudget.unlimited
         return (self.policy?.statements ?? []).flatMap(\.conditions).allSatisfy { condition in
             guard ConditionKey.ofTime.contains(condition.key) else { return true }
@@ -126,6 +143,7 @@ public final class BucketPermissions: Sendable {
         if isOwner, settings.policy == nil || request.action.kind == .own { return .allowed }
         if self.bucket.isDrive { return Self.decideInDrive(request) }
         guard request.action.kind != .own else { return .denied(.ownerOnly) }
+        // The stored policy couldn't be parsed. Treating it as absent would ignore its Denies.
         guard (settings.policy == nil) == (self.policy == nil) else {
             return .denied(.unreadablePolicy)
         }
@@ -135,6 +153,7 @@ public final class BucketPermissions: Sendable {
         let statements = (self.policy?.statements ?? []).enumerated().filter {
             $0.element.applies(to: request, on: resource, &budget)
         }
+        // Once the budget has run out, statements no longer match, so a Deny may be missing.
         guard !budget.isExhausted else { return .denied(.policyTooComplex) }
         if let deny = statements.first(where: { !$0.element.isAllow }) {
             return .denied(.statement(number: deny.offset + 1, sid: deny.element.sid))
@@ -150,6 +169,7 @@ public final class BucketPermissions: Sendable {
             request.action == .getObject && request.existing?.isPublic == true
             || request.action.kind == .list && settings.isListable
         guard !allows.isEmpty || isAllowedByACL && settings.honorsACLs else {
+            // Only Allow statements are left here, so any of them was overruled by a block.
             let isBlocked = !statements.isEmpty || isAllowedByACL
             return .denied(isBlocked ? .publicAccessBlocked : .nothingAllows)
         }

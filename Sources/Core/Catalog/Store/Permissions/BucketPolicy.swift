@@ -8,6 +8,10 @@ import Signing
 }
 
 /// A parsed bucket policy (IAM User Guide, "IAM JSON policy element reference").
+///
+/// Parsing refuses whatever isn't understood. Skipping an unknown condition would make an Allow
+/// wider than its author meant, and skipping a misspelled action would leave a Deny without effect.
+/// `BucketPermissions` combines the statements into a decision.
 public struct BucketPolicy: Sendable {
     public static let maxBytes = 20 << 10
 
@@ -49,6 +53,7 @@ public struct BucketPolicy: Sendable {
     }
 }
 
+/// One Allow or Deny of a policy.
 struct PolicyStatement: Sendable {
     let isAllow: Bool
     /// The start of the name that its author gave it, which may be empty.
@@ -80,10 +85,15 @@ struct PolicyStatement: Sendable {
             || request.teams.contains { self.principals.names.contains($0.team.text) }
     }
 
+    /// Returns whether the statement's actions, principals, resources and conditions all match.
+    ///
+    /// If the budget runs out, the result means nothing, so the caller must check for that.
     func applies(to request: AccessRequest, on resource: [UInt8], _ budget: inout MatchBudget)
         -> Bool
     {
-        // A version ID must not get around a Deny if anyone can guess it, or an ACL accepts it.
+        // A request with a version ID is another action, such as `s3:GetObjectVersion`. A Deny of
+        // `s3:GetObject` must cover it too if anyone can guess the ID (`null`), or if a public ACL
+        // would allow the read. Otherwise adding `?versionId=` would get around the Deny.
         let isPlain =
             !self.isAllow && (request.version == .null || request.existing?.isPublic == true)
         guard budget.spend(20 * (1 + request.teams.count / 8)),
@@ -94,10 +104,14 @@ struct PolicyStatement: Sendable {
                 != self.resources.isNegated
         else { return false }
         return self.conditions.allSatisfy { condition in
+            // If the client or the object's tags are unknown, assume the worst for the requester:
+            // the condition holds in a Deny, and fails in an Allow.
             if request.client == nil, ConditionKey.ofClient.contains(condition.key) {
                 return !self.isAllow
             }
             if !request.knowsTags, condition.key == .existingTag { return !self.isAllow }
+            // Only the start of a multipart upload carries the tags, ACL and lock, and was decided
+            // with them. Testing them again would refuse every part.
             if request.uploadStep == .continuation, ConditionKey.ofNewObject.contains(condition.key)
             {
                 return self.isAllow
@@ -118,6 +132,7 @@ struct PolicyStatement: Sendable {
         let (principal, action, resource) = try (
             value.either("Principal"), value.either("Action"), value.either("Resource")
         )
+        // "Allow all but Anna" would include anonymous clients, and `isPublic` wouldn't show it.
         if self.isAllow, principal.isNegated { throw PolicyError("NotPrincipal needs Deny") }
         self.principals = (try Self.principals(principal.value), principal.isNegated)
         let listed = try Self.actions(action.value)
@@ -130,7 +145,8 @@ struct PolicyStatement: Sendable {
                         operation.name, key: key.name, operands: key.value.texts(of: key.name)))
             }
         }
-        // With `/*` forgotten, a Deny would protect nothing.
+        // A Deny of `s3:GetObject` on `BUCKET` instead of `BUCKET/*` matches no object. Refuse it,
+        // or its author would believe that the objects are protected.
         if !self.isAllow, !resource.isNegated,
             self.resources.patterns == [WildcardPattern(Array(bucket.text.utf8))],
             self.actions.allSatisfy({ [.read, .upload, .modify].contains($0.kind) })

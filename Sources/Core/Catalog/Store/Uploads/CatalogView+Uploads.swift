@@ -121,27 +121,4 @@ extension CatalogView {
         }
         return found
     }
-
-    func fileUpload(_ name: UploadName) throws(StoreError) -> FileUpload? {
-        try self.get(Tables.fileUploads[name.bucket, name.id])
-    }
-
-    /// Returns a user's unfinished file uploads whose resume keys begin with `prefix`.
-    func fileUploads(
-        of user: UserName, in drive: BucketName, startingWith prefix: [UInt8] = []
-    ) throws(StoreError) -> [FileUpload] {
-        var uploads: [FileUpload] = []
-        for kind in [ClaimKind.upload, .linkUpload] {
-            let rows = kind.rows(of: user, in: drive, startingWith: prefix)
-            uploads += try self.collect(rows, self.fileUpload(claimedBy:))
-        }
-        return uploads
-    }
-
-    func fileUpload(claimedBy row: ScannedRow<Tables.ClaimKey, Void>) throws(StoreError)
-        -> FileUpload?
-    {
-        let (drive, _, (kind, _, id)) = try row.fields()
-        return kind == .lock ? nil : try self.get(Tables.fileUploads[drive, UploadID(rawValue: id)])
-    }
 }

@@ -37,7 +37,7 @@ import Wire
         let upload = Upload(
             id: id, key: self.key, sealedFor: self.sealedFor, opened: entry.now,
             attributes: self.attributes, checksum: self.checksum, isImplicit: self.isImplicit,
-            payer: guest.map { ItemQuota.sender($0, kind: 0) })
+            payer: guest.map { ItemWeight.sender($0, kind: 0) })
         try entry.uploads.open(upload, in: self.bucket)
         if !self.isImplicit {
             let listed = ListedUpload(

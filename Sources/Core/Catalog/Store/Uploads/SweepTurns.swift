@@ -3,52 +3,13 @@ import Primitives
 
 /// Finds the abandoned uploads and unreferenced manifests that wait behind another owner's.
 ///
-/// Like `ExpiryTurns`, it passes over all that is due, and takes a share of each owner's rows.
+/// It makes an `OwnerPass` over what is due in each of the two queues.
 public struct SweepTurns: Sendable {
-    private static let entriesPerStep = 2_048
     /// What an owner gets in one pass over one queue.
     private static let commandsPerOwner = 256
 
-    private struct Pass: Sendable {
-        var position: [UInt8]?
-        /// Deleted buckets count as one owner's.
-        var taken: [OwnerID?: Int] = [:]
-
-        /// Returns rows of other owners than those of the buckets in `head`.
-        mutating func next<ID: KeyNumber>(
-            in table: IndexTable<Key3<Timestamp, InBucket, ID>>, behind head: [BucketName],
-            upTo time: Timestamp, _ view: CatalogView
-        ) throws(StoreError) -> [(time: Timestamp, bucket: BucketName, id: ID)] {
-            var owners: [BucketName: OwnerID?] = [:]
-            for name in head { owners.updateValue(try view.bucket(name)?.owner, forKey: name) }
-            let served = Set(owners.values)
-            let cursor = view.scan(table.all.from(self.position))
-            var found: [(time: Timestamp, bucket: BucketName, id: ID)] = []
-            for _ in 0..<SweepTurns.entriesPerStep where found.count < head.count {
-                guard let entry = try cursor.next(), try entry.fields().0 <= time else {
-                    if found.isEmpty { self = Pass() }
-                    break
-                }
-                let (queued, name, id) = try entry.fields()
-                // The next step begins at the first row found, which may need many commands.
-                if found.isEmpty { self.position = entry.key.bytes }
-                if owners[name] == nil {
-                    owners.updateValue(try view.bucket(name)?.owner, forKey: name)
-                }
-                let owner = owners[name, default: nil]
-                guard !served.contains(owner),
-                    self.taken[owner, default: 0] < SweepTurns.commandsPerOwner,
-                    try view.owns(name.slot)
-                else { continue }
-                self.taken[owner, default: 0] += 1
-                found.append((queued, name, id))
-            }
-            return found
-        }
-    }
-
-    private var uploadPass = Pass()
-    private var manifestPass = Pass()
+    private var uploadPass = OwnerPass(share: SweepTurns.commandsPerOwner)
+    private var manifestPass = OwnerPass(share: SweepTurns.commandsPerOwner)
 
     public init() {}
 
@@ -69,5 +30,31 @@ public struct SweepTurns: Sendable {
         try self.manifestPass.next(
             in: Tables.unreferencedByAge, behind: head.map(\.bucket), upTo: time, view
         ).map { UnreferencedManifest(unreferenced: $0.time, bucket: $0.bucket, manifest: $0.id) }
+    }
+}
+
+extension OwnerPass {
+    /// Returns rows of other owners than those of the buckets in `head`.
+    fileprivate mutating func next<ID: KeyNumber>(
+        in table: IndexTable<Key3<Timestamp, InBucket, ID>>, behind head: [BucketName],
+        upTo time: Timestamp, _ view: CatalogView
+    ) throws(StoreError) -> [(time: Timestamp, bucket: BucketName, id: ID)] {
+        try self.beginStep(behind: head, in: view)
+        let cursor = view.scan(table.all.from(self.position))
+        var found: [(time: Timestamp, bucket: BucketName, id: ID)] = []
+        for _ in 0..<Self.entriesPerStep where found.count < head.count {
+            guard let entry = try cursor.next(), try entry.fields().0 <= time else {
+                if found.isEmpty { self.restart() }
+                break
+            }
+            let (queued, name, id) = try entry.fields()
+            // The next step begins at the first row found, which may need many commands.
+            if found.isEmpty { self.position = entry.key.bytes }
+            let owner = try self.owner(of: name, in: view)
+            guard self.hasTurn(owner), try view.owns(name.slot) else { continue }
+            self.take(for: owner)
+            found.append((queued, name, id))
+        }
+        return found
     }
 }

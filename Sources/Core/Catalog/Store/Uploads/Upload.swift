@@ -46,7 +46,7 @@ extension Upload {
 
 extension ManifestPart {
     /// See `ItemQuota`. The first part is paid for by its file, and others by their size.
-    var weight: Int64 { self.number != .min && self.size < ItemQuota.bytesPerItem ? 1 : 0 }
+    var weight: Int64 { self.number != .min && self.size < ItemWeight.bytesPerItem ? 1 : 0 }
 }
 
 /// The mutable state of an upload.

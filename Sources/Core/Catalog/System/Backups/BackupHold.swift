@@ -29,8 +29,7 @@ import Wire
         /// Refused if another process has acquired the hold since.
         case renew = 2
         case release = 3
-        /// Like `renew`, but also refused once the hold has expired. It needs
-        /// `ClusterVersion.secondRelease`.
+        /// Like `renew`, but also refused once the hold has expired.
         case extend = 4
     }
 

@@ -66,7 +66,6 @@ import Wire
     public var isComplianceLock: Bool = false
     /// The number of backups that the repository must still have.
     public var keptCount: UInt32 = 0
-    /// It needs `ClusterVersion.secondRelease`.
     public var destination: BackupDestination?
 }
 
@@ -103,8 +102,7 @@ import Wire
         tag: 167, scope: .systemGroup, proposer: .metaNode, isIdempotent: true)
 
     @Label("_") public let status: BackupStatus
-    /// The command has no effect if another process has taken the hold from this one. It needs
-    /// `ClusterVersion.secondRelease`.
+    /// The command has no effect if another process has taken the hold from this one.
     public var holder: UInt64?
 
     public enum Outcome: UInt8, CommandOutcome {

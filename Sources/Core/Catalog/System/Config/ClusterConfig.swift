@@ -48,6 +48,11 @@ import Wire
 
 /// The configuration that administrators and operators set for the whole cluster.
 @Wire public struct ClusterConfig: WireMessage, Equatable {
+    /// The slot of the cluster's settings. It is arbitrary, but never changes. Unlike a row of
+    /// group 0, a slot's row is backed up and accepts administrators' commands without further
+    /// code.
+    public static let slot = Slot(rawValue: 1_024)
+
     @Limit(16, ConfigSection.maxNameBytes) fileprivate var rows: [String: ConfigRow] = [:]
 
     /// The defaults of all sections.
@@ -62,7 +67,7 @@ import Wire
 @Wire public struct ConfigQuery: Query {
     public static let rules = QueryRules(tag: 182, mayAnswerFromMemory: true)
 
-    public var slot: Slot? { AccountPolicy.slot }
+    public var slot: Slot? { ClusterConfig.slot }
 
     public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<ClusterConfig> {
         var config = ClusterConfig()
@@ -78,5 +83,18 @@ import Wire
             $0.with(\.wrappedSecret, $0.wrappedSecret.map { _ in [] })
         }
         return config
+    }
+}
+
+extension Tables {
+    /// The rows are in `ClusterConfig.slot`, by the name of their `ConfigSection`.
+    static let configSections = Table<Key2<Slot, TrailingBytes>, ConfigRow>(
+        0xb9, section: 52, paidBy: .cluster, restore: .rewrapped { $0.with(\.wrappedSecret, $1) },
+        secret: { key, row in
+            let name = String(repairing: key.1)
+            return row.wrappedSecret.map { StoredSecret(place: .config(name), envelope: $0) }
+        })
+    static func config(_ section: String) -> RowKey<ConfigRow> {
+        Self.configSections[ClusterConfig.slot, Array(section.utf8)]
     }
 }

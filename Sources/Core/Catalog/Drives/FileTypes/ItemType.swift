@@ -1,0 +1,12 @@
+import Primitives
+import Wire
+
+/// The types by which a search can filter. The files API exposes the case names.
+public enum ItemType: UInt8, CaseIterable, WireMessage {
+    case folder, image, video, audio, pdf, document, spreadsheet, presentation, archive, other
+
+    /// Whether the timeline shows files of this type.
+    public var isPhoto: Bool { self == .image || self == .video }
+
+    init(of item: Item) { self = item.format.type }
+}

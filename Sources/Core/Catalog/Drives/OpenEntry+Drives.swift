@@ -1,0 +1,37 @@
+import OrderedStorage
+import Primitives
+
+extension OpenEntry {
+    var notifications: Notifications { Notifications(entry: self) }
+    var globalIndex: GlobalIndex { GlobalIndex(entry: self) }
+    var auditQueue: AuditQueue { AuditQueue(entry: self) }
+
+    /// Returns a drive's tree, or `nil` if the drive doesn't exist.
+    ///
+    /// - Throws: `StoreError.aborted` if the command's client has been fenced.
+    func tree(of drive: BucketName) throws(StoreError) -> DriveTree? {
+        let cache = self.cache(CachedTrees.self)
+        let known = cache.trees.first { $0.name == drive }
+        guard let tree = try known == nil ? DriveTree(self, drive) : known else { return nil }
+        if known == nil { cache.trees.append(tree) }
+        try FenceWriter.check(tree)
+        return tree
+    }
+
+    /// Writes the cached trees, unless the command is one of those that share them.
+    func finishTrees(unless command: any Command) throws(StoreError) {
+        let cache = self.cache(CachedTrees.self)
+        guard !cache.trees.isEmpty, !(command is any ItemCommand) else { return }
+        try cache.settle()
+    }
+}
+
+/// The drive trees being changed. Their rows are written after the last of a run of drive commands.
+private final class CachedTrees: EntryCache {
+    var trees: [DriveTree] = []
+
+    func settle() throws(StoreError) {
+        for tree in self.trees { try tree.finish() }
+        self.trees = []
+    }
+}
