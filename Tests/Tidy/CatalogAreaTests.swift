@@ -76,6 +76,11 @@ struct CatalogAreaTests {
         #expect(try self.upwardArrows().sorted() == [])
     }
 
+    @Test func `no bug is planted in the kernel`() throws {
+        let kernel = [Self.folder + "/Kernel"]
+        #expect(try SourceTree.search("isPlanted", in: kernel, named: "*.swift") == [])
+    }
+
     /// What the kernel declares in a protocol, such as `TableRegistry`, counts as its own.
     @Test func `the kernel uses no member that an area adds to its types`() throws {
         var (kernel, added) = ([String](), Set<String>())

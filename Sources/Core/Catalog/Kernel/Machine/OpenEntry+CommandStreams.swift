@@ -20,6 +20,10 @@ extension OpenEntry {
     }
 
     /// Looks up a command in its stream and records which results the client has acknowledged.
+    ///
+    /// Results are kept in a ring, in which a later command overwrites an earlier one's. If a
+    /// retry's result is gone, nobody can tell whether it was applied. It is then refused with
+    /// `streamUnknown`, since applying it could apply it twice.
     func lookUp(_ identity: CommandIdentity) throws(StoreError) -> StreamLookup {
         guard var stream = try self.stream(identity.stream),
             identity.sequence >= stream.firstSequence
@@ -29,7 +33,7 @@ extension OpenEntry {
             identity.sequence >> CatalogLimits.sequenceBitsPerIndex < self.index.rawValue
         else { return .refused(.malformed) }
 
-        if identity.sequence < stream.firstUnused, !PlantedBug.applyRetryTwice.isPlanted {
+        if identity.sequence < stream.firstUnused {
             if let stored = try self.view.get(identity.resultKey) {
                 if stored.sequence == identity.sequence, stored.nonce == identity.nonce {
                     return .duplicate(stored.result)
@@ -59,6 +63,8 @@ extension OpenEntry {
             return stream.firstSequence
         }
         try self.evictStreams()
+        // The numbers start above all that an evicted stream with this ID could have used. A late
+        // retry from that stream is thus refused, and not mistaken for a new command.
         let first = self.index.rawValue << CatalogLimits.sequenceBitsPerIndex
         let stream = CommandStream(
             firstSequence: first, firstUnacknowledged: first, firstUnused: first, lastUsed: self.now
@@ -128,7 +134,7 @@ extension OpenEntry {
 }
 
 extension CommandIdentity {
-    fileprivate var resultKey: RowKey<StoredResult> {
+    var resultKey: RowKey<StoredResult> {
         Tables.results[self.stream, UInt16(self.sequence % CatalogLimits.streamWindow)]
     }
 }

@@ -31,6 +31,10 @@ struct CommandRunner {
     func perform(
         _ request: CatalogCommand, rejectedWith rejection: CommandResult? = nil
     ) throws(StoreError) {
+        // Without its stored result, a retry looks like a new command.
+        if PlantedBug.applyRetryTwice.isPlanted, let identity = request.identity {
+            self.entry.delete(identity.resultKey)
+        }
         try self.entry.perform(request.operation, as: request.identity) {
             () throws(StoreError) -> CommandResult in
             if let rejection { return rejection }
