@@ -11,6 +11,8 @@ struct ZipAudit {
     private static let localHeader = (signature: 0x0403_4b50, sizeBytes: 30)
     private static let centralHeader = (signature: 0x0201_4b50, sizeBytes: 46)
     private static let endRecord = (signature: 0x0605_4b50, sizeBytes: 22)
+    /// A ZIP64 end record and its locator.
+    private static let zip64EndBytes = 56 + 20
     private static let maxCommentBytes = 65_535
     /// How much is read at once, and kept. Each step reads forward, so few windows are read twice.
     private static let windowBytes = 1 << 20
@@ -57,6 +59,10 @@ struct ZipAudit {
     }
 
     /// Returns the members that the last end record leads to, by offset. Its count has 16 bits.
+    ///
+    /// There are none unless all programs would find the same directory. clamd goes by the offset
+    /// in the end record, but unzip takes the directory that lies just before that record. Someone
+    /// could otherwise put a harmless directory at that offset, in front of an infected zip file.
     private mutating func listedMembers() async throws -> [(offset: Int, storedBytes: Int)] {
         let last = self.sizeBytes - Self.endRecord.sizeBytes
         let first = max(0, last - Self.maxCommentBytes)
@@ -64,11 +70,13 @@ struct ZipAudit {
             let end = try await self.lastOffset(of: Self.endRecord.signature, in: first..<last + 1)
         else { return [] }
         let count = try await self.number(at: end + 10, 2)
-        var header = try await self.number(at: end + 16, 4)
+        let directoryBytes = try await self.number(at: end + 12, 4)
+        let directory = try await self.number(at: end + 16, 4)
+        var header = directory
         var members: [(offset: Int, storedBytes: Int)] = []
         for _ in 0..<count {
             guard try await self.number(at: header, 4) == Self.centralHeader.signature else {
-                break
+                return []
             }
             let storedBytes = try await self.number(at: header + 20, 4)
             var next = header + Self.centralHeader.sizeBytes
@@ -78,7 +86,24 @@ struct ZipAudit {
             members.append((offset, storedBytes))
             header = next
         }
+        guard header == directory + directoryBytes,
+            try await self.isDirectory(directory..<header, before: end)
+        else { return [] }
         return members.sorted { $0.offset < $1.offset }
+    }
+
+    /// Returns whether the end record follows a directory. Between them may be a ZIP64 end record
+    /// that names the same directory, and its locator, as `zip` writes to a pipe.
+    private mutating func isDirectory(_ directory: Range<Int>, before end: Int) async throws -> Bool
+    {
+        let record = directory.upperBound
+        if record == end { return true }
+        guard record + Self.zip64EndBytes == end else { return false }
+        // The directory's size and offset, and the locator's offset of the record, have 64 bits.
+        for (field, value) in [(40, directory.count), (48, directory.lowerBound), (64, record)] {
+            guard try await self.number(at: record + field, 8) == value else { return false }
+        }
+        return true
     }
 
     private mutating func hasLocalHeader(from start: Int, to end: Int) async throws -> Bool {

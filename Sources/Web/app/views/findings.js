@@ -15,7 +15,7 @@ const reasons = {
     encrypted: "Encrypted",
     scanner_failed: "The scanner failed on it",
     alerts_off: "The scanner doesn’t report what it skips",
-    malformed_archive: "A damaged or joined zip file",
+    malformed_archive: "A damaged, joined or ZIP64 zip file",
 };
 
 export class FindingsView {

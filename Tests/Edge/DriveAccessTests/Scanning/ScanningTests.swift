@@ -124,7 +124,11 @@ import Testing
         try APIClient.run(nodeCount: 1) { ada, ben in
             _ = try await Self.start(ada)
             let (whole, member) = (Self.zip(), Array(Self.zip().prefix(32)))
+            // The directory at the named offset lists a member that covers the real one.
+            var decoy = Array(whole.prefix(32 + 47))
+            (decoy[18], decoy[32 + 20]) = (1 + 47 + 32, 1 + 47 + 32)
             let cases: [(content: [UInt8], reason: String?)] = [
+                (decoy + whole, "malformed_archive"),
                 (whole, nil), (Array("PK is how this harmless text begins".utf8), nil),
                 (whole + whole, "malformed_archive"), (member, "malformed_archive"),
                 (member + Self.zip(at: 32), "malformed_archive"),
