@@ -162,9 +162,18 @@ package final class ClusterClient: Sendable {
     /// doesn't start, and proposes only what an upgrade needs. The node's edge, duties, store
     /// maintenance and backups wait too. Raft runs, or the version could never be raised.
     package var isWaitingForUpgrade: Bool {
-        // Either may be stale, but the version never falls.
-        let known = [self.versions?.current, self.settings.savedVersion].compactMap { $0 }.max()
-        return known.map { $0 < self.settings.oldestServedVersion } ?? false
+        self.knownVersion.map { $0 < self.settings.oldestServedVersion } ?? false
+    }
+
+    /// Whether the cluster is known to be at a version that this release serves. Until group 0 has
+    /// answered a node that has saved no version, both this and `isWaitingForUpgrade` are `false`.
+    package var isKnownToServe: Bool {
+        self.knownVersion ?? .first >= self.settings.oldestServedVersion
+    }
+
+    /// Either source may be stale, but the version never falls.
+    private var knownVersion: ClusterVersion? {
+        [self.versions?.current, self.settings.savedVersion].compactMap { $0 }.max()
     }
 
     /// What to do while `isWaitingForUpgrade`, for the operator.

@@ -245,9 +245,10 @@ package struct ClusterOperator: Sendable {
         case .clusterVersion(let version): return version
         case .nodesBehind(let nodes):
             let names = nodes.map { "node \($0)" }.joined(separator: ", ")
+            let how = self.cluster.isWaitingForUpgrade ? " with release 0.2.0" : ""
             throw OperatorError.refused(
                 "cluster version \(newest) is not supported by \(names); start the new release "
-                    + "on every node, or remove those that are lost")
+                    + "on every node, or remove those that are lost\(how)")
         }
     }
 

@@ -14,6 +14,9 @@ import Wire
 
 /// Checks peer requests and messages against `CallTable`, and routes them to this node's roles by
 /// the high byte of their kind.
+///
+/// That byte is 1 for the meta role, 2 for the store, 3 for the edge (`EdgeMessageKind`), and 4 for
+/// the node itself (`NodeCallKind`).
 final class PeerRouter: PeerResponder {
     private struct Roles: Sendable {
         var meta: MetaNode?
@@ -27,11 +30,6 @@ final class PeerRouter: PeerResponder {
 
     /// This code is part of the wire protocol and must not change.
     private static let noSuchRole: UInt16 = 0x0001
-    /// The calls for which a leader composes commands itself, in this release's formats. It must
-    /// not do that for an edge of a release that can't read them.
-    private static let composingKinds: [UInt16] = [
-        MetaCallKind.signIn, MetaCallKind.signOn, MetaCallKind.userCommand,
-    ]
 
     private let roles = Mutex(Roles())
     private let configuration: NodeConfiguration
@@ -80,11 +78,6 @@ final class PeerRouter: PeerResponder {
                 return await issuer.answer(request)
             }
         case 1:
-            if Self.composingKinds.contains(request.kind),
-                self.roles.withLock({ $0.cluster })?.isWaitingForUpgrade == true
-            {
-                return .refused(code: Self.noSuchRole, message: ClusterClient.upgradeAdvice)
-            }
             guard let meta = self.roles.withLock({ $0.meta }) else { break }
             return await meta.answer(request, from: caller)
         case 2:

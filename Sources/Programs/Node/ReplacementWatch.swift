@@ -34,6 +34,9 @@ struct ReplacementWatch: Sendable {
             let candidates = self.candidates
             due = due.filter { candidates[$0.key] != nil }
             for (node, successor) in candidates.sorted(by: { $0.key < $1.key }) {
+                // The newer node counts as replaced when its predecessor's volume has come back.
+                // But it looks the same while it is only starting, and a removal is permanent, so
+                // wait.
                 if node > successor, due[node] == nil { due[node] = loop.now + Self.startTimeout }
                 if let time = due[node], loop.now < time { continue }
                 guard let reason = await self.remove(node, on: meta) else { continue }
@@ -46,7 +49,7 @@ struct ReplacementWatch: Sendable {
 
     /// The replaced nodes whose work others have taken over, if this node leads group 0.
     private var candidates: [UInt32: UInt32] {
-        guard let status = HealthMonitor(self.cluster).latest,
+        guard self.cluster.isKnownToServe, let status = HealthMonitor(self.cluster).latest,
             status.groups.contains(where: { $0.id == 0 && $0.leader == status.node })
         else { return [:] }
         let running = status.nodes.filter(\.isResponding).map(\.id)
@@ -62,6 +65,7 @@ struct ReplacementWatch: Sendable {
             try await admin.awaitEarlierRemovals()
             let record = try ClusterOperator.find(NodeID(node), in: self.cluster.nodes)
             if let reason = try await admin.reasonToKeep(drained: record) { return reason }
+            // The checks above take time, in which the node may have come back.
             guard self.candidates[node] != nil else { return "the cluster changed meanwhile" }
             let outcome = await meta.propose(RegisterNode(record.with(.removed)), in: .system)
             guard outcome == .nodeRegistered else { return "group 0 didn't confirm the removal" }

@@ -39,7 +39,7 @@ extension LeaderDuty {
     fileprivate mutating func perform(_ lead: LeaderContext) async {
         var pause: Duration?
         while await lead.isLeading(after: pause ?? self.defaultPause()) {
-            guard !lead.cluster.isWaitingForUpgrade else { continue }
+            guard lead.cluster.isKnownToServe else { continue }
             do throws(StoreError) { pause = try await self.step() } catch {
                 lead.logger.warning(
                     "background task cannot read the group's state",
