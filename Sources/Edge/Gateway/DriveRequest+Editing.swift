@@ -47,11 +47,12 @@ extension DriveRequest {
             do {
                 state = await base64(try await read(stored))
             } catch AccessError.unreadable where mayDropState {
-                try await self.dropState(of: edited.file.item, in: name, keeping: content)
-                // A request must not wait for a pool of which it holds a part.
-                exchange.memory.release(.document)
-                exchange.memory.release(.buffers)
-                return try await self.openText(at: path, in: name, mayDropState: false)
+                if try await self.dropState(of: edited.file.item, in: name, keeping: content) {
+                    // A request must not wait for a pool of which it holds a part.
+                    exchange.memory.release(.document)
+                    exchange.memory.release(.buffers)
+                    return try await self.openText(at: path, in: name, mayDropState: false)
+                }
             }
         }
         return OpenedTextDocument(
@@ -67,7 +68,11 @@ extension DriveRequest {
     /// Nobody can tell whether an unreadable state will return, and another edge may have it in
     /// its cache. If it were only left out of a response, editors of one version would alternate
     /// between two epochs, and insert their unsaved text twice.
+    ///
+    /// - Returns: `false` if someone else has locked the file. The caller can't save then, so
+    ///   leaving the state out does no harm.
     private func dropState(of item: Item, in name: BucketName, keeping bytes: [UInt8]) async throws
+        -> Bool
     {
         let id = self.drives.environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
         let save = TextSave(
@@ -76,7 +81,10 @@ extension DriveRequest {
             _ = try await self.drive(name).save(bytes, state: [], save, on: self.exchange.loop)
         } catch DriveRefusal.changed {
             // Another editor has dropped or replaced the state meanwhile.
+        } catch DriveRefusal.locked {
+            return false
         }
+        return true
     }
 
     /// Saves the request's body: a file's bytes, followed by its state.

@@ -36,6 +36,33 @@ import Testing
         }
     }
 
+    private static func corruptChunks(_ ben: APIClient) async throws {
+        // The last copy may arrive after the response.
+        try await ben.wait(.seconds(2))
+        for machine in [ben.testbed[0]] + ben.testbed.others(than: ben.testbed[0]) {
+            for path in machine.disk.filePaths where path.hasSuffix(".segment") {
+                var offset: UInt64 = 20_000
+                while machine.disk.flipBits(0x10, in: path, at: offset) { offset += 40_000 }
+            }
+        }
+    }
+
+    @Test func `a locked file opens without its unreadable state`() throws {
+        try APIClient.run { ada, ben in
+            let file = try await ben.create("ben/a.txt")
+            let url = "files/\(file)/text"
+            let etag = try await ben.get(url).string("etag")
+            let state = Base64.encode(bytes(200_000))
+            try await ben.saveText(200, "new", state, at: url + "?", over: etag, id: 1)
+            try await ben.grant("editor", on: file, to: "ada")
+            try await ben.expect(200, "LOCK /dav/ben/a.txt", text: DAVClient.lockInfo)
+            try await Self.corruptChunks(ben)
+            let opened = try await ada.at(2).get(url)
+            expectEqual(opened.string("content"), Self.base64("new"))
+            expectNil(opened.json["state"]?.text)
+        }
+    }
+
     @Test(arguments: [false, true])
     func `an unreadable state is dropped for all editors`(isNodeDown: Bool) throws {
         try APIClient.run { _, ben in
@@ -43,14 +70,7 @@ import Testing
             let etag = try await ben.get(url).string("etag")
             let state = Base64.encode(bytes(200_000))
             let saved = try await ben.saveText(200, "new", state, at: url + "?", over: etag, id: 1)
-            // The last copy may arrive after the response.
-            try await ben.wait(.seconds(2))
-            for machine in [ben.testbed[0]] + ben.testbed.others(than: ben.testbed[0]) {
-                for path in machine.disk.filePaths where path.hasSuffix(".segment") {
-                    var offset: UInt64 = 20_000
-                    while machine.disk.flipBits(0x10, in: path, at: offset) { offset += 40_000 }
-                }
-            }
+            try await Self.corruptChunks(ben)
             if isNodeDown {
                 ben.testbed[1].crash()
                 // The groups that it has led elect new leaders.
