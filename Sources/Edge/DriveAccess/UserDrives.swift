@@ -11,7 +11,7 @@ import Primitives
 ///
 /// Methods throw the errors of `DriveAccess`.
 package struct UserDrives: Sendable {
-    private static let offerTimeout: Duration = .seconds(1)
+    private static let briefTimeout: Duration = .seconds(1)
 
     let access: DriveAccess
     let subject: Subject
@@ -21,6 +21,13 @@ package struct UserDrives: Sendable {
         self.access = access
         self.subject = subject
         self.deadline = deadline
+    }
+
+    /// The same drives with a short deadline, for a lookup that the request can do without.
+    package var briefly: Self {
+        var copy = self
+        copy.deadline = min(self.deadline, self.access.environment.now + Self.briefTimeout)
+        return copy
     }
 
     /// Whether all nodes have the queries and indexes of `ClusterVersion.thirdRelease`.
@@ -77,7 +84,7 @@ package struct UserDrives: Sendable {
         // An item in the trash can't be accepted, so it isn't offered. If its group doesn't
         // respond, the notification stays.
         let offered = shared.filter { states[$0] == .pending }
-        let deadline = min(self.deadline, self.access.environment.now + Self.offerTimeout)
+        let deadline = self.briefly.deadline
         let roles = await self.access.query(all: offered.map(self.roleQuery), deadline: deadline)
         for (item, role) in zip(offered, roles) {
             if case .failure(is DriveRefusal) = role { states[item] = nil }

@@ -168,9 +168,19 @@ import WebDAV
     /// - Throws: 409 if the ID is ambiguous. Received shares count too, since their URLs are alike.
     private func share(_ id: UInt64) async throws -> ItemShare? {
         let mounts = try await self.mounts(bypassCache: true)
-        let drives = [self.request.user.drive] + mounts.map(\.item.drive)
-        let shares = try await self.request.userDrives
-            .changeableShares(in: drives, where: { $0.shareID == id }).items
+        let (user, own) = (try self.request.userDrives, self.request.user.drive)
+        func find(in drives: [BucketName], as user: UserDrives) async throws -> [ItemShare] {
+            try await user.changeableShares(in: drives, where: { $0.shareID == id }).items
+        }
+        let others = mounts.map(\.item.drive).filter { $0 != own }
+        var shares = try await find(in: [own], as: user)
+        if shares.isEmpty {
+            shares = try await find(in: others, as: user)
+        } else {
+            // Revoking a leaked link must not wait for someone else's drive, which may be down or
+            // have a million links. A collision is far less likely, so give up on finding one.
+            shares += (try? await find(in: others, as: user.briefly)) ?? []
+        }
         let received = mounts.filter { $0.origin != .teamDrive && $0.receivedShareID == id }
         guard shares.count + received.count <= 1 else { throw Self.ambiguousID }
         return shares.first
