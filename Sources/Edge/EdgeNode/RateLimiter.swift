@@ -3,10 +3,18 @@ import Wire
 
 /// A leaky bucket per client, which all edges fill together.
 ///
-/// An edge adds its own traffic immediately, and reports clients that use a significant share of
-/// their rate four times a second, each to the one edge that adds up its usage. That edge tells
-/// all others only about clients that exceed their rate. A client therefore gains little by
-/// spreading its requests over several edges.
+/// A client's *level* rises with its usage and drains at `perSecond`. The client must wait while
+/// the level is above the burst size. With local counts alone, it could use its whole rate at each
+/// edge.
+///
+/// So an edge adds its own traffic immediately, and four times a second reports each client that
+/// uses a significant share of its rate (`takeReport`) to the one edge that adds up that client's
+/// usage (`merge`). That edge tells all others only about clients that have used half of their
+/// burst (`takeLevels`, `raise`).
+///
+/// For example, the rate is 100 requests a second, so the burst is 200. A client sends 60 a second
+/// to each of three edges, none of which sees an excess. At the edge that adds them up, the level
+/// grows by 80 a second. Above 100 the others adopt it, and above 200 all refuse.
 package struct RateLimiter: Sendable {
     private struct Level: Sendable {
         var amount = 0.0
@@ -38,6 +46,8 @@ package struct RateLimiter: Sendable {
     /// Adds to a client's usage. Returns how long the client must wait, or `nil` if it is within
     /// its limit.
     package mutating func add(_ amount: Double, to client: UInt64, at now: Instant) -> Duration? {
+        // The wait is for earlier usage only. An amount larger than the burst therefore passes at
+        // once, and delays the next one.
         let wait = self.wait(of: client, at: now)
         self.update(client, now) { $0.amount += amount }
         self.unreported[client, default: 0] += amount
@@ -48,7 +58,9 @@ package struct RateLimiter: Sendable {
     package mutating func wait(of client: UInt64, at now: Instant) -> Duration? {
         let level = self.level(of: client, at: now)
         guard level > self.burst else { return nil }
-        return .milliseconds(Int64((level - self.burst) / self.perSecond * 1_000) + 1)
+        // Another edge may report any level, and converting too long a wait would trap.
+        let seconds = min((level - self.burst) / self.perSecond, 86_400)
+        return .milliseconds(Int64(seconds * 1_000) + 1)
     }
 
     func level(of client: UInt64, at now: Instant) -> Double {
@@ -71,11 +83,15 @@ package struct RateLimiter: Sendable {
         for (client, _) in self.levels where self.level(of: client, at: now) < quiet {
             self.levels[client] = nil
         }
+        // If none was idle, forget them all. That bounds the memory and refuses nobody: each client
+        // just gets a new burst.
         if self.levels.count >= Self.maxClients { self.levels = [:] }
     }
 
     /// Returns and resets the usage to report to other edges. Call it once per `reportInterval`.
     package mutating func takeReport(edgeCount: Int) -> [UsageReport.Entry] {
+        // A client can stay just below the threshold at every edge, so the edges divide the
+        // unreported share among them. In a cluster of up to 10 edges, each gets a tenth of it.
         let share = Self.maxUnreportedShare / Double(max(10, edgeCount))
         let quiet = self.perSecond * Self.reportInterval.seconds * share
         let report = exchange(&self.unreported, with: [:]).filter { $0.value >= quiet }
@@ -96,6 +112,7 @@ package struct RateLimiter: Sendable {
     /// Returns the levels of the recently merged clients that have used half of their burst.
     package mutating func takeLevels(at now: Instant) -> [UsageReport.Entry] {
         exchange(&self.merged, with: []).sorted().map {
+            // A level adds up amounts from other edges, and converting one beyond `UInt64` traps.
             .init(client: $0, amount: UInt64(min(self.level(of: $0, at: now), 1e18)))
         }
     }

@@ -37,6 +37,12 @@ import Wire
         return served
     }
 
+    @Test func `an absurd report from another edge only delays its client`() {
+        var limiter = RateLimiter(perSecond: 1)
+        limiter.merge(UsageReport.Entry(client: 7, amount: .max), at: Self.instant(0))
+        #expect(limiter.wait(of: 7, at: Self.instant(0)) != nil)
+    }
+
     @Test(arguments: [1, 2, 5]) func `spreading requests over more edges gains a client little`(
         edges: Int
     ) {
