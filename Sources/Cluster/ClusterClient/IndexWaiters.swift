@@ -48,6 +48,7 @@ package final class IndexWaiters: Sendable {
             state.lastTicket += 1
             return state.lastTicket
         }
+        let deadline = loop.now + span
         let timer = loop.spawn {
             do { try await loop.sleep(for: span) } catch { return }
             self.giveUp(ticket)
@@ -57,8 +58,8 @@ package final class IndexWaiters: Sendable {
             await withUnsafeContinuation { answer in
                 let waiter = Waiter(ticket: ticket, index: index, answer: answer)
                 if let known = self.begin(waiter) { answer.resume(returning: known) }
-                // If the task was already cancelled, `onCancel` ran before the waiter existed.
-                if Task.isCancelled { self.giveUp(ticket) }
+                // `onCancel` or the timer may have run before the waiter existed.
+                if Task.isCancelled || loop.now >= deadline { self.giveUp(ticket) }
             }
         } onCancel: {
             self.giveUp(ticket)
