@@ -44,7 +44,8 @@ public struct IPAddress: Hashable, Sendable {
             let bytes = Self.readGroups(utf8[...])
             return bytes?.count == 16 ? bytes : nil
         }
-        guard let head = Self.readGroups(utf8[..<gap]),
+        // `::` stands for at least one group of zeros, which leaves 14 bytes for the others.
+        guard !utf8[..<gap].contains(UInt8(ascii: ".")), let head = Self.readGroups(utf8[..<gap]),
             let tail = Self.readGroups(utf8[(gap + 2)...]),
             head.count + tail.count <= 14
         else { return nil }
@@ -130,6 +131,7 @@ public struct IPNetwork: Hashable, WireMessage {
         guard family == 4 || family == 6 else { throw .invalid(field: "network", offset: at) }
         let bits = Int(try reader.read(UInt8.self))
         let bytes = Array(try reader.readRaw(family == 4 ? 4 : 16))
+        // An IPv4-mapped address shrinks to 4 bytes, and would be a second encoding of a network.
         guard let address = IPAddress(bytes: bytes), address.bytes.count == bytes.count,
             let network = IPNetwork(address: address, prefixBits: bits)
         else { throw .invalid(field: "network", offset: at) }
