@@ -62,15 +62,7 @@ extension DriveClient {
     package func accessList(
         of file: FileDocument
     ) async throws(FileClientError) -> AccessListDocument {
-        do { return try await self.get(["files", file.id, "access"], about: file.path) } catch {
-            guard case .refused(let refusal, _) = error, refusal.status == Status.notFound.rawValue
-            else { throw error }
-        }
-        // Release 0.1.0 lists only grants, and only to managers.
-        let grants = try await self.grants(on: file)
-        return AccessListDocument(
-            owner: file.owner, role: ShareRole.manager.rawValue, grants: grants, links: [],
-            linkedFolders: [], complete: false)
+        try await self.get(["files", file.id, "access"], about: file.path)
     }
 
     /// Asks whether somebody may do something to an item or a bucket that the user manages.
