@@ -32,6 +32,7 @@ struct CodecSource {
     }
 
     mutating func addStruct(_ fields: [StoredField]) throws {
+        // A wrapper of a single `rawValue` gets no field count, so it encodes like the bare value.
         let required = fields.map(\.name) == ["rawValue"] ? 1 : self.addCount(fields, of: "self.")
         for (index, field) in fields.enumerated() {
             (self.field, self.limits) = ("\"\(field.name)\"", field.limits)
@@ -78,6 +79,9 @@ struct CodecSource {
     }
 
     /// Adds the number of encoded fields, and returns how many are always present.
+    ///
+    /// Trailing fields that have their default values are left out. So appending a field with a
+    /// default doesn't change the encoding of existing values.
     private mutating func addCount(_ fields: [StoredField], of owner: String) -> Int {
         let required = (fields.lastIndex { $0.defaultValue == nil } ?? -1) + 1
         let read = "try reader.readFieldCount(\(required), to: \(fields.count))"
@@ -131,6 +135,7 @@ struct CodecSource {
             self.reads.append("var \(name)Last: \(pair.key.trimmed)?")
             try self.openLoop(over: value, ".sorted(by: { $0.key < $1.key })", into: name, text)
             let key = try self.addValue("\(name).key", pair.key)
+            // Keys must ascend strictly, or one dictionary would have several encodings.
             self.require("\(name)Last.map({ $0 < \(key) }) != false")
             self.reads.append("\(name)Last = \(key)")
             let inner = try self.addValue("\(name).value", pair.value)

@@ -123,6 +123,7 @@ private final class OverlayCursor: OrderedCursor {
     /// The next pair from each source, or `nil` at its end.
     private var entry: (key: [UInt8], value: [UInt8]?)?
     private var basePair: KeyValue?
+    /// Whether `basePair` is fetched and not yet consumed, or the base has ended.
     private var isBaseAhead = false
 
     init(_ pending: PendingFamily, over base: any OrderedCursor, in range: KeyRange) {

@@ -11,6 +11,8 @@ public enum FoldedName {
         if text.utf8.allSatisfy({ $0 < 0x80 }) {
             return text.utf8.map { (0x41...0x5a).contains($0) ? $0 | 0x20 : $0 }
         }
+        // The second NFC is needed because folding can leave a pair that composes. "J" with a
+        // combining caron has no composed form, but "j" with one becomes U+01F0.
         let folded = String(String.UnicodeScalarView(Self.nfc(text).map(Self.fold)))
         return Self.nfc(folded).flatMap(\.utf8)
     }
@@ -86,6 +88,9 @@ public enum FoldedName {
     }
 
     /// Maps to upper case and back to lower case, skipping mappings to several characters.
+    ///
+    /// Lower case alone would keep apart characters that share their upper case, such as the Greek
+    /// "σ" and "ς". "ß" stays as it is, since its upper case is "SS".
     private static func fold(_ scalar: Unicode.Scalar) -> Unicode.Scalar {
         let upper = Self.only(scalar.properties.uppercaseMapping) ?? scalar
         return Self.only(upper.properties.lowercaseMapping) ?? upper

@@ -56,6 +56,9 @@ public struct FrameDecoder: Sendable {
     }
 
     /// Whether a sealed payload comes next, which must be read with `fillSealed`.
+    ///
+    /// Such a payload is already encrypted, so the channel only authenticates it. See
+    /// `FrameHeader`.
     public var awaitsSealed: Bool { self.large?.header.isSealed ?? false }
 
     /// Calls `read` once with the whole payload buffer and the number of bytes already in it.

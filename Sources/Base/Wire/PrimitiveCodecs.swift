@@ -59,6 +59,8 @@ extension Duration: WireMessage {
     @inlinable
     public init(from reader: inout ByteReader) throws(FormatError) {
         let nanoseconds = try reader.read(Int64.self)
+        // The accepted range is `0...limit`, so this rejects only a negative duration, which the
+        // encoder never writes.
         try reader.check(nanoseconds, field: "duration", limit: Int64.max)
         self = .nanoseconds(nanoseconds)
     }
