@@ -30,11 +30,17 @@ public struct Progress: Sendable {
     public internal(set) var mayTakeOver = false
 
     /// The last entry and the commit index that the follower must get without further delay.
+    ///
+    /// The leader holds back entries from followers that a commit doesn't need, and commit indexes
+    /// from all, until the next *flush* advances these two. See `RaftReplica+Batches.swift`.
     var dueLast: LogIndex = .zero
     var dueCommit: LogIndex
     /// The index through which the follower was last told to apply entries.
     var sentCommit: LogIndex = .zero
     /// The highest read position that the follower has confirmed in this term.
+    ///
+    /// A read position is the number of a round of heartbeats, not a log index. See
+    /// `RaftReplica+Reads.swift`.
     var confirmedRead: UInt64 = 0
     /// In `probe`, whether an append is in flight. The next one waits for the response to it or to
     /// a heartbeat.
@@ -162,8 +168,10 @@ public struct Progress: Sendable {
     mutating func rejected(after previous: LogIndex, resumingAfter resume: LogIndex) {
         switch self.state {
         case .replicate:
+            // The logs are known to match through `match`, so a rejection up to there is stale.
             if previous > self.match { self.becomeProbe() }
         case .probe:
+            // A rejection of any other append than the current probe is stale.
             guard self.next == previous.next else { return }
             self.next = max(min(previous, resume.next), self.match.next)
             self.isProbeInFlight = false

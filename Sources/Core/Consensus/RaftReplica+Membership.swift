@@ -33,6 +33,10 @@ extension RaftReplica {
     /// Whether this replica may campaign. It must be a voter, still have every entry that it
     /// acknowledged, have a valid state machine, and have applied the latest configuration that it
     /// knows to be committed (rule 3).
+    ///
+    /// A disk that was restored from a snapshot looks intact, but has forgotten entries. So the
+    /// replica also waits for the other voters to report their logs (`StartupSurvey`), and its own
+    /// log must be one that it would vote for.
     var canCampaign: Bool {
         guard self.quorum.contains(self.node), !self.isRecovering, self.hasState,
             !self.awaitsSurvey, self.log.last.position >= self.minCandidatePosition
@@ -56,6 +60,8 @@ extension RaftReplica {
             self.complete(proposal: ticket, .refused(.transferringLeadership(to: transferTarget)))
             return
         }
+        // Rule 1. `log.configurations` lists only unapplied configurations, and `firstIndex` is the
+        // first entry of this leader's term.
         guard !self.members.isJoint, self.log.configurations.isEmpty,
             self.applied >= self.leadership.firstIndex
         else {

@@ -277,6 +277,8 @@ extension RaftReplica {
             return
         }
         let backlog = self.log.sizeBytes(after: self.applied, through: self.commit)
+        // Unapplied entries stay in memory, so a follower that applies too slowly drops the append.
+        // The leader treats that like a lost message, and sends the entries again.
         if backlog > self.settings.maxUnappliedBytes || RarePath.appendDropped.isForced { return }
 
         guard previous.index <= self.log.last.index,

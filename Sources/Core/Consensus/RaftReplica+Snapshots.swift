@@ -10,6 +10,9 @@ public struct SnapshotRestart: Hashable, Sendable {
 /// Log compaction and snapshot installation (thesis §5).
 extension RaftReplica {
     /// Returns whether a snapshot at `anchor` is ahead of the local log.
+    ///
+    /// An *anchor* identifies a log entry by its index, term and chain hash. If the log has that
+    /// very entry, the replica can reach the snapshot's state by applying its own entries.
     public func needsSnapshot(at anchor: LogAnchor) -> Bool {
         anchor.index > self.commit && self.log.anchor(at: anchor.index) != anchor
     }
@@ -21,6 +24,9 @@ extension RaftReplica {
     /// log and the snapshot's location in one synced write, replaces the state machine, and creates
     /// a new replica. Each step can be repeated after a crash. The leader notices at its next
     /// heartbeat.
+    ///
+    /// The vote is kept unless the snapshot raises the term. A replica that forgot its vote could
+    /// vote twice in one term.
     ///
     /// - Returns: The new replica's initial state, or `nil` if the log has caught up and the
     ///   snapshot should be discarded.
@@ -91,6 +97,10 @@ extension RaftReplica {
         self.report(offer, from: leader)
     }
 
+    /// Resumes replication to a follower that was waiting for a snapshot, if the log can continue.
+    ///
+    /// That is so once the follower has acknowledged the last truncated entry or a later one, since
+    /// the leader still has everything after it.
     mutating func leaveSnapshotWhenPossible(_ peer: NodeID) {
         guard let progress = self.leadership.progress[peer], progress.state == .snapshot,
             progress.match >= self.log.truncated.index

@@ -12,6 +12,10 @@ public enum BodyFraming: Equatable, Sendable {
 }
 
 /// The headers that affect framing and the connection, collected during parsing.
+///
+/// Repeated or unusual framing headers are refused, not interpreted. If a proxy read them
+/// differently, the two would disagree about where the body ends, and a client could smuggle a
+/// second request in it (RFC 9112 §11.2).
 struct FramingHeaders: Sendable {
     var contentLength: UInt64?
     var isChunked = false

@@ -103,6 +103,7 @@ public struct HTTP2ResponseHead: Sendable {
     }
 
     private mutating func add(line: Range<Int>, of text: UnsafeRawBufferPointer) {
+        // The search skips the first byte, because the name `:status` begins with a colon.
         var colon = line.lowerBound + 1
         while text[colon] != ByteClass.colon { colon += 1 }
         let name = line.lowerBound..<colon

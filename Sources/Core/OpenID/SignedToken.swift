@@ -40,6 +40,7 @@ public struct SignedToken: Sendable {
         guard text.utf8.count <= Self.maxBytes else { throw .malformedToken }
         let words = text.splitBytes(separator: ".", omittingEmptySubsequences: false)
         let parts = words.compactMap { Base64.decodeForURL($0) }
+        // `crit` names extensions that a reader must understand (RFC 7515 §4.1.11). We know none.
         guard words.count == 3, parts.count == 3, let header = JSONValue(parts[0]),
             let claims = JSONValue(parts[1]), header["crit"] == nil
         else { throw .malformedToken }
@@ -75,6 +76,7 @@ public struct SignedToken: Sendable {
             try self.check(recipient)
             guard self.claims["exp"] != nil else { throw .wrongClaim("exp") }
             guard self.claims["nonce"].isText(nonce) else { throw .wrongClaim("nonce") }
+            // A logout token has the same signer and audience, and must not sign anybody in.
             guard self.claims["events"] == nil else { throw .wrongClaim("events") }
             guard let subject = self.identifier("sub") else { throw .wrongClaim("sub") }
             // Glewlwyd always sends 0.
@@ -101,6 +103,7 @@ public struct SignedToken: Sendable {
             guard self.claims["events"]?[SignedToken.logoutEvent]?.names != nil else {
                 throw .wrongClaim("events")
             }
+            // The specification forbids a nonce here, so that no token is valid as both kinds.
             guard self.claims["nonce"] == nil else { throw .wrongClaim("nonce") }
             let (subject, session) = (self.identifier("sub"), self.identifier("sid"))
             guard subject != nil || session != nil else { throw .wrongClaim("sub") }
@@ -121,6 +124,8 @@ public struct SignedToken: Sendable {
                 }
             }
             guard let issued = self.seconds("iat") else { throw .wrongClaim("iat") }
+            // Only ID tokens must have `exp`, which `identity` checks. `maxAgeSeconds` limits the
+            // others. An `exp` that isn't a number counts as expired.
             let expires = self.claims["exp"] == nil ? .max : self.seconds("exp") ?? 0
             guard max(issued, self.seconds("nbf") ?? 0) <= recipient.now + self.leeway,
                 min(expires, issued + SignedToken.maxAgeSeconds) > recipient.now - self.leeway

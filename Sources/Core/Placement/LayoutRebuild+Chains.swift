@@ -119,6 +119,8 @@ extension LayoutRebuild {
                     $0 + self.pieces[$1].partitionCount
                         * self.cost(ofReplacing: leaver, by: entrant, in: $1)
                 }
+                // Among merges that move equally few copies, prefer the one that leaves the entrant
+                // emptiest compared with the leaver, each relative to its share.
                 let strain =
                     Double(self.load[entrant] + size) / Double(max(1, self.shares[entrant]))
                     - Double(self.load[leaver] - size) / Double(max(1, self.shares[leaver]))

@@ -1,3 +1,9 @@
+/// The steps that reassign the copies of departing nodes, and then balance the others.
+///
+/// A *member* is a node, by its index. Its *load* is the number of partitions that it has, its
+/// *share* is the number that it should have, and its *bounds* are the share plus or minus
+/// `tolerancePercent`. A *piece* is a group of partitions with the same old and the same new homes.
+/// Only a load outside its bounds starts a move, since each move copies data.
 extension LayoutRebuild {
     mutating func run() -> HomeTable {
         self.replaceLeavers()

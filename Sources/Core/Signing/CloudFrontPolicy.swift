@@ -47,6 +47,8 @@ public struct CloudFrontPolicy: Equatable, Sendable {
     private static let beginning = Array("{\"Statement\":[{\"Resource\":\"".utf8)
 
     /// Replaces `http` with `https` in a signed text that starts like a canned policy.
+    ///
+    /// Edges accept a URL under both schemes, so both must have the same ID on the revocation list.
     static func withSecureScheme(_ text: [UInt8]) -> [UInt8] {
         let clear = Self.beginning + Array("http://".utf8)
         guard text.starts(with: clear) else { return text }

@@ -204,6 +204,8 @@ public struct ParsedCloudFrontSignature: Equatable, Sendable {
             return .notYetValid(fromSeconds: from)
         }
         if now >= policy.expirySeconds { return .expired(atSeconds: policy.expirySeconds) }
+        // The pattern is matched against the encoded path, but the object is named by the decoded
+        // one. A proxy may also read `%2F` differently, so such a path is refused.
         guard let target = SignedURLTarget(rawPath: request.rawPath.dropFirst()),
             !target.hasEncodedSlash
         else { return .wrongPath }

@@ -30,6 +30,9 @@ public struct WildcardPattern: Equatable, Sendable {
 
     private init(symbols: [Int16]) {
         self.elements.reserveCapacity(symbols.count)
+        // `start` is the element after the last wildcard. `border` is the length of the longest
+        // proper prefix of the bytes since then that is also their suffix: after `*abab` it is 2,
+        // so a mismatch there continues as if `ab` had matched. It is -1 unless they follow a star.
         var (start, border) = (0, -1)
         for symbol in symbols {
             if symbol == Element.any, self.elements.last?.symbol == symbol { continue }
@@ -75,6 +78,7 @@ public struct WildcardPattern: Equatable, Sendable {
         var (place, position) = (0, 0)
         var star: (after: Int, position: Int)?
         while budget.spend(1) {
+            // Beyond the pattern's end, an element that matches no byte makes the last star grow.
             let element = place < count ? self.elements[place] : Element(symbol: .max)
             if element.symbol == Element.any {
                 place += 1

@@ -1,7 +1,15 @@
 import Primitives
 
-/// What was ignored before the agent changed the ignore file or moved a folder. Another user may
-/// have caused that, so such files, even future ones, are uploaded only once the user confirms.
+/// What was ignored before the agent changed the ignore file or moved a folder.
+///
+/// Another user may have caused that, so such files, even future ones, are uploaded only once the
+/// user confirms. For example, Ada ignores `/work/*.key` in a shared folder. If Ben deletes that
+/// line, or renames `work` to `play`, the current rules would upload her keys to him. After the
+/// rename, a record with the prefix `play/` and the former prefix `work/` still tests `play/a.key`
+/// as `work/a.key`.
+///
+/// When in doubt, because there are too many records or matching costs too much, a path counts as
+/// formerly ignored.
 public struct FormerRules: Equatable, Sendable {
     /// Beyond this many records with rules, every path counts as formerly ignored.
     public static let maxRecords = 64
@@ -32,6 +40,7 @@ public struct FormerRules: Equatable, Sendable {
         fileprivate func matches(
             _ former: [UInt8], isFolder: Bool, _ rules: SyncRules, _ budget: inout Int
         ) -> Bool {
+            // `former` ends with a slash, so this stops at the end of each name.
             for end in self.formerPrefix.count..<former.count where former[end] == former.last {
                 let part = String(repairing: former[..<end])
                 let isFolder = isFolder || end < former.count - 1
@@ -50,6 +59,8 @@ public struct FormerRules: Equatable, Sendable {
     private var isFull: Bool { self.records.count { $0.rules != nil } > Self.maxRecords }
 
     public mutating func add(_ record: Record) {
+        // A full list ignores every path, so it needs no further rules. But earlier confirmations
+        // must go, or they would exempt their paths from a change that the user hasn't seen.
         guard !self.isFull || record.rules == nil else {
             return self.records.removeAll { $0.rules == nil }
         }
@@ -82,12 +93,14 @@ public struct FormerRules: Equatable, Sendable {
 
     /// Drops the records whose folder is gone, or whose rules apply again.
     public mutating func prune(under current: SyncRules, exists: (_ folder: String) -> Bool) {
+        // A full list may have dropped records. If it shrank, their files would be uploaded.
         guard !self.isFull else { return }
         self.records.removeAll { record in
             guard let rules = record.rules else { return false }
             return !exists(String(repairing: record.prefix.dropLast()))
                 || (record.prefix == record.formerPrefix && current.ignored.covers(rules.ignored))
         }
+        // A confirmation affects only earlier records, so one at the start has no effect.
         self.records = Array(self.records.drop { $0.rules == nil })
     }
 

@@ -4,7 +4,7 @@
 public enum Operation: Equatable, Sendable {
     case createFolder(Side)
     case move(Side, to: Place)
-    /// Renames a local entry, because another one has a better claim to its name.
+    /// Renames a local entry, because another one takes precedence for its name.
     case renameAside(to: Place)
     /// Deletes a file, a remote folder with its contents, or an empty local folder.
     case delete(Side)

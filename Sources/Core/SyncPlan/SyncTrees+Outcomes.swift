@@ -79,6 +79,10 @@ extension SyncTrees {
     }
 
     /// Advances a file's synced content as far as its versions allow, which are given newest first.
+    ///
+    /// For example, this device uploads B over A, the response is lost, and another device then
+    /// replaces B with C. The feed shows only C, so both sides seem to have edited A. Finding B
+    /// among the versions makes B the synced content, and C is downloaded without a conflict.
     @_spi(Testing) public func didCheckHistory(
         _ id: EntryID, versions: [(version: String, hash: [UInt8]?)]
     ) {

@@ -128,6 +128,9 @@ extension SyncTrees {
     }
 
     /// Returns whether `update` describes or removes every placeholder, as `apply` requires.
+    ///
+    /// A *placeholder* is an item that left the share while the feed was being read. The server
+    /// withholds its name and content, since the user may no longer see them.
     public func arePlaceholdersReplaced(by update: RemoteUpdate) -> Bool {
         self.placeholders.sorted().allSatisfy { id in
             let numbers = self.ancestry(of: id, on: .remote).compactMap {
@@ -303,6 +306,7 @@ extension SyncTrees {
 
     /// Returns whether an item or a folder above it has a temporary place only on the server.
     private func isStaged(_ id: EntryID, at path: String) -> Bool {
+        // Every temporary name has a parenthesis, so most paths need no lookup of their ancestors.
         path.containsByte("(")
             && self.ancestry(of: id, on: .remote).compactMap { self[$0] }.contains {
                 guard let local = $0.local?.place, let remote = $0.remote?.place else {

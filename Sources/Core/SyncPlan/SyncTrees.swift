@@ -33,6 +33,9 @@ public final class SyncTrees {
     /// The keys of `open`, in the order in which they were opened or postponed.
     public private(set) var openIDs: [EntryID] = []
     /// The entries that have changed since the last commit, as the store has them.
+    ///
+    /// The value is `nil` for an entry that was created since. `commit` needs the old state to
+    /// delete the keys that were derived from it.
     private var changed: [EntryID: SyncEntry?] = [:]
     private var names: [Folder: [[UInt8]: EntryID]] = [:]
     private var inodes: [UInt64: EntryID] = [:]

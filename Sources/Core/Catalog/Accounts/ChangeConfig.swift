@@ -39,6 +39,7 @@ import Wire
         for (name, text) in self.values { row.values[name] = text.isEmpty ? nil : text }
         let changed = section.fields.filter { ConfigValues(section, row)[$0.name] != old[$0.name] }
         if let field = section.secretField {
+            // The secret must arrive as `wrappedSecret`. In `values`, it would be stored in plain.
             guard row.values[field.name] == nil else {
                 return .invalidConfig(ConfigProblem(field.name, "The secret isn't encrypted"))
             }

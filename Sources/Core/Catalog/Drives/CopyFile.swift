@@ -28,6 +28,9 @@ import Wire
         guard !source.item.isFolder else { throw DriveRefusal.wrongKind }
         let file = try tree.view.requireFile(of: source, version: self.version)
         let isWithheld = try tree.view.isWithheld(file)
+        // A client that copies instead of uploading expects the content that the hash describes. If
+        // the source may differ from its hash, or virus scanning withholds it, the refusal makes
+        // the client upload its own bytes.
         guard (file.hasTrustedHashes && !isWithheld) || !self.standsInForUpload else {
             throw DriveRefusal.changed
         }
@@ -37,9 +40,12 @@ import Wire
         let head = file.head.copied(as: entry.version, at: entry.now, self.attributes)
         var details = self.details ?? file.details
         details.describeContent(as: file.details)
-        // The copy shares the verdict. Until there is one, only the sender marks a stranger's file.
+        // The virus scan's verdict belongs to the content, so the copy shares it. Until there is
+        // one, only `sender` shows that a stranger uploaded the file. A copy without it could be
+        // read before the scan.
         if isWithheld { details.sender = file.details.sender }
-        // A private file stays so when a version from before that is restored.
+        // Restoring a version from before the file became owner-only must not clear that flag. With
+        // `nil`, `store` takes the flag from the file that is replaced.
         if self.details == nil, details.isOwnerOnly == false { details.isOwnerOnly = nil }
         // A restored version keeps its author. A copy is credited to the user who copies.
         details.author = target.item?.number == source.item.number ? file.details.author : nil
@@ -53,11 +59,13 @@ import Wire
         return outcome
     }
 
-    /// Whether a sync client has chosen the source by its content hash, to save an upload. If that
-    /// is refused, it uploads the file.
+    /// Whether a sync client has chosen the source by its content hash, to save an upload.
     ///
-    /// Clients of release 0.2.0 don't say so, but only they state both a version and details. Their
-    /// other use of this is a conflict copy, which must keep the version whatever its content is.
+    /// If that is refused, the client uploads the file. The command has no flag for this case,
+    /// because clients of release 0.2.0 send none. It is recognized by having both a version and
+    /// details, which only sync clients send. They also send both for a conflict copy, which is
+    /// recognized by its name. That copy must preserve the version even if it is damaged or
+    /// withheld.
     private var standsInForUpload: Bool {
         self.version != nil && self.details != nil
             && self.target.names.last?.description.containsBytes(" (conflict, ") != true

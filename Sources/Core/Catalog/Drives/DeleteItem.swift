@@ -24,6 +24,7 @@ import Wire
         }
         var (top, folders) = (item, found.folders)
         while self.prunesImplicitParents, let folder = folders.last, folder.isOnlyFor(top) {
+            // Pruning a shared folder would take it away from those with whom it is shared.
             if try tree.isShared([folder], beyond: []) { break }
             guard try tree.allows(.editor, to: self.subject, on: folders.dropLast()) else { break }
             top = folder
@@ -66,6 +67,8 @@ extension DriveView {
     func requireRemovable(_ item: Item, from folders: [Item], by subject: Subject) throws {
         guard item.number != .root else { throw DriveRefusal.isRoot }
         guard let access = try self.access(of: subject, to: folders) else {
+            // Only a user who can see the item gets `forbidden`. For others, that answer would
+            // reveal that it exists.
             try self.require(.viewer, of: subject, on: [item])
             throw DriveRefusal.forbidden
         }

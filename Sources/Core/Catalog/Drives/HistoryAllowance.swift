@@ -165,6 +165,8 @@ struct HistoryAllowance {
         let view = self.tree.entry.view
         let cursor = view.scan(Tables.history.prefix(self.tree.name))
         let start = self.tree.drive.evictionCursor
+        // The cursor saves reading the same long-lived versions and trash for every eviction. It
+        // stops at the first short-lived version, because `admits` plans without evicting.
         if !start.isEmpty { cursor.base.seek(start) }
         while plan.isOpen, let indexed = try cursor.next() {
             self.chargeLookup(to: &plan)

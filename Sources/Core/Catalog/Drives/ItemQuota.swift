@@ -5,6 +5,9 @@ import Wire
 /// Keeps the metadata of a drive in proportion to its quota.
 ///
 /// It counts in items: see `ItemWeight`.
+///
+/// Empty files and folders take no bytes of quota, but each needs rows. Without these limits, a
+/// user with a small quota could fill the meta nodes' disks.
 struct ItemQuota {
     static let minItems: UInt64 = 1_000
     /// Tombstones and change records outlive their items, so changes have a `RowBudget`.
@@ -36,6 +39,8 @@ struct ItemQuota {
         if before == nil, tree.drive.historyItems > limit, try !tree.allowance.admits(0) {
             return .trashFull
         }
+        // Guests and links must leave a part of the budget, or they could use it up and keep the
+        // owner from changing anything.
         let (changes, reserve) = (limit * Self.changesPerItem, self.isByOwner ? 0 : limit)
         // Typing has a budget of its own, so that it takes nothing from the other changes. A save
         // that keeps a version is no typing, or a link could flood the history past its limits.

@@ -97,9 +97,13 @@ import Wire
         moved.name = name
         moved.state = .present
         (moved.moved, moved.placedChange) = (tree.entry.now, tree.entry.version)
+        // The contents keep their old change numbers. Without this mark, a walk over the changes
+        // couldn't tell that all of them are new in this place.
         if item.isFolder, moved.folder != item.folder || !item.isPresent {
             moved.arrivedChange = tree.entry.version
         }
+        // The item enters a shared folder. Those who get access that way must not see its earlier
+        // versions, or what was deleted in it before.
         if try tree.isShared(target.folders, beyond: source.folders) {
             moved.shared = DriveMoment(time: tree.entry.now, change: tree.entry.version)
         } else {

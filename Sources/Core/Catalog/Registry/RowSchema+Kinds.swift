@@ -2,6 +2,10 @@ import OrderedStorage
 import Primitives
 import Wire
 
+/// The list of all tables in the catalog.
+///
+/// A new table must be added here, because a command that writes a row of an unlisted table is
+/// rolled back.
 extension RowSchema: TableRegistry {
     package static let kinds: [RowKind] = [
         // Groups.
@@ -55,6 +59,10 @@ extension RowSchema: TableRegistry {
         Tables.notifications.kind, Tables.sharesBySender.kind,
     ]
 
+    /// Returns the table of a key outside the `rows` family, where no first byte names it.
+    ///
+    /// A manifest and its parts share a family. Both keys begin with the bucket and the manifest's
+    /// ID, and only a part's key goes on after that.
     static func kind(ofUnprefixed key: [UInt8], in family: Family) throws(FormatError) -> RowKind {
         if family.index == CatalogFamilies.heads.index { return Tables.heads.kind }
         var reader = KeyReader(key)

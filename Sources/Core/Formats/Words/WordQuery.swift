@@ -143,6 +143,8 @@ public struct WordQuery: Sendable {
             }
             count += 1
             starts[count % Self.maxWords] = start
+            // Each partial match advances by a word, any phrase may begin here, and only the bits
+            // that this word matches survive.
             state = (state << 1 | self.firstWords) & mask
             missing &= ~state
             var ended: UInt128 = start < end ? state & self.lastWords : 0

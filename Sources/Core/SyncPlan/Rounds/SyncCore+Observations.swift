@@ -21,6 +21,8 @@ extension SyncCore {
             }
         case .foundEmpty(let id): trees.didFindEmpty(id)
         case .missing(let id):
+            // A scan may still find it elsewhere. Until then, its ID as its name keeps missing
+            // entries of the same name from colliding.
             trees.update(id) { $0.local?.place = Place(.detached, "\(id.rawValue)") }
         case .deleted(let id):
             trees.update(id) {
@@ -59,6 +61,8 @@ extension SyncCore {
     private mutating func update(_ entry: SyncEntry, at place: Place, _ item: LocalItem) {
         var item = item
         if self.written.contains(entry.id) { item.wasWritten = true }
+        // The server is too old to store this folder's mode. Hide the mode, or the scan would find
+        // it changed, and it would be sent and refused again.
         if self.trees.refusedModes.contains(entry.id), entry.local?.attributes.isOwnerOnly != true {
             item.stamp.isOwnerOnly = false
         }
@@ -70,7 +74,8 @@ extension SyncCore {
             node.content?.hash = old.hash
         }
         if self.isCopy, self.looksMiscopied(entry, item) {
-            // Any difference from the server is now a conflict.
+            // The copy of the folder may have truncated this file, or be out of date. Without a
+            // synced hash, a difference is a conflict, and not an edit that replaces the server's.
             self.trees.update(entry.id) { $0.synced?.content?.hash = nil }
         }
         guard node != entry.local || item.stamp != entry.localStamp else { return }

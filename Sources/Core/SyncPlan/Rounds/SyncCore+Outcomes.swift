@@ -36,6 +36,8 @@ extension SyncCore {
         if intent.operation == .hash(.remote), let stamp = intent.entry.remoteStamp {
             return self.trees.didHashRemote(id, version: stamp.version, hash: content.hash)
         }
+        // A file that has changed since the plan no longer has this hash. The hash of a growing
+        // file's prefix is left to `adoptPrefixes`.
         guard !intent.isPrefix, let entry = self.trees[id],
             entry.localStamp == intent.entry.localStamp,
             entry.local?.content?.sizeBytes == content.sizeBytes
@@ -46,6 +48,8 @@ extension SyncCore {
             $0.recheck = nil
         }
         let known = [entry.synced, entry.remote, entry.incoming].map { $0?.content?.hash }
+        // Nothing showed a write, but the content is none that we know. That is either corruption
+        // or a write without a trace; see `Recheck`.
         if let recheck = entry.recheck, !known.contains(content.hash) {
             effects.append(.reportHiddenChange(path: intent.path, recheck))
             if recheck != .routine { self.keepBothContents(of: entry) }

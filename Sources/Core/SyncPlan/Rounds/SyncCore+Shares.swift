@@ -1,6 +1,12 @@
 import Primitives
 
 /// What changes wait for because the user may be removing, copying or moving out of a share.
+///
+/// A share inside a synced folder has an agent of its own. *Group* here means the agents of one
+/// such folder, not a Raft group. If the user moves a file from the share to their own drive, one
+/// agent sees a deletion and another a new file. The first asks the group what is still unsent, and
+/// holds the deletion until the upload is done. Otherwise the file would be in neither drive for a
+/// while.
 struct ShareWaits {
     /// When a scan last found a deletion, or else when the run began.
     var lastDeletion: Instant

@@ -51,6 +51,8 @@ import Wire
             ?? UserSession(
                 self.token, of: before, label: self.options.origin?.label ?? "", self.options,
                 at: entry.now, lifetimeSeconds: self.lifetimeSeconds)
+        // If the provider doesn't say when the user authenticated, the session must not count as
+        // recently authenticated. A time in the future would make it count for too long.
         session.authenticated = min(self.authenticated ?? Timestamp(milliseconds: 0), entry.now)
         session.providerSession = self.providerSession
         try entry.set(key, to: session)

@@ -29,6 +29,7 @@ import Wire
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let (name, newOwner) = (self.bucket, (self.newOwner ?? .system).owner)
         guard let old = try entry.bucket(name) else { return .noSuchBucket }
+        // A retry finds the transfer done. The next check would answer it with `noSuchBucket`.
         if old.owner == newOwner { return .bucketTransferred }
         guard old.owner == self.owner.owner else { return .noSuchBucket }
 
@@ -40,13 +41,18 @@ import Wire
         } else if old.settings.objectLock != nil, try entry.view.hasObjects(name) {
             return .bucketNotEmpty
         } else {
+            // A bucket may have more objects than one command can delete. So it passes to the
+            // system user, and this scan deletes it in steps.
             let scan = LifecycleScan(queued: entry.now, purged: old.version)
             try entry.set(Tables.lifecycleScans[name], to: scan)
         }
         try entry.set(Tables.buckets[name], to: bucket)
         entry.invalidate(.bucket(name))
+        // A signed URL acts as the bucket's owner, so the former owner's URLs would keep working.
         _ = try RaiseURLEpoch(of: name).apply(to: entry)
 
+        // Usage rows are keyed by bucket and owner, so the totals move to a new row. The bucket has
+        // reserved nothing of the new owner's quota, so its reservations start over.
         let before = try entry.view.usage(of: name, ownedBy: old.owner)
         var usage = BucketUsage(bucket: name, owner: newOwner)
         (usage.balance, usage.items) = (before.balance, before.items)

@@ -3,6 +3,11 @@ import Primitives
 
 /// The part of a `SearchIndex` that dates photos and videos. Sidecars, pairs and copies are
 /// matched by each query, so it doesn't matter in which order files arrive, move and go.
+///
+/// A *tile* is one entry of the timeline. A *sidecar* is a separate file with a photo's metadata,
+/// such as its date. A *pair* is a still image with its *companions*, the raw file or video of the
+/// same shot, which share the still's tile. *Litter* is what doesn't belong in a timeline, such as
+/// thumbnails and caches.
 struct PhotoIndex: Sendable {
     /// A photo, a video or a sidecar.
     struct File: Sendable {

@@ -82,6 +82,8 @@ struct SearchIndex: Sendable {
             self = SearchIndex()
             return .tooLarge
         }
+        // Renaming and deleting leave the former names in `names`. Once they outnumber the current
+        // ones, rebuilding the index frees their memory.
         if !self.canFollow(root, row) || self.nameCount > 2 * count + 1_000 {
             self = SearchIndex()
             let change = max(root.change, row.changeHorizon)
@@ -198,6 +200,7 @@ struct SearchIndex: Sendable {
     /// are bounded by `CatalogLimits.changeDelay`. Charging for them could keep the index from ever
     /// catching up with a bulk upload.
     private func isUnchangedFile(_ key: [UInt8], since: VersionID) -> Bool {
+        // The log position under which the change index lists the item.
         let listed = key.dropLast(16).suffix(8).reduce(0) { $0 << 8 | UInt64($1) }
         guard listed <= since.position, let position = self.positions[ItemNumber(atEndOf: key)]
         else { return false }

@@ -131,6 +131,8 @@ import Wire
                 guard let companion = try drive.item(number) else { continue }
                 result.companions.append(LocatedItem(companion, in: folders, for: access))
             }
+            // Rank 0 is a candidate: its name doesn't match, and its filter may be a false
+            // positive. So the result includes the text, for the edge to check.
             if self.searchesContents, key.rank == 0 {
                 // Even a match without a snippet would reveal the words of quarantined content.
                 guard let file = item.file, try !drive.isWithheld(file),

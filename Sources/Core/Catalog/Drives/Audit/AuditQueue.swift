@@ -3,6 +3,11 @@ import Primitives
 import Wire
 
 /// Writes and limits a group's `QueuedAudit` rows while a log entry is evaluated.
+///
+/// An entry may belong in the log of a drive in another slot, which the command can't write. It
+/// then waits in the command's own slot until it is delivered. A full queue refuses commands, so
+/// that none goes unrecorded. But taking access away must always be possible, so such entries are
+/// merged into a summary instead.
 struct AuditQueue {
     /// The size of the entries that wait in one slot for one drive.
     @Wire struct Backlog: WireMessage {

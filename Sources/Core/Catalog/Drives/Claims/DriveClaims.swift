@@ -47,6 +47,10 @@ struct DriveClaims {
     /// Aborts the emptiest and oldest upload of the largest division. The fuller half of all
     /// is safe, so that addresses alone can't destroy what somebody has sent.
     ///
+    /// A *division* is a group of visitors at one level of `FileUpload.Plan.divisions`, which go
+    /// from the widest to the narrowest. The search descends level by level. It stays in the
+    /// sender's own division until another one must yield, and from there follows the largest.
+    ///
     /// - Throws: `.limitReached` unless that division has at least two more than the sender's own,
     ///   or the sender's has none and the upload has less than a part.
     private func evictUpload(
@@ -84,6 +88,8 @@ struct DriveClaims {
     /// Checks that a user may add to an item's grants or links. Only the owner may take more than
     /// half of what the others have left.
     func admit(_ user: UserName, beside creators: [UserName], limit: Int) throws {
+        // A user's own entries count twice. With a limit of 100 and 40 entries of others, the user
+        // can have 30, which is half of the remaining 60.
         let own = user.owner == self.tree.owner ? 0 : creators.count { $0 == user }
         guard creators.count + own < limit else { throw DriveRefusal.limitReached }
     }

@@ -5,6 +5,11 @@ import Primitives
 /// locks, it reads no rows.
 ///
 /// In every method, `items` are an item's ancestors from the root down, followed by the item.
+///
+/// A row's key has the numbers of the item's ancestors and of the item, so the locks below a folder
+/// are one range of keys. A *deep* lock also covers everything below its item. A *token lock*
+/// blocks every request that lacks its token, even from its holder, while a *user lock* blocks only
+/// others.
 struct LockView {
     private let view: CatalogView
     private let name: BucketName
@@ -29,6 +34,7 @@ struct LockView {
         throws(StoreError)
     {
         var clock = try drive?.lockCount == 0 ? GroupClock() : view.clock()
+        // An idle group's log time stands still, so by that alone an expired lock would still show.
         clock.time = max(clock.time, now)
         self.init(view, name, drive, by: clock)
     }

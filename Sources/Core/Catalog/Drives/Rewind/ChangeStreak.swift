@@ -6,6 +6,10 @@ import Wire
 ///
 /// Each file prolongs the streak by its share of `period`. So everyday work ends it again and
 /// again, while anything that reaches the `threshold` within that time keeps it going.
+///
+/// A streak detects mass changes, such as those of ransomware. For example, a drive of 400 files
+/// has a threshold of 100, and each file adds 72 seconds. Overwriting a file every 5 minutes never
+/// gets far, but overwriting one every second leads to a warning at the 100th.
 @Wire struct ChangeStreak: WireMessage, Equatable {
     static let maxPerDrive = 8
     private static let period: Duration = .seconds(7_200)

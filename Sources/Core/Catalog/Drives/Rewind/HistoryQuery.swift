@@ -26,6 +26,8 @@ import Wire
         let later = Tables.changeTimes.prefix(self.drive).from((self.drive, self.time, .max))
         let first = try view.scan(later).next()?.fields().2 ?? .max
         let now = try view.clock().time
+        // A rewind can't go back before the folder existed, before the user got access, or before
+        // the drive's `rewindHorizon`.
         let starts = [target.item.created, access.since?.time, row.rewindHorizon].compactMap { $0 }
         var page = HistoryPage(
             folder: target.located,

@@ -71,6 +71,8 @@ public struct RewindPlan: Sendable {
         let unwanted = items.filter { self.isUnwanted($0, keeping: []) }
         self.remove(unwanted.filter { !self.holders.contains($0) })
         self.moveBack(items)
+        // These items were outside the folder at the time. Removing a folder that contains one
+        // would take it to the trash too, so such folders are kept.
         let strangers = items.filter { self.fates[$0] == .outside && self.isLive($0) }
         let kept = Set(strangers.lazy.flatMap(self.ancestors))
         self.remove(items.filter { self.isUnwanted($0, keeping: kept) })
@@ -95,6 +97,10 @@ public struct RewindPlan: Sendable {
 
     /// Moves items from the top down. Each one's folder is then already in its final place, so no
     /// folder moves into itself.
+    ///
+    /// A *blocker* is an item that now has the name which another must get back. It goes to the
+    /// trash if nothing in it is needed, and is otherwise renamed first. That is how two items that
+    /// have swapped names can both return.
     private mutating func moveBack(_ items: [ItemNumber]) {
         var occupants: [ItemLocation: ItemNumber] = [:]
         var levels: [Int: [(item: ItemNumber, target: Place)]] = [:]

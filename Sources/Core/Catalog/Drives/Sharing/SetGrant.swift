@@ -43,6 +43,8 @@ import Wire
                 self.subject.user, beside: grants.map(\.grantedBy),
                 limit: CatalogLimits.grantsPerItem)
         }
+        // A grant shows history from its start, which a change of role keeps. But an uploader could
+        // see nothing, so their promotion starts anew, and reveals no earlier trash or versions.
         let seen = before?.role == .uploader ? nil : before
         let grant = self.role.map {
             Grant(

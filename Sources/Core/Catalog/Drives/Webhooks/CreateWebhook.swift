@@ -48,6 +48,8 @@ import Wire
             try tree.allows(.viewer, to: self.subject, on: found.items)
         else { return .noSuchFolder }
         let others = try entry.view.values(Tables.webhooks.prefix(self.id.drive))
+        // Other users may fill only half of the drive's limit, so that they can't keep its managers
+        // from creating webhooks.
         let isManager = try tree.allows(.manager, to: self.subject, on: [found.items[0]])
         guard others.count < Webhook.maxPerDrive / (isManager ? 1 : 2),
             others.count(where: { $0.creator == self.subject.user }) < Webhook.maxPerUserAndDrive

@@ -199,6 +199,8 @@ public final class OpenEntry {
     func abort(with result: CommandResult) -> StoreError {
         if self.command != nil, self.meter.remainingRows >= 0 {
             self.abortResult = result
+            // A negative budget makes all later reads throw. The unused rows are subtracted first,
+            // or `rowsUsed` would charge the command for its whole budget.
             self.earlierRows -= self.meter.remainingRows + 1
             self.meter.remainingRows = -1
         }
@@ -265,6 +267,8 @@ public final class OpenEntry {
     func takeNextVersion() { self.ordinal += 1 }
 
     /// Returns whether the entry has `count` versions to spare for the current command.
+    ///
+    /// Every command takes a version, so enough are held back for a full entry of commands.
     func hasVersions(for count: Int) -> Bool {
         self.ordinal + count + CatalogLimits.commandsPerEntry <= VersionID.maxPerEntry
     }

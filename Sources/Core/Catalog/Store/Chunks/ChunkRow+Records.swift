@@ -91,6 +91,8 @@ extension ChunkRow {
 
     /// Returns the margin if only some holders count.
     public func margin(counting counts: (NodeID) -> Bool) -> Int {
+        // Either form suffices for reading, so the better one decides. Three copies can lose two
+        // nodes, and so can six fragments of which any four give the chunk back.
         let copies = self.holders.count(where: counts)
         guard let code = self.verifiedCoding?.code else { return copies - 1 }
         let fragments = code.fragments.count { self[$0].holders.contains(where: counts) }

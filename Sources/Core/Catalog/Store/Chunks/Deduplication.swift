@@ -19,7 +19,7 @@ public struct ChunkFingerprint: Hashable, Comparable, Sendable {
 
 /// Describes which of a command's chunks are indexed for deduplication, and which are reused.
 @Wire public struct Deduplication: WireMessage, Equatable {
-    /// A new chunk that later uploads can find by its MAC.
+    /// A new chunk that is stored with its MAC, by which edges of release 0.1.0 found it.
     @Wire public struct Entry: WireMessage, Equatable {
         /// The chunk's position in the command's list of chunks.
         public let position: UInt16

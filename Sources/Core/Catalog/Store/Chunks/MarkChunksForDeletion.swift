@@ -64,9 +64,8 @@ import Wire
         case .referenced: return .referenced
         case .unreferenced(let since):
             var row = before
-            // Deduplication finds chunks by a keyed hash of their content, which the code calls
-            // their MAC. If it still found this one, uploads of that content would
-            // reference it, and be refused.
+            // Release 0.1.0 indexed chunks by a keyed hash of their content, their MAC. Nothing
+            // else would ever delete this chunk's entry in that index.
             try entry.chunks.removeMAC(of: key, &row)
             // The grace period goes on counting from the loss of the last reference.
             row.lifecycle = .markedForDeletion(since)

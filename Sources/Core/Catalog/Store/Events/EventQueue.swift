@@ -159,6 +159,8 @@ extension Objects {
                 try self.entry.view.get(id.key)
                 ?? EventQueue(id: id, owner: bucket.owner, oldest: now, first: cause)
             let name = (head?.version ?? version).map { VersionName(of: $0) }
+            // The ID is the event's key in the queue. Two events with the same cause would
+            // overwrite each other, so each gets a position after the previous one.
             let event = BucketEvent(
                 id: VersionID(
                     position: max(cause.position, queue.nextPosition), history: cause.history),

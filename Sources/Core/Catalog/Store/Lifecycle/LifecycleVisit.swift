@@ -46,6 +46,8 @@ struct LifecycleVisit {
             let rest =
                 head == nil
                 ? try view.values(Tables.versions.prefix(name, self.key.utf8), limit: 2) : []
+            // A delete marker expires only once it is the key's last version. Deleting it earlier
+            // would make the version below it current again.
             if rest.count == 1, self.isDue(self.lifespan(ofLatest: rest[0])) {
                 try self.delete(rest[0])
             }
@@ -69,6 +71,8 @@ struct LifecycleVisit {
             versions += try self.entry.view.values(rows.from(start), limit: Self.versionsPerStep)
             hasMore = versions.count == newest + Self.versionsPerStep
         }
+        // A noncurrent version's age counts from when the next newer one was created, not from its
+        // own creation.
         var (superseded, newer) = (head?.modified, 0)
         let selector = RuleSelector(rules)
         for version in versions {

@@ -49,6 +49,8 @@ import Wire
         if let refusal = self.change(&head.attributes.controls, bucket.settings, entry.clock) {
             return .bucketRefused(refusal)
         }
+        // A locked version can't be deleted to free space. So a lock needs quota although nothing
+        // grows, or a user could make data beyond their quota permanent.
         if !wasLocked, head.attributes.controls.isLocked(by: entry.clock) {
             guard try entry.quotas.hasQuota(for: 0, in: bucket) else { return .quotaExceeded }
         }

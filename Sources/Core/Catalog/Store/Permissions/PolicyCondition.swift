@@ -123,6 +123,7 @@ struct PolicyCondition: Sendable {
     var excludesStrangers: Bool {
         guard !self.isNegated else { return false }
         if case .network(let networks) = self.test {
+            // A network that is wider than /8 for IPv4, or /32 for IPv6, counts as public.
             return networks.allSatisfy { $0.prefixBits >= 2 * $0.address.bytes.count }
         }
         guard case .equals = self.test else { return false }

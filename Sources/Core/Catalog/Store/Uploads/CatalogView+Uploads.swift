@@ -80,6 +80,8 @@ extension CatalogView {
     }
 
     /// Returns the chunk with this MAC, if it is still referenced.
+    ///
+    /// No edge looks up MACs any more. Tests use this to check the rows that release 0.1.0 stored.
     public func chunk(
         _ mac: ChunkFingerprint, in slot: Slot
     ) throws(StoreError) -> ChunkReference? {

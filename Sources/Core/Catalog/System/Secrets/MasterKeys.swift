@@ -54,8 +54,11 @@ import Wire
             former: (self.retired + self.former).suffix(CatalogLimits.masterKeys))
     }
 
-    /// Decides between two nodes that have each added a key of their own: returns whether the
-    /// newest key of `ring` should follow `other`. The greater ID wins unless group 0 has chosen.
+    /// Returns whether a node whose newest key is `other` should adopt the newest key of `ring`.
+    ///
+    /// A *ring* is the list of keys in one node's key file, oldest first. If two nodes each add a
+    /// key at the same time, all must agree on which one spreads, because the files can't hold
+    /// every node's key. The greater ID wins, unless group 0 has already chosen one of them.
     public func prefersNewest(of ring: [MasterKeyID], to other: MasterKeyID) -> Bool {
         let replaced = self.former + self.retired
         // A file without the current key is probably another cluster's.
@@ -68,6 +71,9 @@ import Wire
     }
 
     /// Returns the keys that nodes have added since the current one, and that `key` overtakes.
+    ///
+    /// For example, the current key is A, one node's ring is [A, B], and another's is [A, C]. If C
+    /// wins, B is skipped: it never becomes current, and is retired when C is activated.
     public func skipped(by key: MasterKeyID, in rings: [[MasterKeyID]]) -> [MasterKeyID] {
         var added: Set<MasterKeyID> = []
         for ring in rings {
@@ -88,6 +94,8 @@ import Wire
     }
 
     /// Counts a secret that was added or removed.
+    ///
+    /// The `envelope` is the wrapped secret, which names the master key that wraps it.
     mutating func count(_ envelope: [UInt8], isAdded: Bool) {
         guard let key = WrappedSecret.masterKey(of: envelope) else { return }
         let place = self.secrets.firstIndex { $0.key >= key } ?? self.secrets.count
