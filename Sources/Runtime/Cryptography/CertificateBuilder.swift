@@ -39,6 +39,8 @@ struct CertificateBuilder {
         guard let from, let end, X509_set1_notBefore(pointer, from) == 1,
             X509_set1_notAfter(pointer, end) == 1
         else { throw .lastError(from: "X509_set1_notAfter") }
+        // RFC 5280 limits a common name to 64 characters, and OpenSSL rejects a longer one.
+        // `MBSTRING_FLAG` has the value of `MBSTRING_UTF8`.
         let name = Array(commonName.utf8.prefix(64))
         let added = X509_NAME_add_entry_by_NID(
             X509_get_subject_name(pointer), NID_commonName, MBSTRING_FLAG, name,
@@ -52,6 +54,7 @@ struct CertificateBuilder {
         var bytes = [UInt8](repeating: 0, count: 16)
         OpenSSLRandom.reseed()
         guard RAND_bytes(&bytes, 16) == 1 else { throw .lastError(from: "RAND_bytes") }
+        // With the top bit set, DER would add a sign byte, and it would drop a leading zero.
         bytes[0] = bytes[0] & 0x7f | 0x01
         let number = BN_bin2bn(bytes, Int32(bytes.count), nil)
         defer { BN_free(number) }

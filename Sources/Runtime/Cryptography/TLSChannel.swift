@@ -37,6 +37,7 @@ final class TLSChannel: SecureChannel, SealedRecordTransport, @unchecked Sendabl
 
     var peer: PeerIdentity { self.check.identity }
     var applicant: Applicant? { self.check.applicant }
+    /// The `tls-exporter` channel binding (RFC 9266), which only this connection's ends know.
     var binding: [UInt8]? { self.connection.export("EXPORTER-Channel-Binding", sizeBytes: 32) }
     var sealedRecords: (any SealedRecordTransport)? { self }
     var usesHTTP2: Bool { self.connection.usesHTTP2 }
@@ -84,6 +85,8 @@ final class TLSChannel: SecureChannel, SealedRecordTransport, @unchecked Sendabl
         guard let queue, TenantContext.current.tenant != .system else {
             return self.connection.handshake()
         }
+        // A queued step runs on another thread, which must not touch the stream, so read its input
+        // here. Only a client's first step needs none: it produces the ClientHello.
         while self.connection.isServer || !isFirst, !self.connection.prefetch() {
             if let error = self.connection.inputError { throw error }
             try await self.stream.readable(by: deadline)
@@ -141,6 +144,7 @@ final class TLSChannel: SecureChannel, SealedRecordTransport, @unchecked Sendabl
 
     func readable(by deadline: Instant) async throws(StreamError) {
         if let error = self.readError { throw error }
+        // Input that is already buffered causes no event on the socket, so waiting could hang.
         if self.mayHaveMore { return }
         self.connection.releaseIdleBuffers()
         try await self.stream.readable(by: deadline)

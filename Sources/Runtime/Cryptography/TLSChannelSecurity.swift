@@ -100,6 +100,7 @@ public struct TLSChannelSecurity: ChannelSecurity {
         certificate: CertifiedKey? = nil, named: CertifiedKey? = nil, trust: Trust = .system
     ) throws(CertificateError) -> TLSChannelSecurity {
         var server: TLSContext?
+        // The context built last is the default, and switches to the earlier one by SNI.
         for case let identity? in [named, certificate] {
             server = try TLSContext(
                 .server(requiresClientCertificate: false), identity: identity, trust: nil,
@@ -242,6 +243,7 @@ final class TLSContext: @unchecked Sendable {
         SSL_CTX_ctrl(self.pointer, SSL_CTRL_SET_MAX_CERT_LIST, Self.maxChainBytes, nil)
         SSL_CTX_set_msg_callback(self.pointer) { isSent, _, type, _, _, ssl, argument in
             guard isSent == 0, type == SSL3_RT_HANDSHAKE else { return }
+            // A C callback can't capture state, so its per-connection argument holds the count.
             let count = Int(bitPattern: argument) + 1
             SSL_ctrl(ssl, SSL_CTRL_SET_MSG_CALLBACK_ARG, 0, .init(bitPattern: count))
             guard count > TLSContext.maxMessages else { return }

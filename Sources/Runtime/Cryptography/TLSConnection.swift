@@ -9,6 +9,10 @@ internal import Primitives
 ///
 /// The thread's error queue is cleared before each call and read right after it, so that errors
 /// don't leak between connections.
+///
+/// Between nodes, *sealed records* travel between the TLS records: payloads that are already
+/// encrypted, and that bypass OpenSSL (see `SealedRecordTransport`). OpenSSL would fail on one as a
+/// malformed record, so `pull` gives it only the bytes before it, and `readSealed` takes the rest.
 final class TLSConnection: @unchecked Sendable {
     /// The size of the ciphertext buffer, enough to send eight full records at once.
     static let outputCapacityBytes = 140 << 10
@@ -41,6 +45,7 @@ final class TLSConnection: @unchecked Sendable {
     private var sealed: SealedTraffic?
     /// Ciphertext that was read for a step on another thread, which must not touch the stream.
     private var prefetched: ArraySlice<UInt8> = []
+    /// Whether OpenSSL may read from the stream, which it may not on another thread.
     private var mayRead = true
 
     /// Creates a connection. `carriesSealed` enables sealed records between the TLS records.

@@ -122,6 +122,8 @@ final class BodyReader {
     private func receive(
         into buffer: UnsafeMutableRawBufferPointer
     ) -> Result<Received, Failure> {
+        // `run` bytes of the body come next, without framing between them. If nothing is queued
+        // before them, they can go straight into the caller's buffer, which saves a copy.
         let run = self.decoder.run
         let isDirect = run > 0 && self.messages.received.isEmpty
         do throws(StreamError) {

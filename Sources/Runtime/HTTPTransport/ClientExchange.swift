@@ -108,6 +108,9 @@ final class ClientExchange {
 
     /// Waits for 100 Continue. Returns `nil` if the body should be sent, or the final response if
     /// it came first.
+    ///
+    /// A server may ignore `Expect`, so the body is also sent if nothing has arrived by `limit`
+    /// (RFC 9110 §10.1.1).
     private func awaitContinue(by limit: Instant) async throws(HTTPClientError) -> ResponseHead? {
         do throws(HTTPClientError) {
             return try await self.finalHead(by: limit, orInterim: true)

@@ -58,6 +58,7 @@ public final class HTTPExchange {
         self.held = held
         (self.messages, self.memory) = (messages, memory)
         self.http2 = http2
+        // HTTP/2 has no chunked encoding: a body of unknown length ends with its stream.
         let framing = http2 != nil && head.isChunked ? .untilClose : head.framing
         self.body =
             framing == .none
@@ -125,6 +126,7 @@ public final class HTTPExchange {
         }
         var collected: [UInt8] = []
         while true {
+            // Ask for one byte more than fits, to tell a body of exactly `limit` from a longer one.
             let bytes = try await self.readBody(upTo: min(65_536, limit - collected.count + 1))
             if bytes.isEmpty { return collected }
             guard collected.count + bytes.count <= limit else {
@@ -359,6 +361,8 @@ public final class HTTPExchange {
         if self.body == nil { self.grantContinue() }
         // A client that received no 100 may still send its body, so the connection is not reused.
         if self.needsContinue && self.body != nil { self.isLast = true }
+        // Reusing the connection would mean reading all the unread body first. If that is too much,
+        // decide now, while the response can still announce the close.
         if let rest = self.body?.decoder.remaining,
             rest > UInt64(self.server.settings.discardLimitBytes)
         {

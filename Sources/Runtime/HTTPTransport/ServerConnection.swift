@@ -349,6 +349,10 @@ final class ServerConnection {
         await self.linger()
     }
 
+    /// Discards the client's input for a while before the connection is closed.
+    ///
+    /// Closing a socket with unread input sends a TCP reset, which can destroy the response before
+    /// the client has read it (RFC 9112 §9.6).
     private func linger() async {
         // nginx reads the response only once its writes block, and answers 502 if one fails first.
         let isProxy = self.settings.trustedProxies.contains(self.messages.stream.remoteAddress.host)

@@ -54,6 +54,9 @@ public struct TrustedProxies: Equatable, Sendable {
 
     /// Walks a chain to the first sender that isn't trusted, and returns that hop with the sender's
     /// canonical address. A proxy that hides its sender counts as the client.
+    ///
+    /// The walk starts at the nearest hop. With `X-Forwarded-For: 1.2.3.4, 203.0.113.7, 10.0.0.2`
+    /// and only 10.0.0.0/8 trusted, the client is 203.0.113.7. It may have forged what precedes it.
     private func origin(
         of hops: [ForwardedHop?], sentBy proxy: String
     ) throws(ForwardingError) -> ForwardedHop? {

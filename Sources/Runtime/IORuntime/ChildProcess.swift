@@ -34,6 +34,7 @@ public final class ChildProcess: Sendable {
         case signalled(Int32)
     }
 
+    /// The time between polls for the exit while the process is out of file descriptors.
     private static let pauseWhenFull = Duration.milliseconds(50)
 
     public let processID: Int32

@@ -125,6 +125,8 @@ extension Descriptor {
     /// Waits until the descriptor is ready. Each direction allows one waiter.
     func ready(_ direction: Direction, by deadline: Instant) async throws(StreamError) {
         if try self.mayTry(direction) { return }
+        // It is ready, but has used up `bytesPerTurn`. No new event need come for what is already
+        // there, so wait for the next turn instead.
         if self.withSide(direction, { $0.isReady }) {
             await self.loop.nextTurn()
             guard self.number != Self.closedNumber else { throw .closed }

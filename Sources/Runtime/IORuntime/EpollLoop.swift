@@ -22,6 +22,9 @@ public final class EpollLoop: EventLoop, @unchecked Sendable {
     private static let stallThreshold: Duration = .milliseconds(100)
     /// The maximum number of events per turn.
     private static let eventsPerTurn = 256
+    /// The token of the eventfd with which other threads wake the loop.
+    ///
+    /// It belongs to no descriptor in the table, so its events only end the wait.
     private static let wakeupToken = UInt64.max
 
     /// A job, and whether it was enqueued through the serial executor (for an actor).

@@ -186,6 +186,7 @@ extension Environment {
                     deadline: min(limit, now + timeout / left))
             } catch {
                 if index == 0 { failure = error }
+                // An address without a route says little, so prefer the next one's error.
                 if case .unreachable = failure { failure = error }
                 continue
             }

@@ -7,6 +7,7 @@ import Synchronization
 final class PosixFile: File {
     /// The maximum number of buffers per system call (IOV_MAX on Linux).
     private static let buffersPerWrite = 1024
+    /// The number of ranges at which `visited` is emptied, so that scattered reads can't grow it.
     private static let maxVisitedRanges = 1024
 
     private let number: Int32

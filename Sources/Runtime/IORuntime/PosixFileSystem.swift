@@ -27,6 +27,7 @@ final class PosixFileSystem: FileSystem {
         defer { closedir(stream) }
         var names: [String] = []
         while true {
+            // `readdir` returns NULL both at the end and on an error, and only `errno` tells which.
             errno = 0
             guard let entry = readdir(stream) else { break }
             let name = withUnsafeBytes(of: &entry.pointee.d_name) { bytes in
@@ -59,6 +60,7 @@ final class PosixFileSystem: FileSystem {
             try self.makeDirectory(parent)
             if mkdir(path, 0o777) == 0 { return }
         }
+        // The directory may exist already, or another process may have just created it.
         guard try self.status(path)?.isDirectory == true else {
             throw FileError(call: "mkdir", path: path, errno: error)
         }

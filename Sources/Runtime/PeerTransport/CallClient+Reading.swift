@@ -50,6 +50,7 @@ extension CallClient {
         let size = head.body.sizeBytes
         var response = Response(
             head: Array(head.head), missingBytes: size, hasCredit: !head.body.waitsForCredit)
+        // `PeerRequest.verifiesResponse` promises the caller such a body in a single array.
         response.isJoined = call.verifiesResponse && size <= PeerLimits.largePartBytes
         if head.body.waitsForCredit {
             let ticket = budget.newTicket()

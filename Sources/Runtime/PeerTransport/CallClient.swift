@@ -23,6 +23,11 @@ struct ClientEffects {
 
 /// The client state machine for one lane to one peer: its queued and in-flight calls, and its
 /// output. It has no clock or socket.
+///
+/// A failed call must report whether it may have run, since only otherwise is a retry always safe.
+/// The server starts a call only once it has the whole request, so that is possible only in
+/// `Stage.sent`. A 4 MiB upload goes from `waiting` to `parked`, to `sending` when the server
+/// grants credit, and then to `sent`. `CallServer` explains credit and eager bodies.
 struct CallClient: Sendable {
     /// The state of the connection.
     enum Phase {
@@ -364,6 +369,7 @@ struct CallClient: Sendable {
             spare: &spare, needsChecksums: needsChecksums, now: now)
         guard let batch else { return .wait }
         if let id = batch.finishedBody, self.calls[id] != nil {
+            // The last part is in the batch just taken, so 0 makes the call count as written.
             self.calls[id]?.stage = .sent(batchesBefore: 0)
         }
         if !self.waiting.isEmpty { self.admit(now: now, into: &effects) }

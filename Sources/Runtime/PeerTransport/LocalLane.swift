@@ -34,6 +34,7 @@ final class LocalLane: Sendable {
         self.timer = DeadlineTimer(loop: context.loop)
     }
 
+    /// This node as a caller, without roles because it presents no certificate to itself.
     private var caller: Caller { Caller(self.context.node, roles: []) }
 
     var callsInFlight: Int { self.state.withLock { $0.calls.count } }
@@ -47,6 +48,7 @@ final class LocalLane: Sendable {
         return await withTaskCancellationHandler {
             await withUnsafeContinuation { (caller: CallContinuation) in
                 self.begin(id, request, deadline: deadline, caller: caller)
+                // A cancellation before `begin` found no call to finish.
                 if Task.isCancelled { self.finish(id, .failure(.cancelled(mayHaveRun: true))) }
             }
         } onCancel: {

@@ -207,6 +207,8 @@ public final class PeerConnections: Peers {
             }
             let isLarge = state.peers.count >= PeerLimits.maxMeshNodes
             for lane in state.peers.values.flatMap(\.all) {
+                // Otherwise every node of a large cluster would keep connections to all others.
+                // Additional bulk lanes close in a cluster of any size.
                 lane.closesWhenUnused.store(isLarge || lane.index > 0, ordering: .relaxed)
             }
             return closed
@@ -298,6 +300,8 @@ public final class PeerConnections: Peers {
             do throws(StreamError) {
                 channel = try await self.context.security.accept(entry.stream, by: deadline)
             } catch { throw .stream(error) }
+            // An applicant asks for a certificate, and has yet to prove that it may have one. So it
+            // stays under the limit for unauthenticated connections.
             if let applicant = channel.applicant {
                 return await TenantContext(tenant).run {
                     await self.responder.enroll(applicant, over: channel)

@@ -10,6 +10,9 @@ import Wire
 ///
 /// Callers may be on any loop, so the state machine is guarded by a lock that is never held across
 /// a wait. The connection runs on the context's loop.
+///
+/// A *lane* is one connection to a peer. Control and bulk traffic have separate ones, so that a
+/// small message doesn't queue behind large bodies.
 final class PeerLane: Sendable {
     let node: NodeID
     let lane: Lane
@@ -19,8 +22,10 @@ final class PeerLane: Sendable {
     private let budget: FairBudget
     private let timer: DeadlineTimer
     private let events: @Sendable (PeerEvent) -> Void
+    /// Returns whether the process that answered a dial is the accepted one, and not a twin.
     private let mayCall: @Sendable (_ process: UInt64) -> Bool
     private let lines: PeerLine.Latest
+    /// Passes this lane's progress to all lanes to the peer, since they share a network path.
     private let report: @Sendable (MovedBytes) -> Void
     let closesWhenUnused = Atomic(false)
     private let lastCall = Atomic<UInt64>(0)

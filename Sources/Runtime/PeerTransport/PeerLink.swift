@@ -60,6 +60,7 @@ struct PeerLink {
     let end: any PeerLinkEndpoint
     let limits: PeerLimits
     let lane: Lane
+    /// What this connection shares with the others to the same process about their network path.
     let line: PeerLine
 
     /// The reader and the writer each yield after this many bytes.

@@ -66,6 +66,8 @@ final class HTTP2Connection: @unchecked Sendable {
         self.request = HTTP2RequestBuilder(limits: settings.limits)
         self.idleDeadline = channel.loop.now + settings.headTimeout
         self.session.attach(self)
+        // A proxy's connection carries many clients' requests. If its reads and writes waited for
+        // one tenant's turn, they would delay all the others.
         state.account.isShared = settings.trustedProxies.contains(channel.remoteAddress.host)
     }
 

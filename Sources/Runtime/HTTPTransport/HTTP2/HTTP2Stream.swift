@@ -142,6 +142,7 @@ final class HTTP2Stream: ByteStream, @unchecked Sendable {
         let limit = (2 << 20) / max(self.connection.streams.count, 16)
         let isReserved = self.memory.reservedBytes(for: .unsentFrames) > 0
         guard !isReserved || limit >= 2 * self.unsentLimitBytes else { return }
+        // Twice the limit, since a `BodyBuffer` keeps up to as many sent bytes as unsent ones.
         if self.memory.reserveNow(2 * limit, for: .unsentFrames, as: self.connection.owner) {
             self.unsentLimitBytes = limit
         } else if !isReserved {
@@ -287,6 +288,8 @@ struct BodyBuffer {
     var count: Int { self.bytes.count - self.start }
 
     mutating func append(_ more: UnsafeRawBufferPointer) {
+        // Compact only when the removed bytes are at least as many as the rest. Doing it on every
+        // append would copy a long queue again and again.
         if self.start >= self.count {
             self.bytes.removeFirst(self.start)
             self.start = 0

@@ -45,6 +45,7 @@ import Synchronization
                     ofNodes: self.policy.nodeHosts, in: self.environment, on: self.loop,
                     deadline: deadline)
                 guard let nodes else { throw .timedOut(server) }
+                // A node may have a public address, and its admin port has no authentication.
                 guard !nodes.contains(address) else { continue }
             }
             allowed.append(SocketAddress(host: host, port: server.port))
@@ -109,6 +110,8 @@ import Synchronization
                 do throws(HTTPClientError) {
                     return .success(try await self.exchange(with: address, http))
                 } catch {
+                    // The server may have received the request, so another address could run it a
+                    // second time.
                     if isConnected.load(ordering: .relaxed) { return .failure(self.error(error)) }
                 }
             }

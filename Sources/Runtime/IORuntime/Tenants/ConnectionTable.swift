@@ -5,6 +5,9 @@ import Synchronization
 ///
 /// Connections last too long to queue for. At a limit, the tenant that has the most loses one, and
 /// likewise among its divisions. A new connection is refused only if that is its own division.
+///
+/// With a limit of 4, let Ada have three connections and Bob one. If Bob opens another, one of
+/// Ada's is closed. If Ada does, it is refused. A *division* is a part of a tenant; see `Tenant`.
 public final class ConnectionTable: Sendable {
     /// A connection or HTTP/2 stream. `@unchecked Sendable`: the table's lock guards the variables.
     public final class Entry: @unchecked Sendable {
@@ -63,6 +66,7 @@ public final class ConnectionTable: Sendable {
                 return self.divisions[name]?.excess(after: newcomer)
             }
             if self.entries.last === newcomer { return newcomer }
+            // Closing an HTTP/2 connection ends all its streams, so that is the last resort.
             return self.entries.first { $0.isIdle.load(ordering: .relaxed) }
                 ?? self.entries.last { !$0.isMultiplexed.load(ordering: .relaxed) }
                 ?? self.entries.last

@@ -9,6 +9,12 @@ import Primitives
 /// until it releases some. So a *reserve* beyond the capacity is open only to tenants that hold
 /// little: nothing, or with the demand at most a quarter of it. Each level of divisions has half of
 /// the reserve of the level above, by the same rule.
+///
+/// For example, with a capacity of 100 and a reserve of 40, let Ada hold 100. Bob holds nothing, so
+/// his demand for 20 is granted from the reserve. His next one waits, unless it comes from another
+/// of his divisions (see `Tenant`), because he would hold more than 10.
+///
+/// The part of the reserve that a demand may use is its *allowance*.
 public struct FairQueue: Sendable {
     @Memberwise public struct Demand: Equatable, Sendable {
         /// The caller's identifier.
@@ -192,6 +198,7 @@ public struct FairQueue: Sendable {
     /// A demand that doesn't fit is overtaken only by demands that may use more of the reserve, so
     /// small demands can't starve a large one.
     public var first: Demand? {
+        // The largest allowance among the demands so far that didn't fit.
         var blocked = -1
         return self.root.first(ceiling: self.reserve, holdsMuch: true, blocked: &blocked) {
             demand, blocked in
@@ -217,6 +224,8 @@ public struct FairQueue: Sendable {
         guard self.fits(demand, 0) || self.fits(demand, self.allowance(of: demand)) else {
             return false
         }
+        // Fitting isn't enough while others wait. Queue it briefly to see whether it would go next,
+        // or new demands could overtake the waiting ones forever.
         if self.waitingCount > 0 {
             self.apply(Change(added: demand), to: demand.tenant)
             let isFirst = self.first?.ticket == demand.ticket
