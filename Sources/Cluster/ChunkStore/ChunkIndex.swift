@@ -132,6 +132,7 @@ package struct ChunkIndex: Sendable {
     package func locations(
         after name: ChunkName?, limit: Int
     ) throws(StoreError) -> [(name: ChunkName, location: Location)] {
+        // A key with a zero byte appended is the smallest key after it.
         let start = name.map { Self.key($0) + [0] } ?? []
         let cursor = self.store.scan(Self.chunks, KeyRange(start: start, end: nil))
         var locations: [(ChunkName, Location)] = []

@@ -9,6 +9,9 @@ import Telemetry
 ///
 /// One task runs while there is work. It reads and punches holes itself, but writes through the
 /// store's writer in batches of `SegmentCompaction.batchBytes`, which bounds the delay of a put.
+///
+/// The spare file is space that is allocated in advance for tombstones, so that chunks can be
+/// deleted from a completely full disk. See `SegmentWriter.allocate`.
 extension ChunkStore {
     struct Maintenance {
         var task: SpawnedTask?

@@ -78,6 +78,8 @@ struct SegmentScan {
         }
         let known = Set(usages.map(\.segment))
         let watermark = findings.watermark
+        // A segment before the watermark is scanned too if the index has no row for it, as when it
+        // was missing at an earlier start and has been put back.
         let unscanned = numbers.filter { $0 >= watermark.segment || !known.contains($0) }
         defer { self.progress(nil) }
         for (done, number) in unscanned.enumerated() {

@@ -5,6 +5,11 @@ import Primitives
 
 /// A store's single writer, which commits a group of jobs with one sync. The value is passed to the
 /// blocking pool and back.
+///
+/// A job is acknowledged only when its records are durable and indexed. `commit` therefore writes
+/// all records, syncs the segment, and only then writes the index rows. After a crash between the
+/// last two steps, `SegmentScan` indexes the records. In the other order, the index could point to
+/// data that never reached the disk.
 struct SegmentWriter: Sendable {
     let files: SegmentFiles
     let index: ChunkIndex

@@ -118,6 +118,8 @@ extension ClusterClient {
         do throws(ClusterError) {
             while results.count < queries.count {
                 let rest = queries[results.count...].prefix(BatchQuery.maxQueries)
+                // If no batch is sent, this placeholder makes the loop below send the first query
+                // alone.
                 var answers = [CatalogAnswer.slotNotOwned(Epoch(0))]
                 if let group, rest.count > 1 {
                     var sizeBytes = 0

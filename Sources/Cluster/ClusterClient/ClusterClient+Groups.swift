@@ -7,6 +7,15 @@ import Telemetry
 import Wire
 
 /// Commands and queries.
+///
+/// A command whose response is lost may have been applied, and sending it again must not apply it
+/// twice. So each command gets an *identity*, its place in this node's command stream, and keeps it
+/// for as long as an attempt may have run. The node's `CommandWindow` for the group hands out the
+/// identities.
+///
+/// For example, a leader applies a command and crashes before it responds. The retry reaches the
+/// next leader, which recognizes the identity and returns the recorded result. If the group has
+/// forgotten the stream by then, the caller gets `.outcomeUnknown`.
 extension ClusterClient {
     /// Submits a command to the group that owns its slot and returns its outcome. Retries carry the
     /// same identity, so the command is applied at most once.

@@ -8,6 +8,10 @@ import Wire
 
 /// Finds leaders, directly or through another voter, and notices when there is no route to one.
 /// `GroupRoutes` and `CircuitBreaker` make the decisions.
+///
+/// A command may itself be what crashed a leader, and resending it without limit would stop one
+/// replica after another. So it is resent once, alone (`ResendQueue`), and given up if a second
+/// leader is lost while holding it.
 extension ClusterClient {
     /// Calls the presumed leader, then other replicas, until one answers, the deadline passes or
     /// the group's circuit breaker opens.

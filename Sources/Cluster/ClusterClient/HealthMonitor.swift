@@ -276,6 +276,9 @@ package struct HealthMonitor: Sendable {
     }
 
     /// Takes the zones from the records, because the layout may not have followed them yet.
+    ///
+    /// A zone is *sole* if losing it alone would lose chunks: it has all homes of a partition, or
+    /// more fragments of a chunk than the code has parity fragments.
     private static func soleZones(of layout: Layout, _ records: [NodeRecord]) -> [String] {
         let zones = Dictionary(records.map { ($0.id, $0.descriptor.zone) }) { first, _ in first }
         let spreads = layout.homeSets.map { homes in Set(homes.compactMap { zones[$0] }) }

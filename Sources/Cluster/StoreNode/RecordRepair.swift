@@ -37,6 +37,8 @@ struct RecordRepair {
     ///   - fetched: The record, if it came with others.
     ///   - isUrgent: Whether the chunk has no margin left, and so may fill the disk.
     mutating func run(storedAt: Timestamp?, fetched: StoredRecord?, isUrgent: Bool) async -> Bool {
+        // While a chunk is first encoded, its row has no verified digests to check a fragment
+        // against. So even a fragment that the store already has is cut again from a whole copy.
         let isEncoding = self.name.fragment != nil && self.evidence == nil
         if let until = self.copy.heldUntil, !isEncoding {
             // This record was verified before the node was away.

@@ -145,6 +145,8 @@ extension StoreMaintenance {
     }
 
     /// Confirms copies with as few commands as possible, and returns how many were accepted.
+    ///
+    /// A command names one group and one `asOf`, so only batches that agree in both can share it.
     private func confirm(_ finished: [Finished]) async -> Int {
         var rest = finished.filter { !$0.attempt.made.isEmpty }
         var count = 0

@@ -121,6 +121,7 @@ package struct DiskList: Equatable, Sendable {
             try found.map { try files.contents(of: Self.marker(of: $0, at: path)) } ?? owner
         if former != owner { try Self.checkAdoption(of: path, from: former, by: owner, removed) }
         if !isForced { try self.check(path, on: status.device, isNew: found == nil, files) }
+        // With the top bit set, the ID has all 16 digits that `isID` requires.
         var id = String(random | 1 << 63, radix: 16)
         if let found, former != owner {
             id = try Self.adopt(found, at: path, as: id, owner: owner, files)

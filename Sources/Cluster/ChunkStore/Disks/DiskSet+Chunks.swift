@@ -79,6 +79,7 @@ extension DiskSet {
             }
             switch answer {
             case .stored, .checksumMismatch: return answer
+            // The name is taken by other content. Trying another disk would store both under it.
             case .device(SegmentWriter.conflict(request.name)): return answer
             case .device: disk.state.withLock { $0.needsWriteProbe = true }
             case .full, .overloaded: break
@@ -107,6 +108,7 @@ extension DiskSet {
             (weight: self.weight(of: $0), calls: $0.state.withLock { $0.calls })
         }
         let shortest = loads.filter { $0.weight > 1 }.map(\.calls).min() ?? 0
+        // The cap keeps the sum for `DiskList.maxDisks` disks from overflowing.
         let weights = loads.map { min($0.weight, 1 << 56) >> (2 * max(0, $0.calls - shortest)) }
         var point = self.environment.randomNumber() % max(1, weights.reduce(0, +))
         for (disk, weight) in zip(disks, weights) {

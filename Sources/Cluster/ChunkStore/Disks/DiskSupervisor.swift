@@ -101,6 +101,7 @@ struct DiskSupervisor: Sendable {
             let file = try self.files.open(marker, .update)
             defer { file.close() }
             guard writes else { return .update }
+            // Every marker begins with this word, so the write leaves it as it is.
             try file.write(Array("cluster".utf8), at: 0)
             try file.sync()
             return .update
@@ -164,6 +165,8 @@ struct DiskSupervisor: Sendable {
                     != self.files.status(self.set.directory)?.device
             } catch { return true }
         }
+        // If this directory is missing at a later start, its disk may just not be mounted. The flag
+        // keeps `recreateIfDeleted` from refilling it on the metadata disk.
         if isSeparate { await self.set.setFlag(self.disk.id + ".mounted", to: true) }
         await self.rehearseWrite(store.files)
         await self.measure(store)

@@ -10,6 +10,9 @@ import Telemetry
 ///
 /// The rows are in several groups. Each step is idempotent, and they are ordered so that a crash
 /// between two of them grants nothing.
+///
+/// The identity's `IdentityClaim` names a user, but counts only while that user's row names the
+/// identity too. So a claim that a crash has left without its user is ignored, and can be replaced.
 struct ProviderSignIn {
     private static let maxClaimAttempts = 3
 

@@ -11,6 +11,11 @@ import Synchronization
 import Wire
 
 /// Serves single sign-on. See `ops/design/sign-on.md`.
+///
+/// It implements OpenID Connect's authorization code flow with PKCE (RFC 7636). `begin` returns the
+/// provider's URL for the browser, and `finish` exchanges the code with which the browser comes
+/// back. Nothing is stored in between: both derive the state, the nonce and the PKCE verifier from
+/// the same `SignOnFlow`.
 final class SignOnCalls: Sendable {
     /// The `max_age` before a sensitive action. Some providers take 0 for "no limit".
     private static let freshSeconds: Int64 = 60
@@ -27,6 +32,8 @@ final class SignOnCalls: Sendable {
     {
         let deadline = meta.environment.now + SignOnRequest.timeout
         do {
+            // Wait for the budget for at most half the timeout, which leaves the rest for the
+            // calls.
             let turn = deadline - SignOnRequest.timeout / 2
             guard let ticket = await self.budget.take(1, on: meta.loop, by: turn) else {
                 throw SignOnError.busy
@@ -69,6 +76,9 @@ final class SignOnCalls: Sendable {
 
     /// Even an ordinary sign-in has a `max_age`. Otherwise an old session at the provider would
     /// postpone a suspension, as a refresh token would.
+    ///
+    /// A *suspension* blocks a user whose last sign-in at the provider is older than
+    /// `settings.maxAge`.
     private static func maxAgeSeconds(of flow: SignOnFlow, _ provider: IdentityProvider) -> Int64 {
         switch flow.purpose {
         case .session, .invitation: Self.freshSeconds
@@ -92,6 +102,8 @@ final class SignOnCalls: Sendable {
             try await provider.meta.loop.sleep(for: Self.wrongCodePause)
             throw error
         }
+        // The provider checked `max_age` after the flow began, and time has passed since. Without
+        // `elapsed`, a sign-in that it rightly accepted could look too old here.
         var claims = try await provider.verify(tokens["id_token"]?.text ?? "").identity(
             for: provider.recipient, nonce: flow.hash("nonce"),
             maxAgeSeconds: Self.maxAgeSeconds(of: flow, provider) + elapsed)

@@ -205,6 +205,7 @@ struct EventDelivery: DeliveryQueue {
     ) async -> Outcome {
         var sent: [VersionID] = []
         for event in events where self.lead.now < end {
+            // A repeated delivery has the same ID, so that the receiver can discard duplicates.
             let hash = SHA256.hash(Array("\(queue.bucket) \(queue.target.text) \(event.id)".utf8))
             let error = await receiver.deliver(
                 event.body(in: queue.bucket), id: "msg_" + Hex.encode(Array(hash.prefix(16))),

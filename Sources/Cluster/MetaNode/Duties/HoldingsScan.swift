@@ -40,6 +40,7 @@ struct HoldingsScan: LeaderDuty {
             let stores = lead.cluster.nodes.filter { $0.roles.contains(.store) && !$0.isRemoved }
             self.stores = Set(stores.map(\.id).filter(lead.cluster.isLive))
         }
+        // If this step returns early or throws, the next one starts the scan over.
         self.after = nil
         guard !waiting.isDisjoint(with: self.stores) else { return nil }
         let found = try await lead.read { (view) throws(StoreError) in
@@ -79,6 +80,7 @@ struct HoldingsScan: LeaderDuty {
             do throws(CallError) {
                 let response = try await lead.cluster.peers.call(
                     store, request, deadline: lead.now + Self.callTimeout)
+                // The store answers 1 if it has checked the batch, and 0 if it couldn't.
                 if response.head == [1] { return true }
             } catch {}
             guard await lead.isLeading(after: lead.settings.placement.repairPause) else { break }

@@ -113,6 +113,8 @@ package struct PlacementPlan: Sendable {
     ) throws(StoreError) -> LogIndex? {
         guard let wanted = self.ledger.scanNeededFrom else { return nil }
         var scan = Scan(begun: self.applied.index)
+        // A scan that began before the ledger asked for one may have passed chunks that need
+        // another look, so it starts over.
         if let before, before.begun >= wanted { scan = before }
         let page = try view.chunkRows(after: scan.after, limit: rows)
         for (key, row) in page {

@@ -117,6 +117,8 @@ extension SweepPage {
         // Keep a manifest for a while, since an active reader loads its parts lazily.
         self.unreferenced = try view.unreferencedManifests(
             before: clock.date(aged: criteria.grace / 2), limit: criteria.manifestLimit)
+        // Both queues count from the loss of the last reference. After half of the grace period a
+        // chunk is marked, and new references are refused; after all of it, it is deleted.
         self.markable = try view.oldest(
             in: .unreferenced, through: clock.date(aged: criteria.grace / 2), limit: criteria.limit)
         if try !view.isDeletionSuspended(by: clock) {

@@ -26,6 +26,7 @@ struct UsageSampling: LeaderDuty {
     mutating func step() async throws(StoreError) -> Duration? {
         let (lead, last) = (self.lead, self.lastDrive)
         guard lead.cluster.isKnownToHaveReached(.thirdRelease) else { return nil }
+        // `sampledAt` stays `nil` if this step fails, so that the next pass isn't skipped as idle.
         var start = self.sampledAt.take()
         if last == nil {
             let position = try await lead.read { (view) throws(StoreError) in try view.applied() }
@@ -46,6 +47,7 @@ struct UsageSampling: LeaderDuty {
         }
         let isCounting = due.isCounting || hadCensus && due.last != nil
         guard await self.deliver(due.undelivered, isCounting: isCounting) else { return nil }
+        // A drive's files are still being counted, so the next step repeats this page.
         if due.isCounting { return Self.stepPause }
         (self.lastDrive, self.sampledAt) = (due.last, start)
         return due.last == nil ? nil : Self.stepPause

@@ -13,6 +13,10 @@ import Telemetry
 /// arrive meanwhile share the next entry. The rows are proposed only if they would get the log
 /// position for which they were evaluated; otherwise the commands are refused, and sent again.
 /// `ProposalOrder` shares the entries among tenants.
+///
+/// The overlay shows the state with the leader's unapplied entries on top. For example, if entry 11
+/// creates a bucket and isn't applied yet, the commands for entry 12 already see that bucket, and
+/// needn't wait for the commit.
 final class Evaluator {
     /// Commands that must share an entry, and their caller.
     struct Proposal {

@@ -93,6 +93,8 @@ extension MetaNode {
 
     func queue(heartbeats outgoing: [Outgoing], of driver: GroupDriver) {
         guard !outgoing.isEmpty, !driver.hasLogDiverged else { return }
+        // Only the leader knows the last entry that all members hold. Heartbeats carry it to the
+        // followers, which need it to truncate their logs (`TruncationBounds`).
         let heldByAll = driver.replica.heldByAll
         if heldByAll > driver.heldByAll { driver.heldByAll = heldByAll }
         for outgoing in outgoing {

@@ -58,6 +58,8 @@ extension MetaNode {
         let silentCount = driver.replica.members.voters.count {
             $0 != self.node && !self.activity.hasAcknowledged($0, since: since)
         }
+        // With up to three voters, two silent ones are already a majority: nothing is left to
+        // protect.
         return silentCount >= 2 && driver.replica.members.voters.count > 3
     }
 
@@ -84,6 +86,8 @@ extension MetaNode {
     }
 
     /// Transfers leadership away from a fenced replica. Returns whether a transfer started.
+    ///
+    /// A peer whose digest matches this replica's has the same wrong state, so it can't take over.
     @discardableResult
     func handOverIfFenced(_ driver: GroupDriver) -> Bool {
         guard driver.isFenced, driver.replica.role == .leader,

@@ -6,6 +6,9 @@ import Primitives
 ///
 /// The system's come first, with a few revocations of each tenant. Then come all proposals of the
 /// tenant that has been served least, and so on. The entry's row budget ends a tenant's turn.
+///
+/// *Urgent* proposals are mostly those that can revoke access (`CommandTable.urgentTags`). They
+/// overtake others, so that a backlog of writes doesn't keep a revoked user's access alive.
 package struct ProposalOrder {
     private static let urgentPerTenant = 4
     /// A tenant whose revocation has cost more rows overtakes only itself for `urgentPause`.

@@ -116,6 +116,8 @@ final class QueryLanes: Sendable {
             return (result, meter.rowsRead)
         }
         self.snapshots.renew(id, afterReading: meter.rowsRead, at: meta.environment.now)
+        // An old snapshot may name items that have left a share since. So its page is checked
+        // against the current state, and those items are replaced with placeholders.
         guard id == asked.snapshot, !self.snapshots.isYoung(id, at: meta.environment.now),
             case .success(let answer) = result
         else { return (result, meter.rowsRead) }

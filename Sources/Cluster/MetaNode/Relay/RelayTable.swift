@@ -11,6 +11,8 @@ import Primitives
 ///
 /// For example, Ada pastes 1 MB while Ben reads and Cleo's laptop sleeps. Ben has it at once, and
 /// it stays for Cleo. Once the channel holds too much, Cleo is removed, since her queue is longest.
+///
+/// A *division* is a part of a tenant, such as the visitors of one link; see `Tenant.path`.
 package struct RelayTable: Sendable {
     package struct Limits: Sendable {
         package var channelMembers = RelayMember.maxCount
@@ -203,6 +205,8 @@ package struct RelayTable: Sendable {
                 guard other != ticket, let id = self.members[other]?.profile.id else {
                     return false
                 }
+                // A broadcast names the highest ID that its sender knew. So a member who has joined
+                // since doesn't get an edit from before its time.
                 return sent.isDirect ? id == sent.member : id <= sent.member
             }
             let stamped = RelayMessage(

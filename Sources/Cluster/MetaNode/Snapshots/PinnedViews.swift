@@ -8,6 +8,10 @@ import Synchronization
 import Wire
 
 /// Serves the `GroupView`s from which backups read rows. A node pins at most one view per group.
+///
+/// A backup reads a group's rows in many calls, and all must see the same state. So `open` keeps a
+/// snapshot of the store, and releases it when the backup closes it or loses its backup hold. A
+/// backup that crashes therefore pins nothing beyond its hold.
 final class PinnedViews: Sendable {
     private struct Pinned: Sendable {
         let id: UInt64
@@ -54,6 +58,7 @@ final class PinnedViews: Sendable {
         _ group: GroupID, for holder: UInt64, on meta: MetaNode
     ) async throws -> ViewResponse {
         guard let state = meta.states[group] else { throw GroupRefusal.noSuchGroup }
+        // A replica that lags would otherwise give the backup a view without acknowledged writes.
         _ = try await meta.readIndex(of: group).get()
         let id = meta.environment.randomNumber()
         let (pinned, view) = try await meta.environment.blocking(.scan) {

@@ -67,6 +67,8 @@ final class SystemPlanner {
             for: placement.storeTimeout - placement.absenceTimeout, at: now,
             date: self.cluster.clock.time)
         self.markZones(of: records, unheard: unheard, on: meta)
+        // The steps above run at every check. Planning makes calls that may outlast a check, so
+        // only one plan runs at a time.
         guard !self.isInProgress else { return }
         self.isInProgress = true
         meta.spawn { meta in await meta.systemPlanner.plan(since, overdue, on: meta) }
