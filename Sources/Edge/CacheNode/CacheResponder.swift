@@ -264,6 +264,8 @@ final class CacheResponder: HTTPResponder {
                 await response.discard()
                 return try await self.reuse(found, site, exchange, transport)
             }
+            // For example, a bucket policy depends on the client's address. An edge doesn't take a
+            // cache node's word for that, but may allow the request if it comes directly.
             if response.head.headers.first(named: CacheHeader.needsEdge) != nil {
                 await response.discard()
                 try await self.redirect(exchange)

@@ -201,6 +201,8 @@ package final class OriginClient: Sendable {
     private static func mayRepeat(
         _ request: OutgoingRequest, _ body: RequestBody, after error: StreamError
     ) -> Bool {
+        // After these four errors no connection existed, so the edge has seen nothing and the body
+        // is unread. After any other, it may have carried out the request.
         if case .refused = error { return true }
         if case .unreachable = error { return true }
         if case .unknownHost = error { return true }

@@ -62,8 +62,10 @@ package final class DriveWatchers: Sendable {
     private static let maxArrivals = 500
     private static let arrivalTimeout: Duration = .seconds(2)
     private static let sweepPeriod: Duration = .seconds(1)
-    /// How far a stream may lag before its listeners ask for themselves. With `sweepPeriod`, it is
-    /// within the 5 seconds that P2 allows an edge that is cut off.
+    /// How far a stream may lag before its listeners ask for themselves.
+    ///
+    /// With `sweepPeriod`, it is within the 5 seconds that an edge which is cut off may take to
+    /// notice a revocation (P2 in ops/reference/promises.md).
     private static let maxLag: Duration = .seconds(3)
 
     private let cluster: ClusterClient
@@ -137,6 +139,8 @@ package final class DriveWatchers: Sendable {
             }
             let (added, history) = (state.set(targets, counting: count, of: watch), state.history)
             for group in groups where state.groups[group] == nil { state.groups[group] = now }
+            // A change between the listener's read and this subscription has found no watch to
+            // wake. `history` remembers it, or the listener would sleep until the next change.
             let missed = added.filter { history.contains($0, since: starts[$0] ?? start) }
             return (missed, !exchange(&state.isSweeping, with: true))
         }

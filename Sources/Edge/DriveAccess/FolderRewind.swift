@@ -20,6 +20,8 @@ package struct FolderRewind: Sendable {
         self.folder = folder
         self.drives = drives
         var subject = subject
+        // A rewind changes many files at once, and an owner's must not be reported as a suspicious
+        // mass change.
         subject.isHarmless = true
         self.user = LiveSubject(subject, drives)
     }
@@ -114,10 +116,13 @@ package struct FolderRewind: Sendable {
                     }.plan
                 }
             let rounds = plan.rounds
+            // A resumed job plans only what is left, so the difference counts as done.
             job.items = job.totalItems - min(job.totalItems, UInt64(rounds.joined().count))
             var (haveMovesFailed, nextExtension) = (false, self.drives.environment.now)
             for batch in rounds.flatMap({ $0.batches(of: Self.batchSteps) }) {
                 let subject = try await self.user.current(deadline: self.deadline)
+                // Each step moves current content into the history. If that is full, it would evict
+                // versions that later steps restore. The extension expires, so renew it halfway.
                 if plan.mayEvictHistory, nextExtension <= self.drives.environment.now {
                     nextExtension = self.drives.environment.now + ExtendAllowance.duration / 2
                     try await self.extendAllowance(by: subject)

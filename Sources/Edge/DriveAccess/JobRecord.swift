@@ -5,6 +5,11 @@ import Primitives
 import Synchronization
 
 /// A job's progress record in its user's group.
+///
+/// If the edge that runs a job stops, the record goes stale, and another edge resumes the job. The
+/// first edge may only have been slow. So each write names the time of the previous one, and the
+/// group refuses it if another edge has written since. That is how an edge learns that it must
+/// stop.
 final class JobRecord: Sendable {
     /// When a job is recorded.
     enum Policy {

@@ -100,6 +100,7 @@ package final class ReadAudit: Sendable {
         on loop: any EventLoop, count: UInt32 = 1, for tenant: Tenant = TenantContext.current.tenant
     ) {
         guard let origin = subject.origin else { return }
+        // An address of three words is `CLIENT via NODE`, from `address(_:via:)`.
         let words = origin.address.splitBytes(separator: " ")
         let relay = words.count == 3 ? "\(Self.relayMark) \(words[2])" : nil
         var key = Key(

@@ -99,6 +99,9 @@ extension UserDrives {
     }
 
     /// Narrows the page's bounds until all shares within them have been read, and fit.
+    ///
+    /// A share's *rank* is its sort key. The bounds are `end`, the last rank on the page, and
+    /// `cuts`, the last rank of each sender who has too many pending shares. See `FirstSharePage`.
     private func firstPage(limit: Int) async throws -> Page<Share, ShareCursor> {
         let user = self.subject.user
         let queries = self.subject.recipients.map { SharesQuery(with: $0, for: user, limit: limit) }

@@ -150,6 +150,8 @@ final class ClientLimits: Sendable {
                 if report.isTotal {
                     limiter?.raise(to: entry, at: now)
                 } else {
+                    // Adding our own usage again would count it twice. Merging 0 still selects the
+                    // client for `takeLevels` if its level is high.
                     limiter?.merge(isOwn ? .init(client: entry.client, amount: 0) : entry, at: now)
                 }
             }

@@ -129,6 +129,8 @@ final class EdgeRouter: HTTPResponder {
             }
             do { try await self.leases.serve(hit, to: exchange) } catch { transport.abort() }
         }
+        // A WebSocket outlives this call, so it is recorded when it closes. A held request is a
+        // parked long poll, which is dispatched again and recorded then.
         if let socket = transport.pushSocket {
             socket.onClose {
                 self.denials.record(exchange)

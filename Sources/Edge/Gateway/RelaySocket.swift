@@ -156,6 +156,8 @@ package final class RelaySocket {
     /// Passes the frames that have arrived on to the leader.
     private func forward(to membership: RelayMembership) async throws {
         let messages = try self.socket.takeBinaries().map { frame -> RelayMessage in
+            // A frame is one byte for `isDirect`, a member's ID in four big-endian bytes, and the
+            // payload.
             guard frame.count >= Self.headerBytes, frame[0] <= 1 else {
                 throw MalformedFrameError()
             }

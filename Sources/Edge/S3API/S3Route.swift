@@ -102,6 +102,8 @@ package struct S3Route: Sendable {
         }
         let known = route.parameters.union([route.subresource])
         switch method {
+        // Ignoring an unknown parameter on a write could be destructive: `DELETE ?x`, meant for an
+        // unimplemented subresource, would delete the object or the bucket itself.
         case .get, .head: try query.refuseSubresources(but: known)
         case .put, .post, .delete, .options, .patch, .other: try query.refuseAll(but: known)
         }
@@ -192,6 +194,7 @@ package struct S3Call: Sendable {
             do {
                 try await operation(ObjectName(bucket: bucket, key: key), request)
             } catch {
+                // A 404 would tell which keys exist to a requester who may not list the bucket.
                 throw request.permission?.concealing(error) ?? error
             }
         case (.bucket, nil, _), (.object, _, _):

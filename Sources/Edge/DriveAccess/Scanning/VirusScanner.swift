@@ -94,6 +94,8 @@ package final class VirusScanner: Sendable {
                 guard task.isLastAttempt else { return .failed }
                 result = .notScanned(.scannerFailed)
             }
+            // Without its alert options, clamd also says OK for content that it has skipped, such
+            // as an encrypted archive.
             if result == .clean, known.alertsChecked == nil { result = .notScanned(.alertsOff) }
             _ = try await self.drives.submit(
                 RecordScan(result, of: target), deadline: self.drives.stepDeadline)
@@ -114,6 +116,8 @@ package final class VirusScanner: Sendable {
         let reply = try await clamd.scan(timeout: Self.scanTimeout) { try await reader.next() }
         let verdict = try Clamd.verdict(of: reply)
         guard verdict == .clean else { return verdict }
+        // clamd says OK without scanning a member that a zip's central directory doesn't list, as
+        // in two joined zips. No option makes it report that.
         let isPartial = try await ZipAudit.hasUnlistedMember(sizeBytes: Int(object.head.size)) {
             try await reader.collect(UInt64($0.lowerBound)..<UInt64($0.upperBound))
         }

@@ -184,7 +184,8 @@ extension DriveAccess {
             limit: DriveAccess.maxCalls
         ) {
             (file) async throws -> FileBatch.Outcome in
-            // Only a file of a single block is recognized.
+            // The content hash is the SHA-256 of the blocks' SHA-256s, so this recognizes only a
+            // file of a single block.
             let hash = SHA256.hash(SHA256.hash(file.bytes))
             return try await self.findSame(file, hash, in: drive, for: subject, by: deadline).get()
         }

@@ -132,6 +132,8 @@ import Wire
             for entry in entries {
                 var header = ArchiveEntry(of: entry)
                 if entry.isSymbolicLink {
+                    // A zip stores the target as the entry's content, so the header doesn't need
+                    // it.
                     header.kind = .symbolicLink(target: "")
                 }
                 var sum: UInt32 = 0

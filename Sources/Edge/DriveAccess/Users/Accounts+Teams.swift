@@ -97,6 +97,7 @@ extension Accounts {
             throw AccountError.driveNameTaken(drive)
         }
         _ = try await self.team(team)
+        // List the drive before it exists, so that no reader of the team's drives can miss it.
         try await self.announce([drive], of: team)
         try await self.withNewKey(for: name.drive) { key in
             let create = CreateDrive(drive, of: team, wrappedKey: key, quotaBytes: quotaBytes)

@@ -395,6 +395,7 @@ enum UploadOperations {
         let stored = upload.received.ranges.map {
             (Int($0.lowerBound.rawValue), Int($0.upperBound.rawValue))
         }
+        // The extra range just beyond the last part yields the gap after the last stored one.
         for (start, last) in stored + [(upload.plan.partCount + 1, 0)] where !upload.isComplete {
             if first < start { missing.append([first, start - 1]) }
             first = last + 1

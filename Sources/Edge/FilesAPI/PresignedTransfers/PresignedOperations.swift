@@ -137,7 +137,9 @@ enum PresignedOperations {
     ) async throws -> Set<[UInt8]>? {
         let found = try await request.drive(file.drive).findEvenIfWithheld(file.path)
         guard let stored = found.item.file else { throw DriveRefusal.wrongKind }
-        // Such an upload was finished by the command that opened it, and has the file's version.
+        // If the drive already had content with the declared fingerprint, the command that opened
+        // the upload has also finished it, so its ID is the file's version. The client sent no
+        // parts then, and the ones that it reports may differ from those that are stored.
         let query = FileUploadQuery(
             UploadName(bucket: file.drive, id: UploadID(stored.head.version)))
         let upload = try await request.drives.objects.metadata.query(

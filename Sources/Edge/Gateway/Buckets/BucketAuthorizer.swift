@@ -152,7 +152,9 @@ package struct BucketAuthorizer: Sendable {
         for var request in requests {
             request.time = self.access.environment.wallClock
             if let subject { request.teams = subject.teams }
-            // A batch of deletions must not lose its permission with the objects that it deletes.
+            // A repeated check reads the object's tags and ACL anew, since they may have changed. A
+            // bypass of retention keeps them: otherwise a batch of deletions would lose its
+            // permission with the objects that it deletes.
             if request.action != .bypassGovernanceRetention {
                 request.existing = nil
             }

@@ -8,6 +8,9 @@ import Primitives
 import Signing
 
 /// A signed URL that acts as a user, and ends with their session or like their access keys.
+///
+/// The signature is verified once, by `authenticURL`. `verify` runs again while the request lasts,
+/// with `earlier` set, and must then check that the signing key is still valid.
 private struct UserURL: Credential {
     let urls: DriveURLs
     let url: SignedURL

@@ -72,6 +72,8 @@ package struct AccessExplainer: Sendable {
     private func document(
         _ isAllowed: Bool, _ reason: String, _ details: [String] = [], about user: UserName? = nil
     ) -> Answer {
+        // An answer about another user ignores the teams that the inquirer isn't in, so that user
+        // may have more access than it says.
         let isComplete = self.inquirer == nil || user == nil || user == self.inquirer?.user
         return Answer(allowed: isAllowed, reason: reason, details: details, complete: isComplete)
     }
@@ -100,6 +102,7 @@ package struct AccessExplainer: Sendable {
 
     private func principal(of id: AccessKeyID, _ deadline: Instant) async throws -> Principal {
         let key = try await self.cluster.query(AccessKeyQuery(id), deadline: deadline).found
+        // Another user's key gets the same error as a missing one, which hides that it exists.
         if let inquirer, key?.owner != inquirer.user.owner {
             throw AccountError.noSuchKey
         }
@@ -153,6 +156,8 @@ package struct AccessExplainer: Sendable {
         guard let path = question.path, let owner = UserName(permissions.bucket.owner.text) else {
             throw DriveRefusal.noSuchItem
         }
+        // For an S3 action, `.write` is only a filler for the first report, whose verdict is
+        // unused.
         var action = DriveAction.write
         if case .drive(let named) = question.action { action = named }
         func report(on subject: Subject, to inquirer: Subject?) async throws -> ItemAccessReport {
@@ -160,7 +165,9 @@ package struct AccessExplainer: Sendable {
                 path, in: question.start.drive, for: subject, to: action, inquirer: inquirer,
                 deadline: deadline)
         }
-        // This comes first, so that no other error tells a stranger that the drive exists.
+        // The first report fails unless the inquirer manages the item, and lists the items on the
+        // path. It comes first, so that no other error tells a stranger that the drive exists. The
+        // operator isn't a user, and looks with the owner's rights.
         let manager = self.inquirer ?? Subject(owner)
         let place = try await report(on: manager, to: self.inquirer)
         switch (question.actor, question.action) {
@@ -170,6 +177,7 @@ package struct AccessExplainer: Sendable {
             throw Refusal.invalid("action", "In a drive, S3 actions apply only to access keys")
         case (.user(let name), _):
             let found = try await report(on: self.subject(name, deadline), to: self.inquirer)
+            // The strongest source of the role is already in the reason.
             var details = found.sources.dropFirst().map { $0.description(for: name) }
             if let refusal = found.refusal { details.append(action.requirement(after: refusal)) }
             if self.inquirer == nil, try await self.lacksTwoFactor(name, deadline) {
@@ -207,6 +215,7 @@ package struct AccessExplainer: Sendable {
                 return try await self.drives.link(
                     link.token, in: drive.slot, address: "", deadline: deadline)
             } catch Denial.ended(_, _, let end) where end != .expired && self.inquirer != nil {
+                // The true reason would tell a user the state of the creator's account.
                 throw Denial.link(.creatorLostRole)
             }
         }

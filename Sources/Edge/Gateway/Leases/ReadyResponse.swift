@@ -117,6 +117,10 @@ package final class ReadyResponse: Sendable {
         return true
     }
 
+    /// Returns the value of the `Age` header.
+    ///
+    /// An object's own lifetime counts from the lease's issue. For any other response, each
+    /// confirmation of the lease counts as a revalidation, and resets the age.
     private func ageSeconds(_ use: LeaseUse) -> Int64 {
         max(0, (self.hasLifetime ? use.age : min(use.age, use.staleness)).components.seconds)
     }

@@ -109,6 +109,7 @@ package struct ReuseKey: Hashable, Sendable {
             b.withUnsafeBytes { (second: UnsafeRawBufferPointer) -> Bool in
                 var difference: UInt64 = 0
                 for start in stride(from: 0, to: first.count, by: 8) {
+                    // The last word overlaps the one before it, rather than read beyond the end.
                     let offset = min(start, first.count - 8)
                     let word = first.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
                     let other = second.loadUnaligned(fromByteOffset: offset, as: UInt64.self)

@@ -165,6 +165,8 @@ package indirect enum SearchCondition: Equatable {
         case .compares(.less, property: "getlastmodified", let literal),
             .compares(.lessOrEqual, property: "getlastmodified", let literal):
             literal.number.map {
+                // Items are compared in whole seconds, so `lte 10` also matches one modified at
+                // 10.9, and the bound must be 11. Clamping keeps an open bound from overflowing.
                 Timestamp(milliseconds: (min(max($0, 0), 1 << 40) + 1) * 1_000)
             }
         case .all(let parts): parts.compactMap(\.modifiedBefore).min()

@@ -64,7 +64,8 @@ struct TreeSearch {
         guard case .item(let drive, let path) = top.place,
             let folder = try await self.request.find(path, in: drive)?.item.number
         else { throw DAVProblem.notFound }
-        // Its memory must be reserved before that of any page.
+        // The search in contents runs last, but reserves its memory first. Requests must wait for
+        // the memory pools in a fixed order, or two could each hold what the other needs.
         let contents = try await self.contentSearch(for: criteria)
         var found = SearchResults(criteria)
         var folders = [DriveItem(folder, in: drive)]
@@ -251,6 +252,7 @@ private struct SearchResults {
         self.found += found
         self.addedCount += found.count
         self.pathBytes += found.reduce(0) { $0 + $1.pathBytes }
+        // Trimming sorts all results, so it waits until twice the limit has accumulated.
         guard self.found.count > 2 * self.criteria.limit || self.pathBytes > 2 * Self.maxPathBytes
         else { return }
         self.found = self.all

@@ -132,6 +132,11 @@ struct ChunkedUploads {
         return agent.hasBytePrefix("rclone/") ? 50_000_000_000 : nil
     }
 
+    /// Creates the folder of a new upload.
+    ///
+    /// The upload is opened on the destination if that is an existing file, whose size then counts
+    /// as free space, or on an item in a mount, whose drive's quota then applies. Otherwise, or if
+    /// the user may not write there, it is opened on the root of their own drive.
     private func open(_ name: String) async throws {
         guard try await self.resumable(name) == nil else {
             throw DAVProblem(DriveRefusal.nameTaken)

@@ -119,6 +119,8 @@ final class DiskCache: Sendable {
             state.readCount += 1
             return (nil, entry)
         }
+        // A queued slice is served from memory, but only as a whole. A request for some of its
+        // frames misses until the slice is on disk.
         if let unwritten, request.frames == request.sliceFrames {
             do { return try request.verify(unwritten) } catch { return nil }
         }
@@ -167,6 +169,7 @@ final class DiskCache: Sendable {
             if !Task.isCancelled { self.fail(.write, "writes are too slow") }
             return nil
         }
+        // Readers find the slice here until `work` has written it.
         self.state.withLock { $0.unwritten[key] = sealed }
         return self.submit(
             .write(DiskIndex.Entry(key, sizeBytes: size, label: label), sealed, ticket))

@@ -6,6 +6,10 @@ import Telemetry
 
 /// Looks up the current versions of objects. Uses the cache when the group's read index confirms
 /// that the cached version is still current.
+///
+/// A read index is a log position that covers every write acknowledged so far. If the leader
+/// reports index 120, and the group's invalidations through 120 haven't named the key, the cached
+/// version is current, and the leader needn't send it.
 final class CurrentObjects: Sendable {
     private let metadata: Metadata
     private let buckets: Buckets

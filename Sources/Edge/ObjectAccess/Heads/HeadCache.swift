@@ -261,6 +261,11 @@ package final class HeadCache: Sendable {
     /// Starts over if a group may have been restored from a snapshot, or read from a replica that
     /// has since been fenced. Call it only when the group has a quorum, because signed URLs are
     /// served from the cache during an outage.
+    ///
+    /// A restore from a snapshot can take the group's log back, say from index 500 to 300. Entries
+    /// that are valid through 500 would then satisfy every read index up to 500, although the group
+    /// no longer has those versions. A lower read index shows that (`wentBack`). If the stream was
+    /// interrupted, the log may have grown past 500 again unseen, so that counts too.
     private func forgetIfInDoubt(_ group: GroupID, wentBack: Bool) {
         let fenceCount = self.cluster.localFenceCount
         let observers: [Observer] = self.state.withLock { state in
@@ -370,6 +375,7 @@ package final class HeadCache: Sendable {
                     state.groups[group]?.connected = node
                     return (state.groups[group]?.wanted, state.cache.through(group))
                 }
+                // Pause before the next poll, unless a reader needs more: see `batchTime`.
                 if through > after, node != self.cluster.node,
                     self.cluster.nodes.count > PeerLimits.maxMeshNodes
                 {

@@ -302,7 +302,10 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
         return Loaded(value: value, reads: basis.reads)
     }
 
-    /// A caller that goes on without the value must get no lease.
+    /// Records a failed lookup in the task's `Basis`, and returns the error.
+    ///
+    /// A caller may catch the error and answer without the value. No invalidation would tell when
+    /// that answer changes, so it must get no lease.
     @usableFromInline static func noting(_ failure: any Error) -> any Error {
         Basis.current?.noteUnannounced()
         return failure
@@ -370,6 +373,8 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
                     && loads == nil
                 guard isDue else { return .cached(cached) }
             } else if let load = loads?.last(where: {
+                // Waiting has no timeout of its own, so a load that may run longer than this
+                // caller's deadline can't be joined.
                 $0.mayBeJoined && $0.deadline <= deadline
                     && $0.deadline >= minDeadline ?? $0.deadline
             }) {

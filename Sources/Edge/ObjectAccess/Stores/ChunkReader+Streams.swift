@@ -46,11 +46,14 @@ extension ChunkReader {
             return wanted.decryptInPlace(watched)
         }
         guard let plain else {
-            // The last frame read has a bad tag. If another copy ranks first, nobody would notice.
+            // The bytes were in the page cache but failed authentication. The fallback might read
+            // another store's copy and succeed, and this one would never be reported. So the hedged
+            // read must ask this node first.
             if wasRead { _ = self.abandon(wanted, rechecking: self.cluster.node) }
             return nil
         }
-        // Judged by its misses alone, this store would seem slower than the others.
+        // Record the latency of these hits too. Otherwise only reads that miss the page cache would
+        // be measured, and this store would seem slower than the others.
         let now = self.environment.now
         self.scores.single.observe(self.cluster.node, now - began, at: now)
         return plain

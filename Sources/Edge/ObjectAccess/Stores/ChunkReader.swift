@@ -226,6 +226,10 @@ final class ChunkReader: Sendable {
     }
 
     /// Makes calls until every read is decided.
+    ///
+    /// - Parameter isFirst: Whether to give up on overdue stores once two others lack a good copy.
+    /// The chunk has then probably moved, so its current row is a better lead. Later attempts wait,
+    /// since the overdue store may have the only copy.
     private func run(
         _ wanted: [FrameRequest], _ plans: [ReadPlan], isFirst: Bool = false, in slot: Slot,
         _ scores: StoreScores, _ loop: any EventLoop, _ whole: CallProgress
@@ -279,6 +283,7 @@ final class ChunkReader: Sendable {
             group.cancelAll()
         }
         let now = self.environment.now
+        // A store that always loses to a hedge would otherwise keep its old, fast estimate.
         for call in calls where !call.isAnswered {
             scores.outpaced(call.node, after: now - call.began, at: now)
         }
@@ -328,6 +333,7 @@ final class ChunkReader: Sendable {
             guard reads[place].read.outcome == .undecided else { continue }
             let failure: ChunkError
             switch answers.map({ $0[index] }) {
+            // Only a whole chunk must have the manifest's size. A fragment's record is smaller.
             case .success((.found(let size, let lengths), let body))
             where size == chunk.sealedLength || part.target.key.name != chunk.name:
                 if !isObserved { scores.observe(node, now - call.began, at: now) }

@@ -59,6 +59,8 @@ struct BodyDigests: Sendable {
         self.hasBlocks = hasBlocks
         let isOneBlock = declared.sizeBytes ?? .max <= CatalogLimits.blockBytes
         let wantsSHA256 = declared.sha256 != nil || declared.wantsSHA256
+        // A body that may begin inside a block has no block boundaries to hash at. But if it fits
+        // one block and its SHA-256 is computed anyway, its digest costs nothing.
         self.hashesBlocks = hasBlocks && (position == .aligned || (isOneBlock && wantsSHA256))
         if wantsSHA256 || (self.hashesBlocks && isOneBlock) {
             self.both = DualDigest()

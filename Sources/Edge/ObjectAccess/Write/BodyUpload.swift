@@ -19,7 +19,10 @@ struct BodyUpload {
     private var pendingDigests: OneShot<BodyDigests>?
     private var chunks = StoredChunks()
     private var rows: ImplicitUpload?
-    /// The chunks of the block that is arriving, if its digest may name them.
+    /// The chunks of the block that is arriving, or `nil` if its digest may not name them.
+    ///
+    /// The names keep the digest from being trusted in a file that reuses only some of these
+    /// chunks: see `FileBlocks`. They need `ClusterVersion.thirdRelease`.
     private var blockChunks: [ChunkName]?
 
     init(
@@ -64,6 +67,8 @@ struct BodyUpload {
             let finished = try self.digests.finish(self.declared)
             return (try await self.content(), finished)
         } catch {
+            // Nothing will reference the chunks outside committed rows, but they take space until
+            // they are collected. The tenant is charged for them.
             let inRows = self.rows?.parts.sizeBytes ?? 0
             self.writer.discard(
                 max(self.intake.receivedBytes, inRows) - inRows, sentTo: self.bucket.bucket)

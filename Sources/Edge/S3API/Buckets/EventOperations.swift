@@ -62,6 +62,7 @@ enum EventOperations {
         let filters = try element.first("Filter").map(Self.filters) ?? []
         var id = element.first("Id")?.text ?? ""
         if id.isEmpty {
+            // IDs are optional. A hash of the rule gives a repeated request the same ID.
             let text = XMLWriter.fragment { $0.element(element) }
             id = "rule-" + String(CRC32C.of(Array(text.utf8)), radix: 16)
         }

@@ -158,6 +158,7 @@ package struct AWSChunkedDecoder: Sendable {
     private mutating func readChunkLine(_ line: [UInt8]) throws(Failure) -> Int {
         let parts = line.split(
             separator: UInt8(ascii: ";"), maxSplits: 1, omittingEmptySubsequences: false)
+        // A 16th hexadecimal digit could reach the sign bit, and make the size negative.
         guard let digits = parts.first, (1...15).contains(digits.count) else { throw .chunkLine }
         var size = 0
         for character in digits {

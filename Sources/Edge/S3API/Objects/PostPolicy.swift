@@ -57,7 +57,8 @@ package struct PostPolicy: Equatable, Sendable {
             fields.first { $0.name.hasSameBytes(as: field) }?.value ?? ""
         }
         var allowed: Set<String> = []
-        // Of `image/png, text/html`, browsers use the last.
+        // `image/png, text/html` starts with `image/`, but browsers use the last type in a list. A
+        // visitor could store a web page under a policy for images, so a list fails `starts-with`.
         let listsTypes = value("content-type").utf8.drop { $0 != UInt8(ascii: ",") }
             .contains(UInt8(ascii: "/"))
         for condition in self.conditions {

@@ -112,6 +112,7 @@ enum MultipartOperations {
             upload, of: object.key, in: object.bucket, through: request.store(of: object.bucket),
             on: request.exchange.loop, deadline: request.deadline
         ) { contents in
+            // The bucket's default retention may have been raised since the upload began.
             let (granted, controls) = (try request.granted, contents.upload.attributes.controls)
             guard granted.permissions.allowsCompletion(by: granted.request, with: controls) else {
                 throw Refusal(

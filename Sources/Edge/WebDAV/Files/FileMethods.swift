@@ -216,6 +216,8 @@ package enum FileMethods {
 
     static func delete(_ request: DAVRequest, _ path: DAVPath) async throws {
         do { try await self.findAndDelete(request, path) } catch {
+            // After a 404, a sync client would forget an item that has only moved with its folder.
+            // A 412 makes it sync again.
             throw DAVProblem(of: error).status == .notFound
                 && ClientQuirks(request.head).isSyncEngine
                 ? DAVProblem.moved : error

@@ -93,6 +93,7 @@ extension FileStamp {
         self.init(
             item: item, version: VersionID(rawValue: version),
             modifiedMilliseconds: parts.count > 2 ? Int64(parts[2], radix: 36) : nil)
+        // Another spelling of the same numbers, such as with a leading zero, is another ETag.
         guard self.etag == etag else { return nil }
     }
 }

@@ -8,6 +8,11 @@ import ObjectAccess
 import Primitives
 
 /// Produces the `PROPFIND` entries of an item and optionally its children, one page at a time.
+///
+/// Each page is a separate query in the order of names, so the folder can change in between. If
+/// z.txt is renamed to a.txt after the first page, no page has it, and a sync client would delete
+/// its copy. So the listing remembers the items that it has sent. If the folder has changed by the
+/// last page, it appends those that it has missed, or else fails.
 struct Listing {
     private static let pageItems = 1_000
     /// The most items tracked to detect concurrent renames. The listing fails, and the client

@@ -203,7 +203,8 @@ enum PropertyMethods {
         _ description: EditableProperties, on item: Item, at target: DAVTarget,
         _ request: DAVRequest
     ) async throws {
-        // All properties are written back together, which would undo a concurrent change.
+        // All properties are written back together. Without the precondition, that would undo a
+        // change that another client has made since they were read.
         let precondition = ItemPrecondition.revision(item.revision)
         guard let file = item.file else {
             try await request.drive(target.drive).setProperties(
