@@ -79,6 +79,8 @@ final class AgentRun {
             var arrivals = inbox.take()
             if arrivals.hasRemoteChanged {
                 self.isWatchingRemote = false
+                // If the server has announced a change that the feed already has, usually this
+                // agent's own, the feed needn't be read again.
                 arrivals.hasRemoteChanged = self.remoteWatcher?.takeAnnounced() != self.feed.change
             }
             let start = self.core.begin(

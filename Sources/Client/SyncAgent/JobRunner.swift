@@ -45,6 +45,8 @@ struct JobRunner: Sendable {
     /// Hashes files, and makes them durable. Otherwise a power failure could revert a file after
     /// its upload, and the old content would be uploaded as an edit.
     private func hash(_ items: [JobItem]) async throws -> Outcomes {
+        // `checkQuiet` compares this time with the files' change times, so it must come from the
+        // file system's clock, not from the process's.
         let clock = try await self.onDisk { try self.tree.touch(StatePath.clock) }
         var outcomes: Outcomes = []
         if items.allSatisfy({ !$0.isPrefix && $0.sizeBytes <= RemoteFolder.maxSmallFileBytes }) {

@@ -79,6 +79,8 @@ package final class LocalTrash {
         }
         self.ageAtBoot = (age ?? 0) &- self.uptime
         try self.load()
+        // If the saved reading is missing or old, the clock must not start before the newest file:
+        // files added from now on would sort before it.
         let newest = self.items.values.map(\.record.ageMilliseconds).max() ?? 0
         self.ageAtBoot = max(self.ageAtBoot, newest &- self.uptime)
         self.burst = ChangeBurst(after: self.oldestFirst.map(\.record))
@@ -136,6 +138,8 @@ package final class LocalTrash {
         var restored: [String] = []
         let byPath = Dictionary(grouping: items, by: \.record.path)
         for (path, states) in byPath.sorted(by: { $0.key < $1.key }) {
+            // A path may have been replaced several times. The last record describes what should be
+            // there now, and the first has the file from before the mass change.
             if let successor = states.last?.record.successor,
                 let status = try self.tree.status(Array(path.utf8)), successor.matches(status),
                 !self.tree.isOpenForWriting(Array(path.utf8))

@@ -13,6 +13,11 @@ struct RemoteChanges: Sendable {
 }
 
 /// Follows the changes of the remote folder.
+///
+/// Two terms recur here. To *fence* is to make the drive refuse this client's earlier requests that
+/// it hasn't applied yet; otherwise one that timed out could take effect after the feed was read
+/// (see `WriteFence`). A *placeholder* is an item that has left the share since the snapshot that a
+/// pass reads, so most of its metadata is withheld (see `RemoteItem.isPlaceholder`).
 struct RemoteFeed {
     private(set) var folder: RemoteFolder
     /// The folder's change number at the end of the last pass, or zero if that had placeholders, so

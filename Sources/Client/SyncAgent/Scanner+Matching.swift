@@ -270,6 +270,9 @@ extension SyncEntry {
 
 extension LocalStamp {
     /// A folder's stamp omits the times, which change with its contents.
+    ///
+    /// The birth time is added to the inode number, so that a new file that reuses a deleted file's
+    /// inode isn't found under the old entry.
     init(_ status: EntryStatus) {
         let isFolder = status.kind == .directory
         let created = status.identity.createdNanoseconds

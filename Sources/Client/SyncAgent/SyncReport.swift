@@ -91,6 +91,7 @@ package struct SyncReport: Codable, Equatable, Sendable {
         report.state = isPaused ? .paused : .notRunning
         report.error = nil
         report.transfers = []
+        // Without an agent nothing is scanned, so `warnings` must not mention periodic scans.
         report.isWatching = true
         return report
     }

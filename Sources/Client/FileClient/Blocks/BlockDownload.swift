@@ -2,11 +2,20 @@ import Delta
 import IORuntime
 import Primitives
 
-/// Downloads a version of a drive's file, in parallel and across edges, and fetches only what the
-/// local machine lacks. Every block is verified, so resuming needs no record of earlier progress.
+/// Downloads a version of a drive's file, fetching only what the local machine lacks.
 ///
-/// Blocks come from the client's cache node if it has one. An edge supplies the hashes, the gaps in
-/// blocks that the base mostly has, and whatever the cache node fails to deliver.
+/// Requests run in parallel and across edges. Every block is verified against the server's hash,
+/// wherever its bytes came from. So resuming needs no record of earlier progress, and neither a
+/// cache node nor a base that changes meanwhile can corrupt the result.
+///
+/// The *base* is a local file with similar content. A *copy* is a range of the version that the
+/// base has too, and a *gap* is a range that it lacks. Blocks come from the client's cache node if
+/// it has one. An edge supplies the hashes, the gaps in blocks that the base mostly has, and
+/// whatever the cache node fails to deliver.
+///
+/// For example, of three blocks, `partial` has the first from an interrupted attempt, and the base
+/// has all but 100 KiB of the second. The first is kept, the second is built from the base and 100
+/// KiB from an edge, and the third comes whole from the cache node.
 struct BlockDownload: Sendable {
     let remote: DriveVersion
     /// The file to write. It may have blocks from an earlier attempt.
@@ -23,7 +32,8 @@ struct BlockDownload: Sendable {
     func run() async throws(FileClientError) -> BlockHashes {
         do {
             let url = RenewedURL(self.remote)
-            // The two requests share a round trip.
+            // Request the signed URL for the cache node together with the hashes, so that the first
+            // block doesn't wait for another round trip. `url` keeps the result.
             async let signed = url.current()
             let hashes = try await self.remote.hashes()
             _ = await signed
@@ -31,7 +41,8 @@ struct BlockDownload: Sendable {
             self.tally.end(isWhole: true, isResumable: false)
             return hashes
         } catch {
-            // Such an error is not about this file, so a later run can continue it.
+            // A fatal error, such as a full disk or an expired session, says nothing against this
+            // file, so a later run can continue with the blocks that were written.
             self.tally.end(isWhole: false, isResumable: error.isFatal)
             throw error
         }
@@ -47,6 +58,8 @@ struct BlockDownload: Sendable {
             for block in blocks {
                 let range = hashes.range(block)
                 let gaps = copies.segments(of: range).filter { $0.source == nil }
+                // The cache node is asked only for whole blocks. If the base has at least half of a
+                // block, only its gaps are fetched, from an edge.
                 if gaps.reduce(0, { $0 + $1.target.count }) > range.count / 2,
                     try await self.readFromCacheNode(block, of: hashes, url)
                 {
@@ -55,7 +68,8 @@ struct BlockDownload: Sendable {
                 rest.append(block)
             }
             var wrong = try await self.build(rest, of: hashes, copies)
-            // The base has changed, or the response was damaged.
+            // A wrong hash means that the base has changed, or that the response was damaged. We
+            // can't tell which, so fetch the whole block, without copies from the base.
             for _ in 0..<TransferBounds.maxCorruptResponses where !wrong.isEmpty {
                 wrong = try await self.build(wrong.map(\.block), of: hashes, CopyList())
             }

@@ -137,6 +137,8 @@ package struct VersionClient: Sendable {
         report: @escaping @Sendable (TransferEvent) -> Void
     ) async throws(FileClientError) {
         var cursor: VersionListingPage.Cursor?
+        // A key's versions may continue on the next page. So its latest one waits here, and joins
+        // `whole` only once the next key begins or the listing ends.
         var latest: ObjectToRemove?
         let failedBefore = progress.counts.filesFailed
         repeat {

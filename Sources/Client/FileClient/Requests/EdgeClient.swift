@@ -192,6 +192,7 @@ final class EdgeClient: Sendable {
                     freeBytes -= sizeBytes(entries[$0])
                     return freeBytes >= 0 || $0 == left.first
                 }
+            // Only one attempt is made, so that a retry can send a smaller batch.
             var once = request
             once.onlyEdge = attempts.edge
             var failure: (kind: EdgeFailure, reason: EdgeRefusal?)?
@@ -201,6 +202,7 @@ final class EdgeClient: Sendable {
                         failure = (.overloaded(retryAfter: nil), refusal)
                         continue
                     }
+                    // After a 5xx the change may still be applied, except for 507 (no space).
                     if case .failure(let refusal) = result, refusal.status >= 500,
                         refusal.status != 507
                     {
@@ -291,6 +293,7 @@ final class EdgeClient: Sendable {
                 if failure.isInterruption, bodyBytes > TransferBounds.minBodyBytes {
                     let half = max(Int(bodyBytes / 2), TransferBounds.minBodyBytes)
                     self.bodyLimit.withLock { $0 = min($0, half) }
+                    // This makes `prepareNext` throw, so that the caller divides the body.
                     if request.isDivisible { request.onlyEdge = attempts.edge }
                 }
                 try await self.prepareNext(&attempts, after: failure, reason, of: request)

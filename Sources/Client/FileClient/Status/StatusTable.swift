@@ -149,6 +149,7 @@ package struct StatusTable: Sendable {
             let event =
                 events.indices.contains(losses) ? events[losses] : "the loss of any \(losses) nodes"
             lines.append("durability: an acknowledged write survives " + event)
+            // Each store already has a fragment of every coded chunk, so none is spare.
             if status.coding?.fragmentCount
                 == status.nodes.count(where: { $0.roles.contains("store") && !$0.isDraining })
             {

@@ -21,6 +21,8 @@ package struct TransferText: Sendable {
     }
 
     /// Records the progress. Call it regularly.
+    ///
+    /// One sample from before `rateWindow` is kept, so that the rate covers the whole window.
     package mutating func sample(_ counts: TransferProgress.Counts, at now: Instant) {
         self.samples.append((now, counts.bytesDone))
         while self.samples.count > Self.maxSamples

@@ -13,6 +13,10 @@ extension ShareRecord {
 /// Finds, creates and removes the folders of shares at the top of a synced folder. All methods
 /// block.
 ///
+/// A share's *marker* is the file `.holdfast-share` in its folder, which holds the share's ID. Its
+/// *record* (`ShareRecord`) says where that folder was last seen. Neither is enough alone: a copy
+/// of the folder has the marker too, and `rm -rf` may delete the marker before the other files.
+///
 /// Methods throw a `FileError` if the records or the folders can't be read or written.
 package struct ShareFolders {
     private static let maxNames = 100
@@ -152,6 +156,8 @@ package struct ShareFolders {
         let share = try environment.openFolder("\(self.tree.pinnedPath())/\(name)")
         defer { share.close() }
         try LocalTrash(self.tree, environment).adopt(LocalTrash(share, environment), of: name)
+        // An `old_` file may be a user's file that the agent has displaced, with an edit in it.
+        // Removing the state folder would delete it.
         var temporary: [FolderEntry] = []
         do { temporary = try share.list(Array(StatePath.temporary.utf8)) } catch .notFound {}
         guard try share.list([]).allSatisfy({ SyncRules.ownNames.contains($0.text) }),

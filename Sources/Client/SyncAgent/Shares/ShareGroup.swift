@@ -44,6 +44,9 @@ final class ShareGroup: Sendable {
         return self.records.withLock { $0.contains { $0.identity == identity } }
     }
 
+    /// Makes the supervisor review the shares early.
+    ///
+    /// It discards its inbox's contents, so the kind of event doesn't matter.
     func wakeSupervisor() { self.inbox.post { $0.events = [.overflow] } }
 
     func add(_ inbox: AgentInbox) { self.members.withLock { $0.append(Member(inbox: inbox)) } }
@@ -74,6 +77,7 @@ final class ShareGroup: Sendable {
             for index in indices { members[index].isListening = false }
             return indices.map { members[$0] }
         }
+        // Time zero causes a round, but not the scan that a newer time would require.
         for member in listeners { member.ask(asOf: Instant(nanoseconds: 0)) }
     }
 
