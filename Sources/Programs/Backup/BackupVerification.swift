@@ -48,7 +48,8 @@ package struct BackupVerification: Sendable {
             // Buckets are in an earlier family than their manifests.
             for family in CatalogFamilies.all { try await self.verify(family, of: group) }
         }
-        // These matter only if they may have what the backup lacks.
+        // A pack with an unreadable header may belong only to other backups. It is reported only if
+        // this backup has a problem, whose cause it may be.
         for path in reader.blobs.survey.unreadable where self.problemCount > 0 {
             try self.note(.damaged("\(path) is corrupt"))
         }
@@ -118,6 +119,8 @@ package struct BackupVerification: Sendable {
             do {
                 let (name, id) = try BackupRows.manifest(ofKey: row.key)
                 guard group.owns(name.slot) else { continue }
+                // A manifest that is older than its bucket belongs to a deleted bucket of the same
+                // name. The present key can't decrypt it, which is no damage.
                 let key = self.buckets[name].flatMap {
                     id.version > $0.version ? $0.key : nil
                 }

@@ -77,6 +77,8 @@ extension ClusterOperator {
         guard let id = chosen ?? AccessKeyID(name) else {
             brokenInvariant("\(name) is a valid access key ID")
         }
+        // A key is valid only while its epoch is its user's, which a password change raises. The
+        // index entry comes before the key, so that a listing of the owner's keys can't miss it.
         let epoch = try await self.undeletedUser(owner)?.keyEpoch ?? 0
         try await self.mappingErrors {
             try await self.cluster.index(deadline: self.deadline)

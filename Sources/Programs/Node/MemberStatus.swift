@@ -92,7 +92,9 @@ final class MemberStatus: AdminSource {
             var lastHoldingsCheck = loop.now + ReportTable.period
             while await self.pause() {
                 if !self.cluster.isStarted { lastHoldingsCheck = loop.now + ReportTable.period }
-                // A store that was restored with its memory shows no other sign of it.
+                // A store whose machine is rolled back to a snapshot with its memory loses chunks
+                // without restarting. The only sign is that all its connections are new, so check
+                // its holdings then.
                 if let since = self.peers.connectedSince, since >= lastHoldingsCheck {
                     lastHoldingsCheck = loop.now
                     self.maintenance?.checkHoldingsSoon()
@@ -156,7 +158,8 @@ final class MemberStatus: AdminSource {
         space.isFull = largest ?? .max < UInt64(self.startup.options.access.chunkBytes)
         space.badChunks = self.maintenance?.scrubStatus.badChunks ?? 0
         self.space.withLock { $0 = space }
-        // For one more period, after which the leaders' reports have the pending copies.
+        // Keep reporting the loss for a period after the groups have learned of it. Until the
+        // leaders' reports count the pending copies, the cluster would otherwise seem healthy.
         if store.hasUnreportedLosses {
             let until = self.startup.loop.now + ReportTable.period * 2
             self.lossesShownUntil.withLock { $0 = until }

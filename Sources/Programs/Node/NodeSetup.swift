@@ -58,7 +58,9 @@ package struct NodeSetup: Sendable {
         }
         var identity = try await self.environment.withFiles { files in
             try DataDirectory.checkFormat(of: self.options.dataDirectory, files)
-            // With the pending key, a node that has lost its data could get its ID and vote again.
+            // Members give a node's ID to whoever has its pending key. If that key outlived the
+            // setup, a node that has lost its data could get its old ID back, and vote twice in one
+            // election.
             let names = [NodeIdentity.File.pendingKey, NodeIdentity.File.promise, Self.markerFile]
             try IdentityFiles.remove(names, from: self.directory, files)
             var identity = try NodeIdentity.read(self.directory, files)
@@ -123,6 +125,7 @@ package struct NodeSetup: Sendable {
         let file = try files.open(marker, .openOrCreate)
         let isLocked = try file.tryLock()
         try files.syncDirectory(self.directory)
+        // Check again under the lock: another process may have finished its setup meanwhile.
         guard isLocked, try !isSetUp() else {
             file.close()
             throw NodeError.file("\(self.directory) is in use by another process")

@@ -54,6 +54,7 @@ package final class PublicCertificate: ACMESite {
     package func keyAuthorization(for token: String) async -> String? {
         var state: ACMEState? = self.current.withLock { $0.state }
         if let cluster {
+            // The Test button requests this token, which needs no pending order.
             let probe = ACMEChallenge.probe(of: self.startup.configuration.cluster)
             if token == probe.token { return probe.answer }
             // The CA comes sooner than the next refresh of the tables.

@@ -83,6 +83,7 @@ struct StatusGauges {
         }
         if let capacity = status?.capacity { self.add(capacity) }
         guard let nodes = status?.nodes, !nodes.isEmpty else { return }
+        // While a group is uncounted, the sums would be too low, so they are left out.
         if let status, status.uncountedGroups.isEmpty {
             let counts = status.repairs
             self.set("holdfast_coding_chunks", to: counts.chunksCoded, "Erasure-coded chunks.")

@@ -173,6 +173,8 @@ package struct ClientSettings: Sendable {
         _ sources: SettingSources, _ files: any FileSystem
     ) throws -> Redacted<String> {
         let secret = sources.find("secret")
+        // If both are set, the one from the source with higher precedence wins, and on a tie the
+        // file does.
         if let file = sources.find("secret-file"), file.strength >= secret?.strength ?? .file {
             let text = String(repairing: try Self.contents(file, files))
             let line = text.split(whereSeparator: \.isNewline).first.map(String.init) ?? ""

@@ -98,6 +98,8 @@ package struct OptionParser: Sendable {
             parsed.flags.insert(name)
         case .value:
             let value = parts.count > 1 ? String(parts[1]) : rest.popFirst()
+            // In `--name --json`, the value was probably forgotten. A value that does begin with
+            // two dashes must be written as `--name=--value`.
             guard let value, parts.count > 1 || !value.hasPrefix("--") else {
                 throw .missingValue("--" + name)
             }

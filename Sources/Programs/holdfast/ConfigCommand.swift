@@ -89,6 +89,7 @@ enum ConfigCommand {
             var changes: [String: String] = [:]
             for (name, text, isAdded) in edits {
                 let before = isAdded ? changes[name] ?? old[name] : ""
+                // Skip a line that the list already has, so that the command can be repeated.
                 guard !isAdded || !"\n\(before)\n".contains("\n\(text)\n") else { continue }
                 changes[name] = before.isEmpty ? text : before + "\n" + text
             }

@@ -61,6 +61,7 @@ struct DiskCommand: Sendable {
         self.call = call
         // As in other commands, `--dir` may be the data directory.
         let given = sources.find("dir")?.value
+        // Only a store's data directory has `index`.
         let store = given.flatMap { ProgramEnvironment.realPath($0 + "/index") == nil ? nil : $0 }
         self.directory = Self.path(sources.find("data")?.value ?? store ?? Self.packagedDirectory)
     }
@@ -212,6 +213,7 @@ struct DiskCommand: Sendable {
                 throw CommandError.failed("the list is being changed", code: .busy)
             }
             var list = try DiskList(of: self.directory, files)
+            // Offline disks may hang, so `DiskList.add` must know not to look at them.
             list.offline = disks.filter { $0.state == .offline }.map(\.id)
             // Disks that have swapped paths go by their current ones.
             let paths = list.entries.map(\.path)

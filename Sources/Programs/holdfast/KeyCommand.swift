@@ -99,6 +99,7 @@ enum KeyCommand {
         }.unless(.alreadyExists, identifiedBy: "replaces") { call in
             let old = try Self.replacedKey(call) ?? 0
             let keys = try await call.cluster().urlKeys()
+            // Keys are numbered in order, so a higher number shows that the rotation is done.
             return keys.compactMap { Int($0.id) }.contains { $0 > old }
         },
     ]

@@ -111,6 +111,7 @@ enum LoginCommand {
     private static func session(
         _ signIn: SignIn, _ options: ParsedOptions, _ environment: RealEnvironment
     ) async throws -> SignIn.Session {
+        // An empty name selects the browser, as pressing Enter at the prompt does.
         var username = options.flag("browser") ? "" : options.value("username")
         if username == nil {
             username = await Self.ask("username (or Enter to use a browser): ", environment)

@@ -145,6 +145,8 @@ enum NodeCommand {
             try call.options.lifetime(in: Self.tokenSecondsRange, from: call.environment.wallClock)
             ?? Self.defaultTokenSeconds
         let (cluster, identity) = try await call.connect()
+        // Once the operator has named zones, the default of one zone per machine is unsafe: a node
+        // in an existing rack would count as failing independently of it.
         let named = zone == nil && roles != .cache ? try await cluster.namedZones() : []
         guard named.isEmpty else {
             throw CommandError.usage(

@@ -56,6 +56,7 @@ enum SearchCommand {
             }
             var content: SearchDocument.Content?
             let unavailable = try await RemoteSearch(drives, query: query).run { page in
+                // Once a page reports a limited search, keep that report for the final note.
                 if content?.limited != true { content = page.content }
                 let lines = page.files.map { Self.line($0, options) }
                 isWritten = Terminal.write(lines.joined(), to: .output)

@@ -86,6 +86,7 @@ struct ShareLinkCommand {
     private func deliver(_ url: String) async throws {
         let status = ExitStatus.writing(url + "\n")
         if let addresses = self.call.options.value("email").map(SettingSources.list) {
+            // The URL ends with the link's token, and the link's ID is derived from its hash.
             let id = TokenHash(of: String(url.suffix(BearerToken.textBytes))).id
             try await self.drives.mail(link: id, to: self.file, addresses: addresses)
             ErrorLine.note("the link is being emailed to \(addresses.joined(separator: ", "))")

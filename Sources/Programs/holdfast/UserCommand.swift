@@ -94,6 +94,8 @@ enum UserCommand {
         let password = try await Self.password(call)
         let isGiven = call.options.isGiven("password-file")
         let isNew = try await call.cluster().withAccounts { accounts -> Bool in
+            // An interrupted run may have created the user without the profile. Reporting that the
+            // user exists would leave it that way.
             if call.options.flag("if-needed"), try await accounts.finishCreating(user) {
                 return false
             }

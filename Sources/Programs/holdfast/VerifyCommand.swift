@@ -38,6 +38,7 @@ enum VerifyCommand {
                 guard !list.entries.isEmpty else {
                     return try Self.verify(directory, index: nil, options, files) ? 0 : 1
                 }
+                // Disks may have swapped paths, so each is identified by the ID found on it.
                 var unverified = list.entries
                 for path in list.entries.map(\.path) {
                     do {

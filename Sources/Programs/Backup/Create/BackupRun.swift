@@ -8,6 +8,12 @@ import Primitives
 
 /// Creates and prunes the backups of a running cluster. The client must be a meta node's or the
 /// operator's, and the caller must run on its loop.
+///
+/// The cluster keeps changing during a backup. So the backup hold keeps a deleted file's chunks
+/// until they are copied, and a *view* pins each group's rows at one log index. Rows and chunks go
+/// into *packs*, files that all backups in the repository share. The *scrub* first verifies some of
+/// the existing packs, so that the new backup doesn't inherit their damage. The backup's own file
+/// is written last, so an interrupted run leaves no backup. See `ops/design/backup.md`.
 package struct BackupRun: Sendable {
     /// How often the views are opened before they cover each slot once, and the pause in between.
     private static let viewAttempts = 40
@@ -238,7 +244,8 @@ package struct BackupRun: Sendable {
         let changed = BackupError.changed(location: self.storage.location)
         history.destination.packCount += packs.packCount
         guard try await blobs.countPacks() >= history.destination.packCount else { throw changed }
-        // The packs of a clone's backup may make up for those that its prune has deleted.
+        // The count can mislead if the list of backups has changed: a clone of this cluster may
+        // have pruned packs that this backup needs, and added as many. So then check each pack.
         guard history.names != before else { return }
         if try await blobs.hasLostPacks(or: packs.firstPack) { throw changed }
     }
@@ -264,7 +271,8 @@ package struct BackupRun: Sendable {
             let weak = try await repository.extendLocks(of: scrub.blobs, &scrub.progress)
             scrub.weaklyLocked = weak
         }
-        // The repair would write the keys into a bare mount point, or over another disk's.
+        // If the disk was unmounted or swapped meanwhile, `checkKeys` would take the key files for
+        // lost, and write them into the bare mount point or over another repository's.
         if !isNew { try await repository.requirePresent() }
         corrupt += try await repository.checkKeys(repairingUnder: history.hold)
         scrub.damage += lost + corrupt.map { "\($0) is corrupt" }
@@ -296,6 +304,8 @@ package struct BackupRun: Sendable {
             for view in await groups.concurrentResults(open) {
                 views.append(try view.get())
             }
+            // The views are from slightly different moments. A slot that moves in between can be in
+            // two of them or in none, and the backup would then repeat or lack its buckets.
             let owned = views.flatMap(\.slots).reduce(SlotTally()) { $0 + SlotTally($1) }
             guard owned == self.cluster.groupTable?.tally else {
                 try await self.cluster.loop.pause(for: Self.viewPause)

@@ -146,7 +146,7 @@ package struct BackupSchedule: Sendable {
             do {
                 return try await run.create(under: hold, store, interval: self.interval)
             } catch BackupError.full {
-                // Pruning may make room for a second attempt.
+                // Pruning may free enough space for a second attempt.
             }
             do { try await prune(freesSpace: true, for: run.cluster.clock.time) } catch {
                 logger.warning("cannot prune the full destination", ["reason": "\(error)"])

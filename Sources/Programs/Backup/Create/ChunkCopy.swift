@@ -88,6 +88,7 @@ import Wire
         var coding: ChunkCoding?
         if case .present(let row) = state {
             (sources, coding) = (row.locations, row.verifiedCoding)
+            // Start with a holder chosen by the chunk's name, to spread the reads over the stores.
             if !row.holders.isEmpty {
                 sources.swapAt(0, Int(key.name.low % UInt64(row.holders.count)))
             }

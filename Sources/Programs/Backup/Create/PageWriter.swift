@@ -5,6 +5,10 @@ import Wire
 
 /// Stores the rows of one family as `BackupPage`s. It keeps the previous backup's page boundaries,
 /// and adds to each page only the rows that have changed.
+///
+/// With new boundaries, one inserted row would shift all later pages, and each would be stored
+/// again. Say that the previous pages begin at the keys a, k and t, and only row m has changed.
+/// Then pages a and t are reused as they are, and page k gets a layer that holds just m.
 struct PageWriter {
     /// The size of a new page. A page is split once it has grown to `maxPageBytes`, and joins the
     /// next if it is rewritten below `minPageBytes`.
@@ -63,6 +67,10 @@ struct PageWriter {
     }
 
     /// Stores the rows in the key range of the first previous page.
+    ///
+    /// A page is rewritten whole if its layers are damaged, too many, or more than twice the size
+    /// of its rows. If it would then be smaller than `minPageBytes`, nothing is stored yet: its
+    /// rows stay in `rows`, and become part of the next page.
     private mutating func endRange(_ packs: inout PackWriter) async throws {
         var base = self.previous.popFirst()
         guard !self.rows.isEmpty else { return }

@@ -46,6 +46,7 @@ import Primitives
                 try await view.rows(in: family, from: start, self.cluster)
             }
             guard let last = rows.last else { return try await writer.finish(&packs) }
+            // The smallest key after `last.key`.
             start = last.key + [0]
             count += rows.count
             self.sizeBytes += UInt64(rows.reduce(0) { $0 + $1.sizeBytes })
@@ -65,6 +66,8 @@ import Primitives
     private mutating func noteChunks(in rows: [KeyValue], of view: GroupView) async throws {
         var chunks: [(id: BlobID, sizeBytes: UInt64, row: KeyValue)] = []
         for row in rows where BackupRows.chunks.contains(row.key) {
+            // During a slot move, a group also has rows of slots that it doesn't own. A restore
+            // ignores those, so their chunks count only in the owner's view.
             guard let chunk = try [row].referencedChunks().first,
                 view.slots.contains(where: { $0.contains(chunk.key.slot) })
             else { continue }

@@ -55,6 +55,8 @@ package struct DamageReport: Sendable {
             self.fileCount += 1
             if self.files.count < limit { self.files.append((file, nil)) }
         }
+        // This refreshes the group table, and throws during a slot move. If a slot has moved since
+        // the scan began, its rows may have been missed, and the report would be incomplete.
         _ = try await LiveRows(cluster)
         guard cluster.groupTable?.epoch == epoch, !cluster.isRestoring else {
             throw BackupError.restoreRefused(.slotsBusy)
@@ -110,7 +112,9 @@ package struct DamageReport: Sendable {
         }
     }
 
-    /// All backups share their chunks.
+    /// Returns the positions of the files whose chunks are all in the repository.
+    ///
+    /// All backups share their chunks, so one reader answers for all of them.
     private func filesWithAllChunks(in reader: BackupReader) async throws -> [Int] {
         var complete: [Int] = []
         files: for (index, (file, _)) in self.files.enumerated() {

@@ -97,6 +97,8 @@ struct DamageScan {
             note(row.chunks.compactMap { chunks[$0.name] }.max(), bucket, id)
             if let inner = row.nested { nested.append((bucket, id, inner)) }
         }
+        // A part may have a manifest of its own. Files name only the outer one, which therefore
+        // inherits the damage.
         for (bucket, outer, inner) in nested { note(damaged[bucket]?[inner], bucket, outer) }
         for (name, manifests) in damaged.sorted(by: { $0.key < $1.key }) {
             for bucket in try await self.rows.all(FileRows.bucket(name)) {

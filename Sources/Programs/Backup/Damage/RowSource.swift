@@ -68,7 +68,11 @@ extension RowSource {
 }
 
 extension ManifestRow {
-    /// Notes a root, and returns whether the row is content. An upload may leave unlisted parts.
+    /// Returns whether the row belongs to its manifest's content.
+    ///
+    /// Call it for rows in key order: it keeps the last root in `root`, to judge the parts that
+    /// follow. A part that was left out when the upload was completed may still have a row, but its
+    /// chunks belong to no file.
     func follow(_ root: inout Manifest?) -> Bool {
         switch self {
         case .root(let manifest):

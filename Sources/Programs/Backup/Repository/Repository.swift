@@ -82,7 +82,9 @@ package struct Repository: Sendable {
         let root = "\(cluster)/"
         var key = try await Self.key(in: storage, at: root, masterKeys)
         if key == nil {
-            // A new history would hide that the locks of the old one are running out.
+            // In a locked bucket, an attacker can only hide the keys behind delete markers.
+            // Starting a new repository would let backups succeed, while the old ones' locks run
+            // out unnoticed.
             guard try await storage.versionCounts(in: root + RepositoryFormat.keys).isEmpty else {
                 throw BackupError.damaged(
                     "its keys were deleted; read it with --as-of, and use a new prefix")
@@ -163,6 +165,7 @@ package struct Repository: Sendable {
             }
         }
         // A stalled attempt to create the repository may have overwritten one copy with its key.
+        // The real key is then the one that opens the file `newest`.
         if Set(keys).count > 1,
             try await storage.list(String(root.dropLast())).contains(RepositoryFormat.newest)
         {
@@ -289,6 +292,9 @@ package struct Repository: Sendable {
     }
 
     /// Throws unless a read has failed because of its file, as with a bad sector.
+    ///
+    /// A storage error alone doesn't tell one bad file from an outage. So this reads the
+    /// repository's key as a probe: if that works, the caller may treat the file as damaged.
     func tolerate(_ error: any Error) async throws {
         if (error as? BackupError)?.isDamage == true { return }
         guard case BackupError.storage = error,
@@ -304,7 +310,10 @@ package struct Repository: Sendable {
         try await self.storage.write(self.root + path, bytes)
     }
 
-    /// Writes a file that other holders read or write too, so that at most one lands too late.
+    /// Writes a file that other holders of the backup hold read or write too.
+    ///
+    /// A process that has stalled may have lost the hold to another, whose files it would
+    /// overwrite. Confirming before each write limits that to the one write already under way.
     private func write(_ path: String, _ bytes: [UInt8], under hold: ActiveHold) async throws {
         try await hold.confirm()
         try await self.write(path, bytes)

@@ -78,6 +78,8 @@ package struct FolderRestore: Sendable {
         else { throw Self.refusal(place, "it exists, or is too long; name a new folder") }
         let (drive, draft) = (target.drive(bucket), ItemPath(place.names.dropLast() + [name]))
         let earlier = try await self.find(draft, in: bucket)
+        // Continue only in a folder that a restore has left. A user's folder of that name would
+        // have its files overwritten, and be renamed at the end.
         guard earlier?.updatedBy ?? target.user == target.user else {
             throw Self.refusal(place, "'\(name)' is in the way; name another folder")
         }
@@ -89,7 +91,8 @@ package struct FolderRestore: Sendable {
         space.copiedBytes = sizeBytes
         try space.check()
 
-        // The owner must see this even if the files go to somebody else's drive.
+        // The restore reads the source drive's files, possibly into somebody else's drive. So it is
+        // recorded in the source's audit log, where the owner sees it.
         let read = AuditEntry(
             .read, by: target.user, from: target.origin, at: target.drives.clusterTime,
             item: self.top.number, name: self.source.names.last?.description ?? self.source.text)

@@ -76,6 +76,9 @@ struct RestoreSpace: Sendable {
     }
 
     /// A fragment needs its home, while copies can go to any stores, at most one to each.
+    ///
+    /// Returns the bytes that don't fit. For example, two copies of 10 GB need 20 GB. Stores with
+    /// 100 GB and 4 GB free can take only 10 GB and 4 GB of that, so 6 GB are missing.
     private func missingBytes(_ copied: UInt64, _ fragments: [NodeID: UInt64]) -> UInt64 {
         var missing = copied * UInt64(self.layout?.minCopies ?? 1)
         for (node, free) in self.freeBytes {

@@ -103,7 +103,9 @@ struct RowImporter {
             }
         }
         var results = await self.values(of: waiting)
-        // If the copies don't fit, the next run checks again with the stores that are left.
+        // A fragment must go to its home, so one failed store would stop the restore, while copies
+        // can go to any store. Switch to copies if they fit. If they don't, this run fails, and the
+        // next one checks again with the stores that are left.
         if self.space.policy != nil, self.space.fitsAsCopies,
             results.contains(where: {
                 if case .failure(BackupError.cluster) = $0 { true } else { false }

@@ -117,6 +117,8 @@ package struct DirectoryStorage: RepositoryStorage {
             for start in stride(from: 0, to: bytes.count, by: Self.stepBytes) {
                 let part: [UInt8] = Array(bytes[start...].prefix(Self.stepBytes))
                 try file.write(part, at: UInt64(start))
+                // Each step counts as progress. One sync at the end could take so long on a slow
+                // disk that the backup would be given up as stalled.
                 try file.sync()
                 self.steps.advance()
             }

@@ -58,6 +58,7 @@ package struct RepositoryLocation: Sendable {
     package func requireOutside(_ directories: [String]) throws {
         guard self.bucket == nil else { return }
         let path = DirectoryStorage.absolute(self.text) + "/"
+        // `/data/../backups` begins with `/data/` but isn't in it. Leave such a path to the backup.
         guard !path.splitBytes(separator: "/").map({ String($0) }).contains("..") else { return }
         for directory in directories where !directory.isEmpty {
             guard path.hasBytePrefix(DirectoryStorage.absolute(directory) + "/") else { continue }

@@ -67,7 +67,8 @@ struct S3Storage: RepositoryStorage {
             versions
             ? [("key-marker", "NextKeyMarker"), ("version-id-marker", "NextVersionIdMarker")]
             : [("continuation-token", "NextContinuationToken")]
-        // Anywhere else, a planted directory would pass for a file, and has no date.
+        // Directories are expected only at the root and directly in `packs/`. Anywhere else, one
+        // that an attacker has planted would pass for a file, and has no date.
         let hasDirectories = start.isEmpty || start.hasByteSuffix(RepositoryFormat.packs + "/")
         var next: [(String, String)] = []
         for _ in 0..<Self.maxListPages {
@@ -179,6 +180,7 @@ struct S3Storage: RepositoryStorage {
         get.append("retention", "")
         if BlobIndex.headerBytes(of: RepositoryFormat.original(of: path)) != nil {
             // A pack is written once, so any later version is an attacker's.
+            // S3 lists versions newest first, so the last one is the original.
             var oldest: String?
             try await self.list(path, versions: true) { entry, element in
                 guard entry.name.isEmpty, element.name == "Version" else { return }

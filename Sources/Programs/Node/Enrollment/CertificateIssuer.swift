@@ -100,7 +100,9 @@ struct CertificateIssuer: Sendable {
         guard let ring = self.masterKeys else { return [] }
         guard let theirs else { return ring.keys }
         if let place = ring.ids.firstIndex(of: theirs) {
-            // A losing key that arrived after the winner would come back wherever it is dropped.
+            // Two nodes may each have added a key, of which group 0 chose one and retired the
+            // other. If the retired key is last in this file, sending it would restore it on every
+            // node from which the operator has dropped it.
             let retired = self.cluster.masterKeys?.retired ?? []
             var later = Array(ring.keys[(place + 1)...])
             while let last = later.last, retired.contains(last.id) { later.removeLast() }

@@ -96,6 +96,8 @@ import Primitives
         guard founders.count != 2 else {
             return .wait("two nodes can't found a cluster; list one, or three or more")
         }
+        // Every node derives the same ID from the list and the volumes' keys. If a volume is
+        // replaced, the ID changes, so promises made with the old volume no longer count.
         let bytes: [UInt8] = keys.flatMap { $0.sha256 }
         let hash = TokenHash(of: list.sha256 + bytes).sha256
         guard let cluster = ClusterID(bytes: Array(hash.prefix(16))) else {
@@ -118,6 +120,9 @@ import Primitives
                 "this node has promised to found a cluster with \(dropped). List it again, or "
                     + "empty the volumes of all nodes")
         }
+        // An earlier attempt may have founded a cluster and stored data, if its first founder and a
+        // quorum of volumes are now gone. Say that n1 and n2 served, and both lost their volumes
+        // before n3 joined. All three are empty again, but founding anew would hide that loss.
         for attempt in attempts {
             let lost = attempt.filter { !keys.contains($0) }
             let voterCount = NewCluster.voterCount(among: attempt.count)

@@ -2,7 +2,17 @@ import IORuntime
 import Primitives
 import Wire
 
-/// Files of an identity directory, on their way from a member to another node. All methods block.
+/// Files of an identity directory, as a member sends them to another node.
+///
+/// A node that joins by the cluster secret starts without an identity. A member (`Sponsor`) sends
+/// it copies of the `shared` files, with new certificates and a `node.conf`. The node adds its own
+/// private keys and calls `install`. `NodeIdentity` describes the files.
+///
+/// A crash may interrupt that at any point, and a directory with `node.conf` counts as a complete
+/// identity. So `node.conf` is removed first and written last, and each step is durable before the
+/// next. Only the names listed here are written, whatever paths the sender has included.
+///
+/// All methods block.
 @Wire package struct IdentityFiles: WireMessage, Equatable {
     /// The contents by their paths in the directory.
     @Limit(64, 255, EnrollmentExchange.responseLimitBytes) var contents: [String: [UInt8]]
@@ -13,7 +23,10 @@ extension IdentityFiles {
 
     static let rootCertificate = "authority/ca.pem"
     static let rootKey = "authority/ca.key"
-    /// The key is written last, so a node that has it has both.
+    /// The cluster's root certificate and its private key, in the order of writing.
+    ///
+    /// `Sponsor.fetchAuthority` stops once the key exists. If the key came first, a crash in
+    /// between would leave the node without the certificate.
     static let authority: [String] = [Self.rootCertificate, Self.rootKey]
     /// What a member needs to give a founder its identity, and the operator's variables.
     private static let founding: [String] = [
@@ -22,7 +35,9 @@ extension IdentityFiles {
     /// What every new node gets a copy of, as far as the member has it.
     static let shared: [String] =
         [Name.authority, Name.intermediate, Name.masterKeys] + Self.authority + Self.founding
-    /// `node.conf` is last, because it is the commit point.
+    /// The files that a node's own identity adds to the shared ones.
+    ///
+    /// `node.conf` is last, because the next start takes it as proof that all others are there.
     private static let individual: [String] = [
         NewCluster.passwordFile, Name.nodeCertificate, Name.nodeKey, Name.serverCertificate,
         Name.serverKey, Name.configuration,
@@ -58,7 +73,8 @@ extension IdentityFiles {
     /// Replaces the identity in a directory.
     func install(into directory: String, _ files: any FileSystem) throws {
         try Self.clear(directory, files)
-        // This cluster's root key stays, since it may be the only copy.
+        // A node that rejoins after losing its data may have the only copy of the root key, so
+        // `authority/` stays if its certificate is this cluster's. Any other is removed.
         let root = try files.textIfExists(directory + "/" + Self.rootCertificate)
         if root != self[text: Name.authority] { try files.removeTree(directory + "/authority") }
         try self.write(Self.shared + Self.individual, into: directory, files)
@@ -67,7 +83,9 @@ extension IdentityFiles {
     /// Removes what an interrupted attempt or a former node has left, and a new identity may not
     /// overwrite.
     static func clear(_ directory: String, _ files: any FileSystem) throws {
-        // `node.conf` goes first: with it but without `begun`, the former node would vote again.
+        // `node.conf` goes first. `begun` records that the node once had data. If a crash left
+        // `node.conf` without it, the node would start empty under its former ID, and could vote a
+        // second time in an election.
         let names: [String] = [
             Name.configuration, Name.begun, Name.damaged, Name.nodes, Name.addresses, Name.running,
             Name.nameConflict, Name.formerNames, NewCluster.passwordFile,

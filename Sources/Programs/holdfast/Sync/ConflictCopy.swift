@@ -59,6 +59,9 @@ struct ConflictCopy: Sendable {
     ) throws(FileError) -> String? {
         let kinds = [try files.kind(self.path), try files.kind(self.original)]
         guard !kinds.contains(.directory) else { return "rename or delete a folder by hand" }
+        // Git would take a copy inside `.git` for a broken reference or object. So the copy of
+        // `.git/refs/heads/main` lies beside `.git`, named after `.git+refs+heads+main`. No file
+        // has that name, and renaming the copy to it wouldn't change the repository.
         let isFromGit =
             kinds[1] == nil
             && self.original.splitBytes(separator: "+").dropLast().contains {
@@ -71,6 +74,8 @@ struct ConflictCopy: Sendable {
         case .copy:
             guard !isFromGit else { return "it belongs to a repository; merge it with git" }
             guard isOnlyCopy else { return "the file has several copies; name the one to keep" }
+            // A long name is cut to make space for the conflict suffix. If no file has the name
+            // that remains, renaming the copy could give it a truncated name.
             guard kinds[1] != nil || !ConflictName.mayBeShortened(self.name) else {
                 return "the original's name isn't known; rename the copy by hand"
             }

@@ -133,6 +133,7 @@ extension SyncCommand {
         for other in others where other.contains(folder.path) || folder.contains(other.path) {
             throw CommandError.usage("\(folder.path) overlaps the synced folder \(other.path)")
         }
+        // Syncing these paths would upload this device's session tokens to the drive.
         let session = ClientSettings.sessionFile(ProgramEnvironment.variables)
         for own in [session, self.registry.root].compactMap(\.self)
         where folder.contains(await self.registry.resolve(own)) {

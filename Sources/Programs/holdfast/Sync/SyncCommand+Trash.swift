@@ -35,6 +35,7 @@ extension SyncCommand {
                     }
                     if action == .empty { try trash.remove(item.id) }
                     if action == .restore {
+                        // The trash may have several files from one path. Restore only the newest.
                         guard restored.insert(full).inserted else { continue }
                         full = try Self.restore(item, from: trash, in: root, to: target, folders)
                         OutputLine.write("restored \(TransferText.printable(full))")
@@ -96,6 +97,7 @@ extension SyncCommand {
         _ folders: [SyncedFolder]
     ) throws -> String {
         let path = "\(target ?? root)/\(item.record.path)"
+        // Inside a synced folder, a revoked share's file could be uploaded to another drive.
         guard !item.record.isRevoked || !folders.contains(where: { $0.contains(path) }) else {
             throw CommandError.usage(
                 "\(TransferText.printable(item.record.path)) is from a revoked share; "

@@ -187,6 +187,8 @@ struct SyncCommand {
         let folder = try await self.holdingFolder()
         let path = await self.registry.resolve(self.operands.first ?? folder.path)
         let inner = folder.relativePath(path)
+        // A decision covers a whole drive: the folder's, or that of a share in it. Accepting
+        // `confirm docs/a.txt` would let through more than the user has named.
         if !inner.isEmpty, !isPerFile {
             let shares = try await self.withTree(at: folder.path) {
                 try ShareFolders($0).markedNames()

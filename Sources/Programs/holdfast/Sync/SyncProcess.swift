@@ -189,6 +189,7 @@ final class SyncProcess: Sendable {
             listener.close()
             do { try await loop.sleep(for: Self.stopTimeout) } catch {}
             self.display.end()
+            // Shells report a process that a signal has killed as 128 plus the signal's number.
             self.environment.terminate(status: 128 + signal.rawValue, reason: "interrupted")
         }
         return signals
