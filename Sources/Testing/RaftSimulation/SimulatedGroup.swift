@@ -15,12 +15,14 @@ package struct SimulatedGroup {
     var loads: [(at: Int, answer: LoadedEntries)] = []
     /// The last snapshot offered to each replica that it has not installed yet.
     private var offered: [SnapshotOffer?]
+    /// The links that drop messages, as `[from, to]`.
     var cut: Set<[NodeID]> = []
     private var ticket: UInt64 = 0
 
     // The history of the whole group.
     private var leaders: [Term: NodeID] = [:]
     private var committed: [UInt64] = [0]
+    /// The highest committed index when each read began. A lower answer is a stale read.
     private var readFloors: [UInt64: LogIndex] = [:]
     private var lastPersistedTerm: [Term] = []
     private var commits: [LogIndex] = []
@@ -46,6 +48,7 @@ package struct SimulatedGroup {
         self.generator = SeededGenerator(seed: seed)
         self.changesMembers = spares > 0
         self.lossRate = 3 + self.generator.next() % 40
+        // One range of weights for each `Event`, in the order of its cases.
         let ranges = [30...60, 8...25, 4...20, 3...10, 2...8, 2...8, 3...4, 1...7]
         var generator = self.generator
         self.weights = ranges.map { range in
@@ -294,6 +297,7 @@ package struct SimulatedGroup {
     mutating func drain(_ at: Int) throws(Violation) {
         let id = self.nodes[at].id
         let effects = self.nodes[at].replica.drain()
+        // Replicas that lose entries unawares break Raft's assumptions, so errors are expected.
         if let error = effects.errors.first, self.damage != .forgotten {
             throw .error(id, "\(error)")
         }

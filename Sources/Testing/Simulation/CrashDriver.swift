@@ -123,6 +123,7 @@ final class CrashDriver: @unchecked Sendable {
             return self.recordViolation("\(machine.name) did not catch up")
         }
         let count = self.cluster.installedSnapshotCount(on: machine)
+        // Only a run without a crash has a known count: a crash may interrupt the installation.
         if self.point == nil, count != 1 {
             self.recordViolation("\(machine.name) installed \(count) snapshots, expected 1")
         }
@@ -148,6 +149,7 @@ final class CrashDriver: @unchecked Sendable {
             parts.append((number, Array(rest.prefix(sizeBytes))))
             rest = rest.dropFirst(sizeBytes)
         }
+        // The last part is sent twice, so that the scenario also covers replacing a part.
         for (number, bytes) in parts + parts.suffix(1) {
             let stored = try await self.sendUntilSuccess(action) { machine in
                 await self.client.putPart(number, of: opened, of: key, bytes, through: machine)

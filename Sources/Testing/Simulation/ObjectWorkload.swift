@@ -8,6 +8,8 @@ import SimulatedRuntime
 /// Sequential clients that put, get and delete a few objects through random nodes, and record the
 /// history. It must be linearizable (P1, P2), and every read must return one stored body (P3).
 ///
+/// P1 to P3 are promises in ops/reference/promises.md.
+///
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 package final class ObjectWorkload: SimulatedWorkload, @unchecked Sendable {
     /// A version that must remain readable, and the number of its body.

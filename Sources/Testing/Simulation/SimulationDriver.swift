@@ -299,6 +299,7 @@ extension SimulationDriver {
         for machine in self.majority {
             let what = "\(machine.name) did not serve \(type(of: workload).name) within \(bound)"
             try await self.retry(or: "\(what), nor later") {
+                // Its disk may have failed since `majority` was computed.
                 if !self.isHealthy(machine) { return true }
                 return await workload.probe(through: machine)
             }

@@ -250,6 +250,8 @@ extension DiskTree {
     mutating func sync(_ directory: DiskDirectory) {
         var wanted: Set<ObjectIdentifier> = [ObjectIdentifier(directory)]
         var chosen = [Bool](repeating: false, count: self.journal.count)
+        // A rename from /a to /b needs the earlier change in /a that created the name. So go
+        // backwards, and add every directory that a chosen entry touches.
         for index in self.journal.indices.reversed() {
             let touched = self.journal[index].map { ObjectIdentifier($0.directory) }
             guard touched.contains(where: wanted.contains) else { continue }

@@ -186,6 +186,8 @@ package final class SimulatedFolderTree: FolderTree, @unchecked Sendable {
         guard self.device(of: source.directory) == self.device(of: target.directory) else {
             throw .system(call: "rename", path: self.shown(to), errno: 18)  // EXDEV
         }
+        // On a disk that ignores case, renaming a.txt to A.txt finds the source as its target. Use
+        // the new spelling instead of the stored one.
         if target.entry?.inode === entry.inode, from != to {
             target = Place(directory: target.directory, name: Self.names(to).last ?? "")
         } else if let replaced = target.entry {
@@ -302,6 +304,7 @@ extension SimulatedFolderTree {
     private func validate(_ path: [UInt8], _ call: String) throws(FileError) {
         guard !path.isEmpty else { return }
         for name in path.split(separator: Self.slash, omittingEmptySubsequences: false) {
+            // Rejects "", "." and "..", and names with a NUL.
             guard name.count > 2 || name.contains(where: { $0 != UInt8(ascii: ".") }),
                 !name.contains(0)
             else { throw self.invalid("open", path) }

@@ -144,6 +144,7 @@ struct FolderModel: Hashable {
         // An editor's save: the target keeps its ID, and a source without history is dropped.
         self.replaceContent(of: replaced, with: source.content)
         self.items[item]?.isDeleted = true
+        // 4 is the server's `maxEmptyVersions`: WebDAV clients create a file empty, then write it.
         if !keepsSource, source.versions.count <= 4, source.versions.allSatisfy({ $0 == .empty }) {
             self.items[item] = nil
         }

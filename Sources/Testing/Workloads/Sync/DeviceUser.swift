@@ -3,6 +3,10 @@ import Primitives
 import SimulatedRuntime
 
 /// The user of a device, who changes its folder at random and tells the model what they did.
+///
+/// An *edit* is one distinct file content, which `EditModel` numbers. The user *requires* each edit
+/// that they write, and *releases* it when they overwrite or delete it. If a required edit is in no
+/// file at the end, sync has lost data.
 final class DeviceUser {
     enum Action: CaseIterable {
         case create, createFolder, createLink, copy

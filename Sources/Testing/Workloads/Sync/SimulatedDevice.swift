@@ -314,6 +314,7 @@ final class SimulatedDevice: @unchecked Sendable {
         defer { self.machine.disk.capacityBytes = capacity }
         let root = try self.machine.openFolder("/")
         try body(root)
+        // These renames stand for mounts, so a power cut must not revert them.
         try root.sync([Self.name(Self.stateFolder)])
     }
 
