@@ -258,7 +258,7 @@ struct ProviderSignIn {
                 .memberAdded, by: mapped.isAdministrator ? user.name : .system, from: .provider,
                 at: self.provider.meta.clock.time, name: user.name.text,
                 details: [.role: "\(new.role)"])
-            let index = try await self.cluster.index(deadline: self.deadline)
+            let index = self.cluster.index(deadline: self.deadline)
             for drive in try await index.buckets(of: [new.team.owner], in: [.drives]) {
                 let record = RecordAudit([event], in: drive.name, notifiesManagers: true)
                 _ = try await self.cluster.submit(record, deadline: self.deadline)

@@ -44,6 +44,6 @@ extension BackupRun {
         let deadline = self.environment.now + ActiveHold.callTimeout
         do {
             return try await self.cluster.query(query, deadline: deadline).found
-        } catch let error as ClusterError { throw BackupError.cluster(error) }
+        } catch { throw BackupError.cluster(error) }
     }
 }
