@@ -587,10 +587,10 @@ let package = Package(
         .testTarget(
             name: "DriveAccessTests",
             dependencies: [
-                "Catalog", "ClusterClient", "Cryptography", "DriveAccess", "Formats", "HTTPSyntax",
-                "Health", "IORuntime", "MetaNode", "Node", "ObjectAccess", "OrderedStorage",
-                "Primitives", "SimulatedAPI", "SimulatedRuntime", "Simulation", "Telemetry",
-                "TestSupport",
+                "Catalog", "ClusterClient", "Cryptography", "DriveAccess", "EdgeNode", "Formats",
+                "HTTPSyntax", "HTTPTransport", "Health", "IORuntime", "MetaNode", "Node",
+                "ObjectAccess", "OrderedStorage", "Primitives", "SimulatedAPI", "SimulatedRuntime",
+                "Simulation", "Telemetry", "TestSupport",
             ], path: "Tests/Edge/DriveAccessTests"),
         .testTarget(
             name: "EdgeNodeTests",

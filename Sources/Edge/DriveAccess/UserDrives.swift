@@ -23,7 +23,7 @@ package struct UserDrives: Sendable {
         self.deadline = deadline
     }
 
-    /// The same drives with a short deadline, for a lookup that the request can do without.
+    /// A copy with a short deadline, for a lookup that the request can do without.
     package var briefly: Self {
         var copy = self
         copy.deadline = min(self.deadline, self.access.environment.now + Self.briefTimeout)

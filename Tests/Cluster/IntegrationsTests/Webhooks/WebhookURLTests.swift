@@ -51,9 +51,15 @@ import Wire
             let hook = try #require(try await Self.stored(testbed))
             let table = await testbed.cluster.groupTable()
             let group = try #require(table?.group(owning: hook.id.drive.slot))
+            // Queries don't return the wrapped secret.
+            let wrapped = await testbed.client.withAccess(on: testbed[0]) { access, _, deadline in
+                try await access.metadata.cluster.generate(
+                    .existing(.webhook(hook.id), secret: bytes(32)), deadline: deadline
+                ).wrapped
+            }
             let plain = CreateWebhook(
                 hook.id, on: hook.folder, by: Subject(hook.creator, teams: []), epoch: hook.epoch,
-                url: Self.url, wrappedSecret: hook.wrappedSecret)
+                url: Self.url, wrappedSecret: try #require(try wrapped?.get()))
             _ = await testbed.cluster.submit(
                 ChangeWebhook(.delete, hook.id, of: hook.creator), to: group)
             _ = await testbed.cluster.submit(plain, to: group)

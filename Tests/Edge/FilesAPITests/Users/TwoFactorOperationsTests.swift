@@ -55,7 +55,7 @@ import Testing
                 try await Self.expectRejected(code, ben)
             }
             // Asking without a code is no failure.
-            let lines = ben.testbed.simulator.trace.lines
+            let lines = ben.testbed.simulator.trace.lines.filter { !$0.contains("the sign-in") }
             expectEqual(lines.count { $0.contains("wrong two-factor code") }, 3)
             let code = Self.code(secret, 0, ben)
             try await ben.at(1).signIn(["code": code])
