@@ -31,6 +31,7 @@ struct StoredField {
         else { return nil }
         self.name = binding.pattern.trimmedDescription
         if case .accessors(let accessors) = binding.accessorBlock?.accessors {
+            // A property with only `willSet` or `didSet` is still stored.
             guard accessors.allSatisfy({ $0.accessorSpecifier.text.hasSuffix("Set") }) else {
                 return nil
             }

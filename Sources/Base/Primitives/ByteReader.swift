@@ -158,6 +158,8 @@ public struct ByteReader: Sendable {
         _ read: (inout ByteReader) throws(FormatError) -> Element
     ) throws(FormatError) -> [Element] {
         let count = Int(try self.read(UInt32.self))
+        // The count is untrusted. Without the second bound, four bytes of input could make
+        // `reserveCapacity` allocate space for billions of elements.
         guard count <= limit, count <= self.remaining else {
             throw .tooLarge(field: field, size: count, limit: min(limit, self.remaining))
         }

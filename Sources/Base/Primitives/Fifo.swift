@@ -24,6 +24,8 @@ public struct Fifo<Element: Sendable>: Sendable {
             self.elements.removeAll(keepingCapacity: true)
             self.head = 0
         } else if self.head >= 64, self.head * 2 >= self.elements.count {
+            // Popped elements leave empty entries before `head`. Removing them only once they fill
+            // half of the array keeps the cost of shifting the rest at O(1) per pop.
             self.elements.removeFirst(self.head)
             self.head = 0
         }

@@ -123,6 +123,8 @@ extension Duration {
         let seconds = time.seconds
         let days = Int(seconds >= 0 ? seconds / 86_400 : (seconds - 86_399) / 86_400)
         let rest = Int(seconds) - days * 86_400
+        // Days since 0000-03-01. Years begin in March here, so that a leap day comes last. An era
+        // is the 400 years, or 146,097 days, after which the calendar repeats.
         let shifted = days + 719_468
         let era = (shifted >= 0 ? shifted : shifted - 146_096) / 146_097
         let dayOfEra = shifted - era * 146_097

@@ -43,6 +43,10 @@ public enum FrameKind: UInt8, Sendable, CaseIterable {
 /// for that many bytes. The payload checksum is omitted on an authenticated channel, where it would
 /// cost both sides a pass over the data and detect nothing more. On such a channel, a payload that
 /// is already encrypted can follow the header in a sealed record, which skips a second encryption.
+///
+/// A *sealed record* travels between the TLS records of the connection, and is authenticated but
+/// not encrypted again; see `ops/design/transport.md`. These frames and records are unrelated to
+/// those of a chunk.
 public struct FrameHeader: Equatable, Sendable {
     public static let sizeBytes = 28
     public static let magic: UInt16 = 0x4648
