@@ -62,6 +62,7 @@ public struct DiskIndex: Sendable {
         guard self.entries.value(for: key) == nil else { return false }
         let request = Request(key: key, frame: frame)
         if self.ghosts.contains(request) { return true }
+        // The minimum charge keeps the ghosts at `maxGhosts`, however small the requests are.
         let charge = max(sizeBytes, Self.pageBytes, self.capacityBytes / Self.maxGhosts)
         self.ghosts.insert((), for: request, sizeBytes: charge)
         return false

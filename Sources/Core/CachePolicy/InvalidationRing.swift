@@ -32,6 +32,8 @@ public struct InvalidationRing: Sendable {
     public mutating func append(_ hashes: [NameHash], at index: LogIndex) {
         invariant(index == self.through.next, "entries must be appended without gaps")
         self.through = index
+        // An update carries only whole entries. One with more names than an update or the ring can
+        // hold could never be sent, so it invalidates everything instead.
         let isTooLarge = hashes.count > min(InvalidationUpdate.maxNames, self.capacity)
         let hashes = isTooLarge ? [.everything] : hashes
         while self.count + hashes.count > self.capacity { self.forgetOldestEntry() }

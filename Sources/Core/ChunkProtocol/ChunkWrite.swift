@@ -81,6 +81,7 @@ public struct ChunkWrite: Sendable {
     public mutating func failed(_ node: NodeID) -> Sends {
         guard self.waiting.contains(node) else { return [] }
         self.waiting.removeAll { $0 == node }
+        // A late node got its spare from `markLate`, so its failure needs no second one.
         let wasReplaced = self.late.contains(node)
         let sends = wasReplaced ? [] : self.takeSpare()
         self.decide()

@@ -68,7 +68,7 @@ public struct ExtraCopies: Sendable {
         return now - attempt.began >= max(Self.minDelay, latency * Self.slowdown)
     }
 
-    /// Returns whether a copy was late within the last seconds only because its line is slow.
+    /// Returns whether a copy was late within the last seconds only because of a slow network.
     public func hasSlowNetwork(at now: Instant) -> Bool {
         self.lastMoved.values.contains { now - $0 < Self.maxSilence }
     }
@@ -77,11 +77,13 @@ public struct ExtraCopies: Sendable {
     public mutating func allowsReplacing(
         _ node: NodeID, hasRefused: Bool, in write: ChunkWrite, _ attempt: Attempt, at now: Instant
     ) -> Bool {
+        // The write would send no further copy, so there is nothing to limit.
         guard write.canReplace(node) else { return true }
         let since = self.silentSince[node] ?? now
         let silence = now - max(since, self.lastMoved[node] ?? since)
         // Stores that refuse everything aren't stuck, unless another one accepts.
         if silence >= Self.maxSilence, !hasRefused { return true }
+        // No copy is durable yet, so all stores may be slow, and only the budget allows another.
         guard let latency = attempt.latency else { return self.budget.takeHedge() }
         let (waited, far) = (max(silence, now - attempt.began), latency * Self.slowdown)
         // A refused copy wasn't written, so its replacement is no surplus.

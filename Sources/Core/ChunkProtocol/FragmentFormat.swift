@@ -51,8 +51,10 @@ extension ErasureCode {
 extension FragmentID {
     /// Returns the frames of the fragment's record that belong to some stripes of a chunk.
     public func frames(ofStripes stripes: Range<Int>, frameCount: Int) -> Range<Int> {
+        // A parity fragment has a frame for every stripe, as does run 0, which is the longest.
         let run = self.code.runs(frameCount: frameCount)[self.isParity ? 0 : self.index]
         let present = stripes.clamped(to: 0..<run.count)
+        // Frame 0 of the record is its header.
         return present.lowerBound + 1..<present.upperBound + 1
     }
 }

@@ -17,12 +17,16 @@ extension FragmentID {
         invariant(sources.count == k, "a frame is computed from k others")
         var generator = [UInt8](repeating: 0, count: rows * k)
         gf_gen_cauchy1_matrix(&generator, Int32(rows), Int32(k))
+        // Each fragment is its row of the generator times the data. Inverting the sources' rows
+        // gives the data in terms of the sources. So this fragment's row times that inverse has the
+        // `factor` by which each source contributes.
         var known: [UInt8] = sources.flatMap { generator[($0.index * k)...].prefix(k) }
         var inverse = known
         let status = gf_invert_matrix(&known, &inverse, Int32(k))
         invariant(status == 0, "the sources of a frame are distinct")
 
         var frame = [UInt8](repeating: 0, count: length)
+        // ISA-L expands each factor into a multiplication table of 32 bytes.
         var table = [UInt8](repeating: 0, count: 32)
         for (column, source) in sources.enumerated() where !source.bytes.isEmpty {
             var factor: UInt8 = 0

@@ -7,6 +7,9 @@ public struct StartupSurvey: Sendable {
     /// Ticks since the start.
     var elapsedTicks = 0
     /// The value of `elapsedTicks` when the first message arrived.
+    ///
+    /// The waits count from here. Otherwise a replica that starts without a network would give up
+    /// on the survey before any voter could answer.
     var firstContact: Int?
     /// The latest term in which this replica may have voted and forgotten it.
     var term = Term.zero

@@ -301,6 +301,8 @@ public struct RaftReplica: Sendable {
             self.written.term != self.term || self.written.vote != self.vote
             || self.written.recoveryTarget != self.recoveryTarget || hasCommittedChange
         let isEmpty = !mustWriteState && !self.log.hasUnwritten
+        // If all state is durable, messages that wait for that can go at once. If a write is still
+        // in flight, they go with an empty write, which completes after it.
         if isEmpty, !self.log.hasWritesInFlight {
             self.pending.messages += self.pendingAfterPersist
             self.pendingAfterPersist.removeAll()
@@ -327,6 +329,8 @@ public struct RaftReplica: Sendable {
     private mutating func persisted(_ token: WriteToken) {
         self.log.persisted(write: token.number)
         self.endRecoveryIfComplete()
+        // A candidate's own vote counts only once it is durable. Otherwise it could win, crash, and
+        // vote for another candidate in the same term.
         if let own = self.ballot.ownVoteWrite, own <= token.number {
             self.ballot.ownVoteWrite = nil
             if self.role == .candidate { self.count(true, from: self.node) }

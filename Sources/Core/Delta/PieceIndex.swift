@@ -2,6 +2,11 @@ internal import CChecksum
 import Primitives
 
 /// The pieces of a remote file, indexed for a search at every byte offset of a local file.
+///
+/// This is rsync's search (Tridgell and Mackerras, 1996). A *piece* is a run of `pieceBytes` bytes.
+/// An insertion shifts all later content, so a piece may be at any local offset, and hashing at
+/// each would be too slow. A rolling CRC-32C, the *weak* checksum, is tested against `filter` and
+/// then `weakSums`. Only a window that passes both is hashed.
 public struct PieceIndex: Sendable {
     /// A piece of the remote file.
     @Memberwise public struct Piece: Equatable, Sendable {

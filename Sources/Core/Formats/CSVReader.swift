@@ -61,6 +61,7 @@ public enum CSVReader {
             guard rest.first == Self.quote else {
                 return rest.first.map(ends.contains) ?? true ? field : nil
             }
+            // Two quotes stand for one. The second stays in `rest`, and opens the next stretch.
             field.append(Self.quote)
         }
         return nil

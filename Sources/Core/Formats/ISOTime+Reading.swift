@@ -20,6 +20,7 @@ extension ISOTime {
             let value = rest.prefix(digits).reduce(0) { $0 * 10 + Int($1 - 0x30) }
             rest = rest.dropFirst(digits)
             if let mark {
+                // Setting bit 0x20 ignores case, since RFC 3339 allows `t` for `T`.
                 guard rest.first.map({ $0 | 0x20 == mark | 0x20 }) == true else { return nil }
                 rest = rest.dropFirst()
             }
@@ -31,6 +32,7 @@ extension ISOTime {
             let hour = number(2, then: UInt8(ascii: ":")),
             let minute = number(2, then: UInt8(ascii: ":")), let second = number(2, then: nil),
             CalendarTime(year: year, month: month, day: day).exists,
+            // Second 60 is a leap second.
             hour < 24, minute < 60, second <= 60
         else { return nil }
         var fraction: Int64 = 0

@@ -146,6 +146,8 @@ public struct RequestParser: Sendable {
             targetRange: moved(line.target), pathRange: moved(line.path),
             queryRange: line.query.map(moved),
             hostRange: (line.authority ?? framingHeaders.host).map(moved))
+        // Comparing or hashing a `String` takes quadratic time in a run of combining marks.
+        // Percent-encoding hides such a run, so a long target is also checked in decoded form.
         guard OutsideText.allows(bytes: head.headers.bytes),
             line.target.count <= OutsideText.maxRunBytes
                 || OutsideText.allows(bytes: Self.decoded(head.target))

@@ -68,6 +68,8 @@ extension ClusterStatus {
         guard let copies = self.replicaCount, copies > 1, stores.count >= copies,
             let used = self.capacity?.usedBytes, self.areStoresIntact
         else { return [] }
+        // `share` bytes must fit on each of `width` different stores. `pinned` is the size of the
+        // fragments that each store must keep, because no other store is left to take them.
         var (width, share, pinned) = (copies, used, UInt64(0))
         if let coding = self.codingInUse {
             let coded = min(used, self.repairs.bytesCoded)

@@ -44,6 +44,12 @@ extension ClusterStatus {
             : .lost("holds what is left of \(chunks) that can't be read now")
     }
 
+    /// Judges from the reports alone whether all chunks stay readable without these stores.
+    ///
+    /// The reports have counts, not each chunk's holders, so there are two tests. The stores that
+    /// are certainly `gone` decide whether the verdict is `.lost`. For `.safe`, the chunks must
+    /// survive without the `doubtful` ones, which include every store that isn't among
+    /// `reliableStores`. Anything in between is `.unknown`.
     private func chunks(without nodes: Set<UInt32>, _ extra: Int) -> Loss.Verdict {
         let uncounted = Loss.Verdict.unknown("the copies of chunks are still being counted")
         guard let copies = self.copies else { return uncounted }

@@ -36,6 +36,8 @@ struct OperationWatch: Sendable {
                 idleSince = last.idleSince
             }
             self.seen[entry.name] = (entry, idleSince)
+            // A node that began to watch 10 s ago can't have seen 90 s without progress, and would
+            // contradict the monitors. So it takes their word if it has seen none since `first`.
             let isReported =
                 isDue && idleSince == first
                 && stalls.contains { $0.utf8.starts(with: "\(entry.name): ".utf8) }

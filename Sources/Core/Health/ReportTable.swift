@@ -1,6 +1,9 @@
 import Primitives
 
 /// The last report of each node, from which it derives the cluster's status.
+///
+/// A *monitor* is a node that asks all nodes for their reports every `period`. Each such set of
+/// requests is a *round*. Other nodes run a round only on demand.
 public struct ReportTable: Sendable {
     /// How often a monitor asks the others for their reports.
     public static let period: Duration = .seconds(2)
@@ -65,6 +68,8 @@ public struct ReportTable: Sendable {
             return member
         }
         let reports = status.reports
+        // A node that doesn't answer this one, but has a link to a third, is still running. It is
+        // `.unreachable` instead of `.down`, and so still counts towards its groups' majorities.
         let connected = Set(
             status.nodes.filter { $0.staleSeconds == nil && $0.id != known.node }
                 .flatMap { $0.report?.links ?? [] }.filter { $0.state != .down }.map(\.node))

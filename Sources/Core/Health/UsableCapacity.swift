@@ -24,6 +24,8 @@ extension UsableCapacity {
             ZoneSpace(open, copies: copies) { UInt128($0.report?.store?.usableBytes ?? 0) }.maxBytes
         }
         var used = stores.reduce(UInt128(0)) { $0 + UInt128($1.usedBytes) }
+        // Fragments aren't whole copies, so they can't be divided by `copies`. They are taken out
+        // here, and the size of their chunks is added back as `bytesCoded`.
         used -= min(used, UInt128(repairs.codedDiskBytes))
         let copies = max(1, min(replicas, stores.count { $0.usedBytes > 0 }))
         self.init(
@@ -32,6 +34,8 @@ extension UsableCapacity {
         if let coding = status.coding, coding.obstacle == nil, repairs.bytesCoded > 0 {
             let share = Double(repairs.bytesCoded) / Double(self.usedBytes)
             let coded = Double(free(copies: coding.fragmentCount)) * Double(coding.dataCount)
+            // A new byte uses up `share / coded` of the space as fragments, and `(1 - share) /
+            // freeBytes` as copies. The reciprocal of the sum is how many bytes fit.
             let mixed: Double = 1 / (share / coded + (1 - share) / Double(self.freeBytes))
             if mixed > Double(self.freeBytes) {
                 self.freeBytesOnceCoded = UInt64(exactly: mixed.rounded())
@@ -72,6 +76,10 @@ struct ZoneSpace {
         } ?? self.maxCopies.count
     }
 
+    /// Returns whether there is space for all copies of this much data.
+    ///
+    /// A store holds at most one copy of each chunk, so its space beyond `bytes` is of no use. For
+    /// example, stores with 1, 1 and 10 TB fit three copies of 1 TB, not of 4 TB.
     func fits(_ bytes: UInt64) -> Bool {
         let size = UInt128(bytes)
         let zoneLimit = size * UInt128(self.zoneLimit())

@@ -46,6 +46,8 @@ public struct IdentityClaims: Sendable {
     public var username: String {
         let name = self.text("preferred_username") ?? self.text("email") ?? self.text("name") ?? ""
         var bytes: [UInt8] = []
+        // In ASCII, the hyphen and the dot precede `0-9` and `a-z`. So `last > dot` means that the
+        // last byte is no separator, which rules out a leading or a doubled one.
         let (dot, hyphen) = (UInt8(ascii: "."), UInt8(ascii: "-"))
         for byte in FoldedName.withoutAccents(name).prefix(while: { $0 != UInt8(ascii: "@") }) {
             if (0x30...0x39).contains(byte) || (0x61...0x7a).contains(byte) {

@@ -35,6 +35,7 @@ public enum ErasureCode: UInt8, WireMessage, CaseIterable, LosslessStringConvert
         }
         let sizes = Dictionary(grouping: active, by: \.zone).values.map(\.count)
         let limit = NodeShares.zoneLimit(sizes: sizes, replicaCount: self.fragmentCount)
+        // With only one zone, no placement survives its loss, so that is no reason to refuse.
         guard sizes.count > 1, limit > self.parityCount else { return nil }
         return "one zone would hold \(limit) fragments of a chunk, but \(self) survives the loss "
             + "of only \(self.parityCount)"
@@ -99,6 +100,7 @@ extension ChunkName {
     public func selects(_ name: ChunkName, sealedBytes: UInt32, at now: Timestamp) -> Bool {
         // The name has only the low 40 bits of the time.
         let difference = Int64(truncatingIfNeeded: now.milliseconds) &- Int64(name.high >> 24)
+        // Sign-extend those 40 bits, so that a name from the near future gets a small negative age.
         let age = (difference << 24) >> 24
         return sealedBytes >= self.minChunkBytes && abs(age) / 1_000 >= self.minAgeSeconds
     }

@@ -107,6 +107,7 @@ public struct SignedURL: Equatable, Sendable {
         guard SignedURLTarget(rawPath: request.rawPath)?.matches(policy.path) == true else {
             return .wrongPath
         }
+        // If this edge's clock is behind the signer's, it would refuse a URL that was just signed.
         if now + Self.allowedSkewSeconds < policy.notBeforeSeconds {
             return .notYetValid(fromSeconds: policy.notBeforeSeconds)
         }

@@ -2,6 +2,10 @@ import Primitives
 
 /// Decides when to read a file that keeps changing, so that it is sent now and then instead of
 /// never or after every write.
+///
+/// Changes in close succession form a *burst*, in which reads become ever rarer. A file that keeps
+/// growing, such as a log, may never be quiet long enough to be read whole. Then its *prefix*, the
+/// bytes that it has so far, is sent in its place.
 public struct BusyFiles: Sendable {
     /// A file that has not changed for this long is read, however busy it was.
     private static let quietPeriod = Duration.seconds(5)

@@ -62,6 +62,7 @@ public enum ConflictName {
 
     /// Returns whether a copy's name is so long that it may lack the end of the original's.
     public static func mayBeShortened(_ name: String) -> Bool {
+        // `adding` removes whole scalars of up to 4 bytes, so it can end up 3 below the limit.
         name.utf8.count > Self.maxNameBytes - 4
     }
 

@@ -37,6 +37,7 @@ extension SyncTrees {
                 unpackedFolders.insert(parent)
             }
         }
+        // A folder that has lost an item which no pack explains isn't explained by `git gc` either.
         return packed.filter { !unpackedFolders.contains($0.key) }
     }
 

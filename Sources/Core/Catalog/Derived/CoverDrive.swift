@@ -3,6 +3,9 @@ import Primitives
 import Wire
 
 /// Sets a drive's `Coverage`, and has background work go over its existing files.
+///
+/// The coverage says which derived results, such as thumbnails, text and hashes, a drive's files
+/// should have. If it grows, the affected kinds of work start over from the first change.
 @Wire public struct CoverDrive: Command {
     public static let rules = CommandRules(
         tag: 248, scope: .dataGroups, proposer: .leader, isIdempotent: true, grows: true)

@@ -57,6 +57,7 @@ extension DriveView {
     @discardableResult
     func require(_ role: DriveRole, of subject: Subject, on items: [Item]) throws -> ItemAccess {
         guard let access = try self.access(of: subject, to: items) else {
+            // Not `.forbidden`, which would tell a stranger that the item exists.
             throw DriveRefusal.noSuchItem
         }
         guard access.allows(role) else { throw DriveRefusal.forbidden }

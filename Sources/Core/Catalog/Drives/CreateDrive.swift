@@ -28,6 +28,7 @@ import Wire
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         if let bucket = try entry.anyBucket(self.drive) {
+            // Only a retry of this command has the same wrapped key, and it must succeed again.
             return bucket.isDrive && bucket.wrappedKey == self.wrappedKey
                 ? .driveCreated : .nameTaken
         }

@@ -98,6 +98,8 @@ extension Item {
 
     static func expire(_ row: Self, at key: RowKey<Self>, in entry: OpenEntry) throws(StoreError) {
         guard let tree = try entry.tree(of: key.fields(in: Tables.tombstones).0) else { return }
+        // Without the tombstone, a client with an older cursor would never learn that the item
+        // left. The horizon makes it list the whole tree again.
         tree.drive.changeHorizon = max(tree.drive.changeHorizon, row.change)
         try entry.set(key, to: nil)
     }

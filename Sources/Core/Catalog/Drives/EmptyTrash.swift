@@ -32,7 +32,9 @@ import Wire
         else { return .noSuchBucket }
         guard access.role >= .manager else { return .forbidden }
         let cursor = entry.view.scan(Tables.trash.prefix(self.drive))
-        // The index is ordered newest first, but a wrong clock can put older deletions on top.
+        // The index is ordered newest first, so the first item that is hidden from the user should
+        // be followed only by hidden ones. But a wrong clock can put older deletions on top, so the
+        // scan stops only after many.
         var hiddenLeft = CatalogLimits.rowsPerResumableStep / 8
         while hiddenLeft > 0, let row = try cursor.next() {
             guard entry.hasSpareRows else { return .trashNotEmpty }

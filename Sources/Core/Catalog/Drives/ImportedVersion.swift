@@ -36,6 +36,7 @@ import Wire
             brokenInvariant("a missing target must be refused earlier")
         }
         // The clock of the source's group may be ahead.
+        // So the dates are limited to this group's log time, and kept in order.
         let epoch = Timestamp(milliseconds: 0)
         let replaced = max(epoch, min(self.original.replaced, tree.entry.now))
         let modified = max(epoch, min(self.original.file.head.modified, replaced))

@@ -19,6 +19,10 @@ extension OpenEntry {
     }
 
     /// Writes the cached trees, unless the command is one of those that share them.
+    ///
+    /// A `DriveTree` collects changes to a drive in memory. Consecutive `ItemCommand`s share it, so
+    /// that it is written once. Other commands access the drive's rows directly, and would miss
+    /// those changes.
     func finishTrees(unless command: any Command) throws(StoreError) {
         let cache = self.cache(CachedTrees.self)
         guard !cache.trees.isEmpty, !(command is any ItemCommand) else { return }

@@ -81,6 +81,7 @@ import Wire
     }
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        // Each file needs its own change number, and a log entry has only a limited supply.
         guard entry.hasVersions(for: self.files.count) else {
             return self.outcome(refusedFor: .limitReached)
         }

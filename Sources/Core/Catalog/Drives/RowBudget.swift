@@ -4,7 +4,9 @@ import Wire
 /// A leaky bucket for rows that expire. It drains within their lifetime, so that no more than twice
 /// its capacity ever exist, and none has to be evicted.
 @Wire public struct RowBudget: WireMessage, Equatable {
+    /// The rows taken that haven't drained yet.
     private var used: UInt64 = 0
+    /// The time up to which `used` has been drained.
     private var drained = Timestamp(milliseconds: 0)
 
     public init() {}
@@ -15,6 +17,8 @@ import Wire
     ) -> Bool {
         let elapsed = (now - self.drained) / CatalogLimits.itemTombstoneLifetime
         let regained = UInt64(Double(capacity) * min(max(elapsed, 0), 1))
+        // `regained` is rounded down. If every call moved `drained`, frequent calls would never
+        // regain a row. If log time has gone back, draining continues from the new time.
         if regained > 0 || elapsed < 0 { self.drained = now }
         // The quota may have been lowered.
         self.used = max(min(self.used, capacity), regained) - regained

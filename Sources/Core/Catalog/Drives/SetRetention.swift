@@ -53,9 +53,14 @@ extension DriveTree {
         let hasVersions = try self.entry.view.contains(
             Tables.fileVersions.prefix(self.name, item.number))
         guard item.isFolder || hasVersions else { return days }
+        // Round up to whole days, so that nothing inside the item is purged early.
         return UInt16(clamping: (remaining.components.seconds + 86_399) / 86_400)
     }
 
+    /// Expires a row of `Tables.changeTimes`, and forbids rewinds to before its time.
+    ///
+    /// A rewind uses these rows to turn a date into a change number. With this one gone, an earlier
+    /// date would lead to a later change.
     static func expireChange(
         _ span: Range<Timestamp>, at key: RowKey<Range<Timestamp>>, in entry: OpenEntry
     ) throws(StoreError) {

@@ -3,8 +3,13 @@ import Primitives
 
 /// Keeps an old snapshot from describing items that are no longer in a share or its trash. A purged
 /// item counts as one, since it may have been moved out first.
+///
+/// For example, Ben lists a shared folder page by page from one snapshot, and the owner moves a.txt
+/// out of it in between. The snapshot still has a.txt, but Ben may no longer see it, so his page
+/// gets a placeholder without its name or content.
 struct ShareFilter {
     private let drive: DriveView
+    /// Whether each item visited so far is now in the share.
     private var isInside: [ItemNumber: Bool]
     private(set) var hasWithheld = false
 
@@ -31,6 +36,8 @@ struct ShareFilter {
 
     private mutating func admits(_ number: ItemNumber) throws(StoreError) -> Bool {
         if self.isInside[.root] == true { return true }
+        // Walk up to the first item whose answer is known, and give that answer to all on the way.
+        // At the root or a missing item, `next` stays, and its provisional `false` ends the loop.
         var (path, next) = ([ItemNumber](), number)
         while self.isInside[next] == nil {
             self.isInside[next] = false

@@ -93,6 +93,9 @@ struct TreeWalk {
     /// The remaining children of the current folder, or `nil` if it has just changed.
     private var children: TableCursor<Tables.ItemKey, Item>?
     /// Whether new positions have marks instead of names.
+    ///
+    /// Positions go to the client as its cursor. If a page ends with an item that `ShareFilter`
+    /// withholds, a position by name would reveal that name.
     var hidesNames = false
 
     /// - Parameter start: The positions of an earlier walk. Those that are no longer on a path from

@@ -48,6 +48,7 @@ import Wire
         let used = root.bytes.adding(Int64(clamping: row.reservedBytes))
         let replaced = isEditor ? found.item?.bytes ?? 0 : 0
         let sum = used.adding(Int64(clamping: self.sizeBytes)).adding(-Int64(clamping: replaced))
+        // A replacement that doesn't grow is allowed even if the drive is already over its quota.
         let isFull = self.sizeBytes > replaced && sum > quota
         return UploadPreflight(refusal: isFull ? .quotaExceeded : nil)
     }

@@ -39,6 +39,8 @@ import Wire
             guard move.stage == .moving, move.attempt == last else {
                 return .moveInProgress(move.attempt)
             }
+            // An attempt takes two epochs: the old group retains the slots in the first, and the
+            // new group adopts them in the second. See `SlotMove`.
             move.attempt = Epoch(table.epoch.rawValue &+ 1)
             table.epoch = move.adoption
             table.moves[place] = move

@@ -18,7 +18,10 @@ import Wire
         var expired: [RowKey<Enrollment>] = []
         while let pair = try cursor.next() {
             guard case .invited(let offer) = try pair.value() else { continue }
+            // A retry gets the ID that its first attempt has reserved.
             if offer == self.offer { return .joinTokenCreated(try pair.fields()) }
+            // `settledTime` ignores recent jumps of the date. If one is corrected, a token that
+            // only seemed expired works again, so it must not have been deleted.
             if offer.expires <= entry.clock.settledTime { expired.append(pair.key) }
         }
         for key in expired { entry.delete(key) }

@@ -53,6 +53,9 @@ import Wire
 
     /// Returns whether no slot has been in transit since an earlier table. Otherwise a pass over
     /// all groups in that time may have missed rows.
+    ///
+    /// Every move raises `epoch` when it is requested. So the same epoch shows that none has begun
+    /// since, and the earlier table shows that none was under way.
     public func hasSameOwners(since earlier: GroupTable?) -> Bool {
         earlier?.moves.isEmpty == true && earlier?.epoch == self.epoch
     }

@@ -55,6 +55,7 @@ import Wire
     public static func bootID(ofMachine name: String) -> String {
         let zone = Self.machinePrefix + name
         guard zone.utf8.count > NodeDescriptor.zoneLimitBytes else { return zone }
+        // The checksum tells apart long names that differ only in the part that is cut off.
         let suffix = "-" + String(CRC32C.of(Array(name.utf8)), radix: 16)
         return zone.prefix(bytes: NodeDescriptor.zoneLimitBytes - suffix.utf8.count) + suffix
     }

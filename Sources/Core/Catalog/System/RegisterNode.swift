@@ -31,6 +31,7 @@ import Wire
                 known.descriptor.zone == self.record.descriptor.zone
             else { return .nodeIdentityUsed }
             guard record != known else { return .nodeRegistered }
+            // A removed node may keep the ACME keys that it had, so they must be replaced.
             if record.isRemoved { try entry.system.exposeACMEKeys(to: record.roles) }
         } else {
             guard record.id > (try entry.view.maxNodeID()) else { return .nodeIdentityUsed }

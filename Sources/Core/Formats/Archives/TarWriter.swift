@@ -77,6 +77,8 @@ public enum TarWriter {
         func write(_ number: UInt64, at place: Int, digits: Int) {
             write(String(number, radix: 8, width: digits).utf8, at: place)
         }
+        // The ustar header has the name at 0, mode at 100, owner at 108, group at 116, size at 124,
+        // time at 136, checksum at 148, type at 156, link target at 157 and magic at 257.
         write(path.prefix(100), at: 0)
         write(mode, at: 100, digits: 7)
         write(0, at: 108, digits: 7)

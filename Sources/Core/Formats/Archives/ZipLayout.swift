@@ -57,6 +57,8 @@ public struct ZipLayout: Sendable {
     /// Returns the local header that precedes a file's content.
     public func header(of file: File) -> [UInt8] {
         var writer = ByteWriter(capacity: Int(file.headerBytes))
+        // APPNOTE §4.3.7. Sizes of 0xffffffff refer readers to the ZIP64 extra field, whose ID is
+        // 1.
         writer.write(UInt32(0x0403_4b50))
         Self.writeCommon(file, into: &writer)
         writer.write(UInt32.max)
@@ -78,6 +80,7 @@ public struct ZipLayout: Sendable {
         var writer = ByteWriter(capacity: Int(self.directoryBytes + Self.closingBytes))
         for file in self.files { Self.writeRecord(file, into: &writer) }
         let count = UInt64(self.files.count)
+        // The ZIP64 end of central directory record (§4.3.14). 44 bytes follow its size field.
         writer.write(UInt32(0x0606_4b50))
         writer.write(UInt64(44))
         writer.write(Self.madeBy)
@@ -88,10 +91,12 @@ public struct ZipLayout: Sendable {
         writer.write(count)
         writer.write(self.directoryBytes)
         writer.write(self.end)
+        // Its locator (§4.3.15). The archive is on one disk, whose number is 0.
         writer.write(UInt32(0x0706_4b50))
         writer.write(UInt32(0))
         writer.write(self.end + self.directoryBytes)
         writer.write(UInt32(1))
+        // The classic end record (§4.3.16), whose maximum values refer readers to the ZIP64 one.
         writer.write(UInt32(0x0605_4b50))
         writer.write(UInt32(0))
         writer.write(UInt16.max)
@@ -129,6 +134,8 @@ public struct ZipLayout: Sendable {
 
     private static func writeRecord(_ file: File, into writer: inout ByteWriter) {
         let name = Self.name(of: file.entry)
+        // A central directory header (§4.3.12). The sizes and the offset are in the ZIP64 extra
+        // field, and the Unix mode is in the upper half of the external attributes.
         writer.write(UInt32(0x0201_4b50))
         writer.write(Self.madeBy)
         Self.writeCommon(file, into: &writer)

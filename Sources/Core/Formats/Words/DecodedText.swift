@@ -70,6 +70,8 @@ public struct DecodedText: Sendable, Equatable {
         if let text = attempt(Self.unmarkedUTF16(in: bytes), .guessed) { return text }
         guard !bytes.contains(0) else { return nil }
         let unicode = attempt(.utf8, .guessed)
+        // The file may have been converted to UTF-8 since the user chose an encoding for another
+        // version. So that choice applies only if the bytes aren't UTF-8, or are all ASCII.
         if case .inherited(let encoding) = hint, !encoding.isUTF16,
             unicode == nil || upperCount == 0, let text = attempt(encoding, .chosen)
         {

@@ -25,6 +25,10 @@ import Primitives
 /// Decides which shares have a folder and an agent. Like `SyncCore`, it performs no I/O.
 ///
 /// A review begins with `listed`, and ends with `report` or with an error of the shell.
+///
+/// Each folder that is shared with the user is synced by its own *agent*, and is recognized by a
+/// *marker* file that contains the share's ID. The *shell* is the caller, which performs each
+/// `Effect` and passes its answer back as an `Input`.
 public struct ShareCore: Sendable {
     /// What the server and the agents say about the user's shares.
     @Memberwise public struct Listing: Sendable {

@@ -97,6 +97,8 @@ extension SyncCore {
             self.trees.position.mayBeIncomplete = false
             return
         }
+        // `rm -rf` of a share's folder may remove its files before its marker. Wait until the
+        // deletions stop, or the files would be deleted for all users of the share.
         guard self.isQuiet(orHolds: due) else { return }
         let total = self.trees.syncedItemCount
         let packed = self.trees.packedByGit(waiting)
@@ -217,6 +219,8 @@ extension SyncCore {
             effects += steps.map(SyncEffect.change)
             return
         }
+        // If the user is removing a whole share, `rm -rf` may be busy with ignored files, which no
+        // scan sees. Look there too, or that would pass for the end of the deletions.
         if steps.contains(where: { $0.operation == .delete(.remote) }) {
             self.probeUnscanned(into: &effects)
         }

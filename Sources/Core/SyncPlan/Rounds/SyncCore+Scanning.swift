@@ -91,6 +91,7 @@ extension SyncCore {
             self.shares.nextAnswer =
                 self.now + min(self.fullScanDuration * Self.scanShare, Self.maxAnswerWait / 2)
         }
+        // The empty name stands for the folder itself, which then couldn't be scanned.
         let isAllReadable = self.folder.skipped.values.allSatisfy { $0[[]] == nil }
         if scan.hasRules, isAllReadable, !self.folder.isDirty {
             effects.append(.pruneFormerRules)

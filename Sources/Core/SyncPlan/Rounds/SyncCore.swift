@@ -5,6 +5,10 @@ import Primitives
 /// The core has no clock, file, lock or task. It alone changes the trees, but only an effect
 /// makes them durable. The shell passes `roundBegan`, and then `ready` until `isBetweenRounds`.
 /// Each `ready` runs one `Stage`, which sees the results of all earlier effects.
+///
+/// The *agent* syncs one folder in *rounds*: each records the finished jobs, applies the server's
+/// change feed, scans the disk, plans, and starts new jobs. The *shell* is the caller, which
+/// performs each `SyncEffect` and passes the results back as a `SyncInput`.
 public struct SyncCore {
     /// What is fixed for a run.
     @Memberwise public struct Options {

@@ -7,6 +7,8 @@ public struct MailOutbox {
     /// The most mails in each of a user's queues.
     static let maxPerQueue = 50
     /// The number of values of `MailContent.queue`.
+    ///
+    /// The other 4 are for delayed and immediate notifications, share links and health checks.
     static let maxQueues = MailToken.Purpose.allCases.count + SecurityEvent.allCases.count + 4
     /// More than the counters of `MailContent.rateLimit`, with one for each health check.
     static let maxCounters = 256
@@ -126,6 +128,7 @@ public struct MailOutbox {
         if let user = try entry.view.users.user(self.user) {
             try entry.outbox.queue(.token(.reset), for: user)
         }
+        // The outcome is the same for an unknown user or a refused mail, so it reveals no account.
         return .resetRequested
     }
 }

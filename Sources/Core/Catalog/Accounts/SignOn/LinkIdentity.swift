@@ -4,6 +4,8 @@ import Wire
 
 /// Links an identity to an existing user, which removes their password unless they are an
 /// administrator.
+///
+/// An *identity* is the user's account at the single sign-on provider; see `LinkedIdentity`.
 @Wire public struct LinkIdentity: Command {
     public static let rules = CommandRules(
         tag: 99, scope: .dataGroups, proposer: .metaNode, isIdempotent: true)
@@ -40,6 +42,7 @@ import Wire
             keepsPassword: user.isAdministrator && user.password != nil)
         user.invitation = nil
         try entry.set(user)
+        // Storing the user has removed the password. This removes two-factor authentication too.
         if !user.mayHavePassword { try entry.set(nil, of: self.name) }
         try entry.audit(.identityLinked, of: self.name, from: self.origin)
         entry.notify(self.name, .identityLinked)

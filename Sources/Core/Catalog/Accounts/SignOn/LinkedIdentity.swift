@@ -2,6 +2,12 @@ import Primitives
 import Wire
 
 /// A user's account at the identity provider, and what follows from their sign-ins there.
+///
+/// Holdfast learns that the provider still accepts a user only when they sign in there. So a user
+/// who hasn't for too long is warned, and *suspended* after a grace period: their credentials stop
+/// working. With a maximum age of 30 days, the warning comes after 23 days.
+///
+/// *Groups* here are the provider's groups of users, not Raft groups.
 @Wire public struct LinkedIdentity: WireMessage, Equatable {
     /// The hash of the issuer and the subject.
     public let id: TokenHash

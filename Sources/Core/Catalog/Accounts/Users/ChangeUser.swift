@@ -33,6 +33,8 @@ import Wire
         let before = user
         self.changes.apply(to: &user)
         if user != before { try entry.set(user) }
+        // A confirmed address can reset the password, so the former one is told that it is
+        // replaced.
         if let old = before.confirmedEmail, old != user.confirmedEmail {
             try entry.outbox.queue(.event(.addressReplaced, detail: ""), for: user, to: [old])
         }

@@ -31,6 +31,7 @@ import Wire
         let sessions = try entry.view.users.sessions(of: self.user)
         let existing = sessions.first { $0.token == self.token }
         let isReauthentication = self.options.purpose == .reauthentication
+        // This is a retry. It must not reach the two-factor check, since its code is now used.
         if existing != nil, !isReauthentication { return .signedIn }
         // Reauthentication must not revive a revoked session. And a browser chooses the ID of an
         // app's sign-in, so it could name another user's session.

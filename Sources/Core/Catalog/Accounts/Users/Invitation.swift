@@ -32,6 +32,7 @@ import Wire
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var user = try entry.view.users.user(self.name) else { return .noSuchUser }
         guard user.mayHavePassword else { return .hasIdentity }
+        // A retry must not revoke anything or queue the mail again.
         guard user.invitation?.token != self.token else { return .userInvited }
         user.replacePassword(with: nil)
         user.invitation = Invitation(
@@ -70,6 +71,7 @@ import Wire
         guard var user = try entry.view.users.user(self.name), !user.isDisabled,
             user.mayHavePassword
         else { return .invitationExpired }
+        // A retry finds its token used, but its password set, and must still succeed.
         if user.password == self.password { return .passwordSet }
         let mailed = try entry.view.get(Tables.mailTokens[self.name.slot, self.token.sha256])
         if let mailed, mailed.purpose == .reset, mailed.isValid(for: user, at: entry.now) {

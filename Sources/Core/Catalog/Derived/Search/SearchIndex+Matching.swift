@@ -1,5 +1,9 @@
 import Primitives
 
+/// Matching a search against a drive's entries.
+///
+/// A *match* has the search's words in its name or path. A *candidate* doesn't, but its text may
+/// contain them according to a filter, which has false positives.
 extension SearchIndex {
     /// The best matches after a query's cursor.
     struct Matches {
@@ -52,6 +56,8 @@ extension SearchIndex {
             options.from?.milliseconds ?? .min, options.until?.milliseconds ?? .max
         )
         let after = query.after?.key
+        // The cursor may come from another drive, where the same key can occur. Drives break such
+        // ties by name, so an equal key is still to come if this drive sorts later.
         let includesAfter = query.after.map { $0.drive < query.drive } ?? false
         // The same in all drives, also in one whose texts aren't indexed.
         let minNameRank: UInt8 = query.searchesContents ? 1 : 0

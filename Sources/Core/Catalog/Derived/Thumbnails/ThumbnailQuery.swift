@@ -31,6 +31,8 @@ import Wire
         if self.refreshes, !hasImages, let failure = row?.derivation.failure {
             return .failed(failure)
         }
+        // There is one chunk for each size, smallest first. A small original lacks the larger
+        // sizes, and then gets the largest that it has.
         guard let all = row?.head,
             let chunk = try view.manifest(all.manifest, in: self.drive)?.chunks?
                 .prefix(Int(self.size.rawValue) + 1).last

@@ -29,6 +29,8 @@ import Wire
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive) else { return .claimsRevoked }
+        // The same loss of access may affect the holder's webhooks, which check it when they are
+        // due.
         try tree.wakeAllWebhooks()
         let named = self.only.map { Set($0) }
         var spared: Set<UInt64> = []
@@ -51,6 +53,7 @@ import Wire
         return spared.isEmpty ? .claimsRevoked : .claimsSpared(spared.sorted())
     }
 
+    /// Returns whether the holder still has the access on which a claim rests.
     func remains(_ basis: ClaimBasis) -> Bool {
         guard let teams else { return false }
         // A grant to a team applies to all its members, whatever their role.

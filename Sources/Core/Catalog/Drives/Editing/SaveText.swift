@@ -91,6 +91,7 @@ import Wire
         guard try tree.locks.allowsWriting(target.path.items, by: self.subject) else {
             throw DriveRefusal.locked
         }
+        // The content and the editors' state each take one of the log entry's version numbers.
         guard tree.entry.hasVersions(for: 2) else { throw DriveRefusal.limitReached }
     }
 

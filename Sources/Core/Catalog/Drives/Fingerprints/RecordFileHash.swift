@@ -44,6 +44,8 @@ import Wire
     }
 
     private func isProgress(for file: StoredFile) -> Bool {
+        // A *check* hashes a file again whose stored hashes may not be those of its bytes (see
+        // `HashState`). It is the only reason to accept progress for a file that has a SHA-256.
         let isCheck = self.progress.contentHashState != nil && file.mayBeForged
         guard file.head.sha256 == nil || isCheck, file.details.hashState != .damaged,
             self.progress.offset <= file.head.size

@@ -52,6 +52,8 @@ import Wire
                 }
                 count += 1
                 guard let slot = row.slot, try view.owns(slot) else { continue }
+                // Change number 0 is older than that of any command. So these notices never make
+                // `GlobalIndex.record` ignore the removal of a row that is deleted later.
                 notices += try row.globalEntries(of: pair.value).map {
                     IndexNotice($0, isListed: true, from: slot, at: VersionID(rawValue: 0))
                 }

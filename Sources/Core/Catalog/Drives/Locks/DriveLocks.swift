@@ -44,6 +44,7 @@ struct DriveLocks {
     private func announce(_ number: ItemNumber) throws(StoreError) {
         guard let item = try self.tree.view.item(number),
             let parent = try self.tree.view.item(item.folder),
+            // If this command has already changed the folder, clients will list it anyway.
             parent.change != self.tree.entry.version,
             let folders = try self.tree.view.folders(above: item),
             self.tree.quota.admitsLockAnnouncement()

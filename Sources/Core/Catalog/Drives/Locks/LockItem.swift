@@ -3,6 +3,9 @@ import Primitives
 import Wire
 
 /// Creates or refreshes a lock (RFC 4918 §9.10). A user lock replaces its holder's previous one.
+///
+/// A *user lock* is any lock whose `Lock.Kind` isn't `token`: its holder may write from any client,
+/// without presenting a token.
 @Wire public struct LockItem: DriveCommand, SubjectCommand {
     public static let rules = CommandRules(tag: 200, scope: .dataGroups, proposer: .edge)
 
@@ -46,6 +49,8 @@ import Wire
             try tree.claims.admit(.lock, of: self.subject.user)
             return try self.grant(token, options, on: found.items, in: tree)
         case .refresh:
+            // The lock may be a deep one on an ancestor. It is refreshed on that ancestor, or the
+            // request would create a second lock on the descendant that it names.
             guard let lock = try locks.covering(found.items).first(where: self.subject.holds) else {
                 throw DriveRefusal.noSuchLock
             }

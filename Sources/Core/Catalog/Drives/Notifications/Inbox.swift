@@ -51,6 +51,8 @@ import Wire
                     id: old.id, notification: new, count: 1, isRead: old.isRead)
                 return true
             }
+            // The sender's queue combines the events of a topic, so a notification of 3 events can
+            // arrive again with 5. The same `first` shows that, and only 2 of them are new.
             if old.notification.first == new.first { count &-= old.notification.count }
             if !old.isRead {
                 count &+= old.count
@@ -82,6 +84,7 @@ import Wire
             let tier = kind == .configChanged ? 0 : 1
             return (tier, sent, isRead ? 1 : 0, byKind[kind]?.count ?? 0, index)
         }
+        // The highest rank is evicted. Among equals that is the oldest, which has the last index.
         if let index = events.indices.max(by: { rank($0) < rank($1) }) {
             self.entries.remove(at: index)
         }
@@ -140,6 +143,7 @@ extension Inbox {
         // A restore resets this date, and may bring back notifications that were mailed long ago.
         let restored = try entry.anyBucket(self.user.drive)?.created ?? event.time
         let isFromWrongClock = restored - entry.now > .days(1)
+        // Only a new entry is mailed. A `.massChange` that has merely grown keeps its old ID.
         if inbox.entries.first?.id == entry.version,
             event.time + GroupClock.tolerance >= restored || isFromWrongClock
         {

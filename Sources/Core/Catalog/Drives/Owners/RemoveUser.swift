@@ -40,6 +40,8 @@ extension OpenEntry {
         _ drive: BucketName, from former: UserName, to newOwner: UserName?
     ) throws(StoreError) {
         try self.quotas.set(BucketCharges(), of: drive)
+        // Locks and unfinished uploads end with the access that allowed them. This basis stands for
+        // owning the drive, so those that rest on a grant survive a transfer.
         let basis = ClaimBasis(principal: former, grantedOn: .none)
         try self.tree(of: drive)?.locks.release(below: []) { newOwner == nil || $0.basis == basis }
         try self.tree(of: drive)?.claims.abortUploads(on: basis)
@@ -53,6 +55,7 @@ extension OpenEntry {
         try self.tree(of: drive)?.drive.allowsMemberLinks = false
         try self.set(Tables.buckets[drive], to: bucket.with(\.owner, newOwner.owner))
         self.invalidate(.bucket(drive))
+        // The drive keeps its name. This notice puts it in the new owner's list of shares.
         let notice = ShareNotice(
             item: DriveItem(.root, in: drive), recipient: newOwner, role: .manager,
             name: drive.text,

@@ -9,6 +9,9 @@ import Wire
     public let sizeBytes: UInt64
     /// Whether a file request has delivered it, which matters if it has no `ScanRow` yet.
     let hasSender: Bool
+    /// The `ScanPolicy.generation` when the content was found to be due.
+    ///
+    /// `RequestRescan` raises it. A clean result from before that doesn't count as the new scan.
     let generation: UInt64
 }
 
@@ -39,6 +42,8 @@ import Wire
         for _ in 0..<Self.maxVersionsRead {
             guard let row = try versions.next() else { return .found(FoundDueContent()) }
             if var due = try self.due(try row.value().file, under: policy, view) {
+                // The next query begins at this same version, and passes it once its scan is
+                // recorded.
                 due.next = last
                 return .found(due)
             }

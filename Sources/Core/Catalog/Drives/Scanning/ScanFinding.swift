@@ -13,6 +13,7 @@ import Wire
 
     /// The place in the order of all findings of its kind.
     public var position: [UInt8] {
+        // The first field, infected or not, is dropped below, so its value doesn't matter.
         let key = Tables.findings[0, self.id.drive, self.id.content]
         return Array(key.bytes.dropFirst(Tables.findings.prefix(0).prefix.count))
     }

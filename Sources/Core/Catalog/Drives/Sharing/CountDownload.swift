@@ -52,6 +52,8 @@ import Wire
         case (.refund, nil): return .downloadCounted
         case (.resume(let bytes), let index?) where bytes <= link.downloads[index].remainingBytes:
             link.downloads[index].remainingBytes -= bytes
+        // The allowance is twice the size. So more than one size remains only if the ticket has had
+        // less than the whole file.
         case (.start(let bytes), let index?)
         where max(bytes, self.sizeBytes) < link.downloads[index].remainingBytes:
             link.downloads[index].remainingBytes -= bytes

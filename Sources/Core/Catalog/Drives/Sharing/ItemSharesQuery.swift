@@ -40,6 +40,7 @@ import Wire
             {
                 shares = [share]
             }
+            // The scan above stops at the first current share, so if there is one, it is the last.
             if let share = shares.last(where: { $0.notice.sharedBy != self.member }) {
                 found.shares.append(share.resolved(for: self.member))
             }

@@ -22,9 +22,12 @@ import Wire
         guard try entry.view.users.exists(notice.recipient) else { return .noSuchUser }
         let key = Tables.shares[notice.recipient.drive, notice.item.drive, notice.item.number]
         let before = try entry.view.get(key)
+        // Notices may be repeated or late, so only a newer one replaces the row. Revoking a share
+        // that was never listed needs no row.
         guard before.map({ $0.notice.change < notice.change }) ?? (notice.role != nil) else {
             return .shareRecorded
         }
+        // A change of role keeps the recipient's answer. A share that was revoked starts anew.
         let current = before?.revoked == nil ? before : nil
         let share = Share(
             notice: notice, recorded: current?.recorded ?? entry.now,

@@ -29,6 +29,7 @@ import Wire
         guard let item = try tree.view.item(self.item.number),
             case .deleted(_, let deleter) = item.state, deleter == self.subject.user
         else { return .forbidden }
+        // The right user isn't enough for a session with a scope, which may exclude this item.
         if self.subject.scope != nil {
             let items = try tree.view.find(ItemPath(from: item.number)).items
             guard try tree.view.rights(of: self.subject, to: items) != nil else {

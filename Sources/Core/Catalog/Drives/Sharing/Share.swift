@@ -31,6 +31,10 @@ import Wire
         case revokedUnanswered = 3
     }
 
+    /// Returns the share's key in the index by stage and sender.
+    ///
+    /// That order lets `SharesQuery` skip the rest of one sender's unanswered shares, so that a
+    /// flood from one user can't bury those of the others.
     func indexKey(in recipient: BucketName) -> RowKey<Void> {
         var stage: Stage = self.revoked == nil ? .unanswered : .revokedUnanswered
         if self.state != .pending || !self.answers.isEmpty { stage = .answered }

@@ -113,9 +113,11 @@ extension FileUpload {
                 return free
             }
         }
+        // Only the file itself and its deferred folders may be missing.
         guard found.folders.allSatisfy(\.isPresent), found.folders.last?.isFolder ?? false,
             found.missing.count <= 1 + self.deferredFolders.count
         else { throw DriveRefusal.folderGone }
+        // An uploader may add files but not edit any, so a name that is taken is never replaced.
         if try tree.isUploader(subject, in: found.folders) {
             return try found.item.map { try tree.place(beside: found, $0.name) } ?? found
         }

@@ -32,6 +32,8 @@ enum ContentIndex {
         withHash hash: [UInt8], sizeBytes: UInt64, for subject: Subject, in tree: DriveTree
     ) throws(StoreError) -> StoredFile? {
         let cursor = tree.entry.view.scan(Tables.filesByContent.prefix(tree.name, hash))
+        // Many files may have this hash. `Candidates` bounds the search, in a way that doesn't
+        // reveal the ones that the subject can't see.
         var candidates = Candidates()
         while !candidates.isSpent, let key = try cursor.next()?.key {
             let found = try tree.view.find(ItemPath(from: ItemNumber(atEndOf: key.bytes)))

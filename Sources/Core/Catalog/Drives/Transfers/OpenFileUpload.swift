@@ -38,6 +38,7 @@ import Wire
         if self.plan.mode == .openEnded { return try self.openWithoutDestination(in: tree) }
         var found = try tree.view.find(self.path)
         var later: [ItemName] = []
+        // `free` is set only for an uploader, who may add files to the folder but not edit it.
         let free = try tree.uploaderDestination(
             for: self.path, found, createsParents: self.createsParents, sentBy: self.subject)
         if free != nil {
@@ -177,6 +178,8 @@ import Wire
         let progress = try entry.view.progress(of: UploadName(bucket: self.drive, id: upload.id))
         let held = progress?.heldBytes ?? 0
         try tree.requireSpace(for: size, at: place, reserved: held, sharedBytes: sharedBytes)
+        // The file will share the known file's manifest, so nothing would release the parts that a
+        // resumed upload has already received.
         if progress?.revision ?? 0 > 0 {
             entry.manifests.queueForSweep(.all, of: upload.id.manifest, in: self.drive)
         }
@@ -219,6 +222,8 @@ import Wire
         }
         let stored = file.details.partListHash ?? file.details.contentHash
         guard let stored, stored != announced else { return false }
+        // Without a list of parts, `stored` is the content hash, whose pieces are blocks. It is
+        // comparable only if the plan's parts are the same pieces.
         guard file.details.partListHash != nil else {
             return min(self.plan.partBytes, file.head.size)
                 == min(CatalogLimits.blockBytes, file.head.size)

@@ -30,6 +30,7 @@ import Wire
         guard try entry.tree(of: drive)?.owner == self.owner.owner else { return .noSuchDrive }
         var charges = try entry.view.bucketCharges(of: drive)
         var charge = charges[self.bucket]
+        // A late command from an earlier epoch would erase what the bucket has reserved since.
         guard self.epoch >= charge.epoch else { return .bucketCharged }
         charge.report(self.sizeBytes, items: self.items, in: self.epoch)
         guard charges.replace(charge) else { return .limitReached }

@@ -58,6 +58,7 @@ import Wire
         }
         // Edges add to the cluster's traffic themselves, since some of it is no user's.
         let teams = new.teams.map { UsageSeries.team($0) }
+        // A sample has running totals, so only the growth since the previous one is added.
         let traffic = sample.traffic.since(old?.traffic ?? TransferredBytes())
         var charged = teams
         if sample.isTeam, let owner = sample.team { charged.append(owner) }
@@ -101,6 +102,7 @@ extension UsageSeries {
     fileprivate func updateTotal(
         in entry: OpenEntry, _ change: (inout UsageTotal) -> Void
     ) throws(StoreError) {
+        // Create today's row first, so that its `opening` is the total before this change.
         try self.updateDay(in: entry) { _ in }
         var total = try entry.view.get(self.totalKey) ?? UsageTotal()
         change(&total)

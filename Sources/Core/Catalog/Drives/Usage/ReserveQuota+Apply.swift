@@ -13,6 +13,12 @@ extension ReserveQuota: Command {
 
     public var slot: Slot? { self.owner.slot }
 
+    /// Charges the owner's drive in advance for a write to a bucket, and returns the bucket's
+    /// limits.
+    ///
+    /// The bucket may be in another group than the drive that has the quota. A bucket with object
+    /// lock must reserve before it writes, since nobody could delete an excess. See
+    /// `BucketUsage.epoch`.
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let drive = self.owner.drive
         guard let tree = try entry.tree(of: drive), tree.owner == self.owner.owner,
@@ -20,6 +26,7 @@ extension ReserveQuota: Command {
         else { return .quotaReserved(limitBytes: .max, items: .max) }
         var charges = try entry.view.bucketCharges(of: drive)
         var charge = charges[self.bucket]
+        // A new epoch voids all reservations, so a late request from an earlier one gets nothing.
         guard self.epoch >= charge.epoch else { return .quotaReserved(limitBytes: 0, items: 0) }
         let available = charges.limitBytes(for: self.bucket, in: tree.drive, beside: root)
         guard self.neededBytes <= available else { return .quotaExceeded }

@@ -140,6 +140,7 @@ import Wire
             let row = rows.first?.number == number ? rows.popFirst() : nil
             let day = row ?? UsageDay(number: number, opening: closing)
             series.append((day, closing))
+            // Nothing is known about the days before counting began, so the series ends there.
             guard let opening = day.opening, !self.days.isEmpty else { break }
             closing = opening
         }

@@ -38,6 +38,8 @@ import Wire
     ) throws(StoreError) -> [JSONValue] {
         let (since, wasTrashed) = (webhook.position.since, webhook.isTrashed)
         webhook.isTrashed = !top.path.isPresent
+        // A watched folder in the trash is reported as removed, once. When it is restored, it and
+        // its contents are reported as if they had just arrived.
         if webhook.isTrashed {
             webhook.position.folders = []
             return wasTrashed ? [] : [Self.removal(of: top.item.number, at: [], in: drive)]
@@ -73,6 +75,7 @@ import Wire
         }
         webhook.position.folders = walk.positions
         guard walk.positions.isEmpty else { return changes }
+        // The walk is finished. It covers only what is below the folder, not the folder itself.
         if top.item.revision > since {
             add(Self.change(of: top.item, at: [], in: drive), of: top.item.number)
         }

@@ -164,6 +164,9 @@ import Wire
     public var isLastAttempt: Bool { self.failures >= Self.maxFailures - 1 }
 
     /// The pause doubles from 4 seconds to a little over an hour.
+    ///
+    /// It is `stamped`, so that a task postponed while the clock was a year ahead resumes when the
+    /// clock is corrected, instead of a year later.
     var pause: Lifespan? {
         let seconds = 2 << Int(min(self.retries, 11))
         return self.postponed.map { Lifespan(from: $0, for: .seconds(seconds)).stamped() }

@@ -106,6 +106,7 @@ public struct CatalogView: Sendable {
         switch try self.ownership(of: slot) {
         case .owned: return nil
         case .released(let epoch, _): return .slotNotOwned(epoch)
+        // The group never owned the slot, so it knows no epoch.
         case nil: return .slotNotOwned(Epoch(0))
         }
     }
@@ -188,6 +189,8 @@ public struct CatalogView: Sendable {
         through end: Timestamp = Timestamp(milliseconds: .max)
     ) throws(StoreError) -> [SlotRowName] {
         guard start < end else { return [] }
+        // Section 0 is the queue of `Lifespan.stamp`s. Key ranges include their start and exclude
+        // their end, so adding a millisecond to both gives the dates after `start` through `end`.
         let keys = [start, end].map {
             Tables.expiries.prefix(section?.rawValue ?? 0, $0 + .milliseconds(1)).prefix
         }

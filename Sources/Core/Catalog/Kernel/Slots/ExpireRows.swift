@@ -52,6 +52,8 @@ extension ExpireRows {
         -> ExpireRows?
     {
         let (logged, clock) = (try view.clock().time, try view.clock(at: reading))
+        // Log the clock even without rows if the last entry is too old, if log time has gone back,
+        // or if it has a new gap.
         var needsEntry =
             !(.zero..<Self.clockPeriod ~= clock.time - logged)
             || clock.skipped(since: logged) > .zero
@@ -71,6 +73,7 @@ extension ExpireRows {
             needsEntry = try !view.queuedRows(of: section, after: logged, through: clock.time)
                 .isEmpty
         }
+        // Rows that are stamped in the future come first. A `nil` section selects their queue.
         let rows =
             try view.queuedRows(of: nil, after: clock.time + GroupClock.tolerance)
             + expired.sorted { $0 < $1 }.map(\.row)

@@ -26,6 +26,9 @@ import Wire
 
     public internal(set) var time: Timestamp = AppliedPosition.start.time
     /// The latest time from which log time has gone back.
+    ///
+    /// If the date jumps from 2027 to 2028 and is corrected, this stays at 2028. A future date up
+    /// to here may have been stamped during the jump, and then says nothing about an age.
     private(set) var undone: Timestamp = AppliedPosition.start.time
     /// The log time at one instant of a leader's term. The row is rewritten when this changes.
     private(set) var anchor = ClockReading(
@@ -81,10 +84,18 @@ import Wire
     // MARK: Changes
 
     /// Moves on to the log time of an entry that is evaluated at `reading`.
+    ///
+    /// The date is compared with the log time that monotonic time predicts. If it is ahead by more
+    /// than `tolerance`, the difference becomes a gap, so that rows get no older. If it is behind
+    /// by more, log time goes back, but at most to `maxSetback` before `settledTime`. An earlier
+    /// date, as from a node that boots in 1970, is ignored.
     public mutating func follow(_ reading: ClockReading) {
         let previous = self.time
+        // The group's first entry has nothing to compare the date with.
         guard self.anchor.term != .zero else { return self.set(to: reading.date, at: reading) }
         guard reading.term >= self.anchor.term else { return }
+        // Two leaders' monotonic clocks can't be compared. Only the new leader's uptime is known to
+        // have passed since the last entry, so any time beyond it counts as a jump below.
         if reading.term > self.anchor.term { self.set(to: previous + reading.uptime, at: reading) }
         self.time = max(previous, self.anchor.date + (reading.uptime - self.anchor.uptime))
         let jump = reading.date - self.time

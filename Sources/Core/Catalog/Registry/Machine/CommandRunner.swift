@@ -49,6 +49,7 @@ struct CommandRunner {
         if let refusal = try entry.admit(command) { return refusal }
         if let refusal = command.scopeRefusal { return refusal }
         let result = try entry.run(command) { (result: CommandResult) throws(StoreError) in
+            // A request's audit entries may be conditional on one result, such as success.
             if let audit = request.audit, audit.result ?? result == result {
                 for new in audit.entries where new.slot == command.slot {
                     try entry.auditQueue.add(new)

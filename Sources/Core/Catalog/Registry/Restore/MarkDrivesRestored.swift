@@ -3,6 +3,9 @@ import Primitives
 import Wire
 
 /// Starts a new restore generation in the next drives of some slots, as restoring a backup does.
+///
+/// A drive's *restore generation* is its `Bucket.created`. A new value tells clients that the drive
+/// may have gone back to an earlier state.
 @Wire public struct MarkDrivesRestored: Command {
     public static let rules = CommandRules(
         tag: 230, scope: .dataGroups, proposer: .operator, isIdempotent: true)
@@ -31,6 +34,7 @@ import Wire
         let cursor = entry.view.scan(Tables.buckets.rows(of: self.slots))
         if let start { cursor.seek(Tables.buckets[start]) }
         var buckets: [Bucket] = []
+        // The one extra bucket is where the next command starts.
         while buckets.count <= Self.maxBuckets, let row = try cursor.next() {
             buckets.append(try row.value())
         }

@@ -37,9 +37,12 @@ import Wire
             return .slotsBusy
         }
         let owned = known.filter { if case .owned = $0.1 { true } else { false } }
+        // A restore may be resumed. It has then either vacated the slots already, or adopted them
+        // again in its own epoch.
         if owned.isEmpty { return .vacant }
         if owned.allSatisfy({ $0.1.epoch == epoch }) { return .restored }
         // Every user and team has a drive, and every drive has a bucket row and a root item.
+        // A new cluster has only the first administrator's, so any other means that it is in use.
         let drive = UserName.firstAdministrator.drive
         for allowed in [Tables.buckets[drive].name, Tables.itemLocations[drive, .root].name] {
             let cursor = view.scan(allowed.section.family, allowed.section.keys(of: slots))

@@ -18,6 +18,8 @@ import Wire
         var keys = try entry.view.masterKeys()
         var count: UInt32 = 0
         for secret in self.secrets {
+            // The key may have been rotated again since the leader wrapped the secret. Nothing may
+            // be added under a former key, or the number of its secrets could rise again.
             guard let wrapping = keys.wrapping,
                 WrappedSecret.masterKey(of: secret.new) == wrapping,
                 try entry.secrets.replace(secret)
@@ -46,6 +48,7 @@ extension Secrets {
         }
         switch secret.place {
         case .bucket(let name):
+            // A later command of this entry could otherwise write the cached, old secret back.
             self.entry.forgetCachedBuckets()
             return try replace(\.wrappedKey, at: Tables.buckets[name])
         case .accessKey(let id): return try replace(\.wrappedSecret, at: Tables.accessKeys[id])

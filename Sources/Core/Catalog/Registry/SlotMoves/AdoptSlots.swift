@@ -44,6 +44,7 @@ import Wire
             }
         }
         entry.delete(Tables.slotImports[self.slots.first])
+        // A group keeps only one hold. Another backup's replaces it only if that lasts longer.
         if let hold = self.hold,
             try entry.view.backupHold().map({
                 $0.holder != hold.holder && $0.expires < hold.expires

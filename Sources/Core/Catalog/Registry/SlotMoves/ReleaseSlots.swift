@@ -23,6 +23,8 @@ import Wire
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let known = try entry.view.ownerships(of: self.slots)
         guard known.count == self.slots.count else { return .slotNotOwned(Epoch(0)) }
+        // A version's index is its entry's log index plus the slot's base. The new group's log may
+        // be shorter, so it needs this floor, or its versions would sort before the existing ones.
         var floor: UInt64 = 0
         for (_, ownership) in known {
             switch ownership {

@@ -60,6 +60,7 @@ public struct SlotCopy: Sendable {
             let cursor = reader.scan(position.section.family, range)
             while !isFull(), let pair = try cursor.next() {
                 add(SlotRowName(section: position.section, key: pair.key), pair.value)
+                // Appending a zero byte gives the lowest key after this one.
                 self.position = SlotRowName(section: position.section, key: pair.key + [0])
             }
             guard !isFull() else { break }

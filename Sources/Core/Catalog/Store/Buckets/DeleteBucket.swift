@@ -20,6 +20,7 @@ import Wire
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.name) else { return .noSuchBucket }
         guard try !entry.view.hasObjects(self.name) else { return .bucketNotEmpty }
+        // One command can abort only so many uploads. With more, the bucket counts as not empty.
         let maxCount = CatalogLimits.uploadsAbortedWithBucket
         let uploads = try entry.view.uploads(of: self.name, limit: maxCount + 1)
         guard uploads.count <= maxCount else { return .bucketNotEmpty }

@@ -9,7 +9,7 @@ import Wire
         tag: 129, scope: .dataGroups, proposer: .leader, isIdempotent: true)
     private static let maxGrace: Duration = .seconds(1_000 * 86_400)
 
-    /// The log time that must have elapsed since a chunk's last reference was removed.
+    /// The time that must have elapsed on the age clock since a chunk lost its last reference.
     public let grace: Duration
     /// At most `CatalogLimits.chunksPerSweep` chunks with their homes, which may hold copies that
     /// the row doesn't list.
@@ -35,6 +35,8 @@ import Wire
                     row.holders = []
                     row.repair = nil
                     row.coding = nil
+                    // `retire` doesn't ask former holders to delete anything. They may still have
+                    // their fragment, so they are made holders first.
                     for var record in before.fragments {
                         record.holders += record.formerHolders.map(\.node)
                         record.retire(at: entry.instructionTime)

@@ -106,10 +106,13 @@ extension CatalogView {
             after: list.after, limit: min(max(1, list.limit), CatalogLimits.chunksPerSweep))
         var held: [ChunkKey] = []
         for (key, row) in page where row.isLive {
+            // A negative margin means that the chunk can't be read. A former holder, whose copy
+            // stopped counting only because it was unreachable, may then have the missing data.
             let records = row.records.filter {
                 $0.holders.contains(list.node)
                     || row.margin < 0 && $0.formerHolders.contains { $0.node == list.node }
             }
+            // A page ends between chunks, since its cursor names a whole chunk and no fragment.
             guard held.count + records.count <= CatalogLimits.chunksPerSweep else {
                 return Page(held, next: held.last?.with(nil))
             }

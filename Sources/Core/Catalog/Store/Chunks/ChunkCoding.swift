@@ -84,18 +84,22 @@ extension ChunkRow {
             !PlantedBug.deleteCopiesEarly.isPlanted, !PlantedBug.colocateFragments.isPlanted
         else { return true }
         let fragments = (self.coding?.code.fragments ?? []).map { self[$0] }
+        // Invariant 3.
         guard !self.colocatesFragments else { return false }
 
+        // Invariant 2: the last whole copies go only if they were lost, or all fragments exist.
         let isComplete = self.verifiedCoding != nil && !fragments.contains(where: \.holders.isEmpty)
         if self.holders.isEmpty, !before.holders.allSatisfy(lost.contains), !isComplete {
             return false
         }
 
+        // Invariant 4: encoding ends only once no single node could have forged the digests.
         if let coding = self.verifiedCoding {
             guard let old = before.coding, old.digests == coding.digests,
                 old.phase != .encoding || isComplete && old.reliesOn.isEmpty
             else { return false }
         }
+        // Invariant 1: a margin that is already below 2, given the losses, must not fall further.
         return self.margin >= min(ChunkCoding.minMargin, before.margin { !lost.contains($0) })
     }
 }

@@ -31,6 +31,8 @@ extension ChunkRow {
             case .markedForDeletion(let since):
                 [Tables.chunkQueues[.markedForDeletion, since.time, key]]
             case .authorized(let holders): holders.map { Tables.deletions[$0, key] }
+            // While fragments remain, the row holds their pending deletions, so it must not enter
+            // the queue of tombstones yet.
             case .deleted(let time):
                 self.fragments.isEmpty ? [Tables.chunkQueues[.deleted, time, key]] : []
             }

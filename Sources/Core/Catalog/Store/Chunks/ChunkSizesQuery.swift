@@ -21,6 +21,8 @@ import Wire
             var pair = try cursor.next()
             sizes.next = nil
             guard let slot = try pair?.fields().slot else { break }
+            // `covered` is the share of the slot's hashes that the sample spans, in units of 2^-20.
+            // If it spans a quarter, the slot's size is estimated as four times the sample's.
             var (sample, count, covered) = (ChunkSizes(), 0, UInt64(1 << 20))
             while let row = pair, try row.fields().slot == slot {
                 count += 1

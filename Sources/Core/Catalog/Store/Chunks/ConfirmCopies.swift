@@ -33,8 +33,12 @@ import Wire
             before.isWanted(fragment), var repair = before[fragment].repair,
             repair.pendingCopies.contains(self.node), !repair.pendingDeletions.contains(self.node)
         else { return .done }
+        // The store acted on an older instruction. It may since have been told to delete that copy
+        // or to verify it again, so this confirmation doesn't prove that it has one now.
         guard repair.instructedAt <= self.asOf else { return .outdated }
         var row = before
+        // Once the digests are agreed, each record must match them. Until then, the homes' evidence
+        // is collected. See invariant 4 of `ChunkCoding`.
         if let coding = before.verifiedCoding {
             guard let evidence = self.evidence[key] else { return .outdated }
             guard evidence.digests == coding.digests else { return .disputed }

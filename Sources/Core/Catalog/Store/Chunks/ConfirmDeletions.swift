@@ -37,6 +37,8 @@ extension ChunkRepair {
     mutating func deleted(by node: NodeID, at index: LogIndex) {
         guard self.pendingDeletions.contains(node) else { return }
         self.pendingDeletions.removeAll { $0 == node }
+        // A late `ConfirmCopies` for the copy that was just deleted must not count for the new one.
+        // It is refused because its `asOf` is before this index.
         if self.pendingCopies.contains(node) { self.instructedAt = index }
     }
 }

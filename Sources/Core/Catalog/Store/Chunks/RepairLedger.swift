@@ -71,6 +71,8 @@ import Wire
             self.codedDiskBytes += row.sizeBytes(of: record.fragment)
         }
         for record in row.shortRecords {
+            // An unreadable chunk has nothing to copy from, so its copies don't count as pending.
+            // It counts as lost only if something still references it.
             guard row.margin >= 0 else {
                 self.chunksWithoutCopy = min(row.references, 1)
                 return

@@ -55,6 +55,7 @@ import Wire
     /// Returns the request's body (Amazon S3, "Event message structure"), with MinIO's two members
     /// beside `Records`. Commands don't know their requests, so those members are placeholders.
     public func body(in bucket: BucketName) -> [UInt8] {
+        // Amazon encodes the key as in an HTML form: a space becomes `+` instead of `%20`.
         let key = self.key.utf8.split(
             separator: UInt8(ascii: " "), omittingEmptySubsequences: false
         )

@@ -42,6 +42,7 @@ extension LifecycleScan {
             entry.invalidate(.object(bucket, key))
         }
         try entry.set(Tables.objectExpiries[bucket, key.utf8], to: nil)
+        // Each call aborts one upload. The second is read only to learn whether any remain.
         let uploads = try entry.view.values(Tables.listedUploads.prefix(bucket, key.utf8), limit: 2)
         if let first = uploads.first {
             try entry.uploads.abort(UploadName(bucket: bucket, id: first.id))

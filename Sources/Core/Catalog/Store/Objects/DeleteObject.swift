@@ -31,6 +31,7 @@ import Wire
             try entry.objects.announce(
                 marker == nil ? .delete : .deleteMarker, version: marker, of: self.key, in: bucket)
         }
+        // The key's latest version may have changed, and with it when a lifecycle rule applies.
         try ObjectExpiry.schedule(self.key, in: bucket, entry)
         return marker.map { .objectHidden(by: $0) } ?? .objectDeleted(existed: current != nil)
     }

@@ -26,6 +26,7 @@ import Wire
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
         let outcome = try self.delete(from: bucket, in: entry)
+        // The key's latest version may have changed, and with it when a lifecycle rule applies.
         try ObjectExpiry.schedule(self.key, in: bucket, entry)
         return outcome
     }
@@ -47,6 +48,8 @@ import Wire
         try objects.delete(older, of: key, in: name)
         try objects.announce(.delete, version: older.id, of: key, in: bucket)
         guard case .deleteMarker = older else { return .versionDeleted(wasMarker: false) }
+        // Without a head, the latest version was a delete marker. If it was this one, the version
+        // that it hid becomes current.
         if current == nil {
             try objects.restoreLatest(of: key, in: name)
             entry.invalidate(.object(name, key))

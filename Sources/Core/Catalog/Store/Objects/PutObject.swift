@@ -40,6 +40,7 @@ import Wire
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
         // Check this before the precondition, which refers to the bucket that the client meant.
+        // The content is encrypted with the key of that bucket, so a successor couldn't read it.
         guard self.content.sealedFor == bucket.version else { return .bucketReplaced }
         let current = try entry.view.head(self.key, in: self.bucket)
         if let refusal: Outcome = self.precondition.refusal(for: current) { return refusal }

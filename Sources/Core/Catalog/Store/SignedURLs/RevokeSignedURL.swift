@@ -27,6 +27,7 @@ import Wire
         guard try !entry.view.contains(key) else { return .urlRevoked }
         guard !entry.revocations.isLongExpired(self.url) else { return .urlRevoked }
 
+        // Each revocation also deletes a few that have long expired, which frees space in the list.
         var count = bucket.revocations.revokedCount
         let oldest = try entry.view.revokedURLs(
             of: self.bucket, limit: CatalogLimits.revokedURLsSwept)

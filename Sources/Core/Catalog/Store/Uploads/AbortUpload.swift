@@ -27,6 +27,8 @@ import Wire
         if let time = self.untouchedSince, progress.touched > time { return .uploadActive }
         let key = try entry.view.upload(self.upload)?.key
         try entry.uploads.abort(self.upload)
+        // A lifecycle rule may have queued the key for this upload's sake. The queue's row must not
+        // outlive the upload, since no quota covers it.
         if let key, let bucket = try entry.bucket(self.upload.bucket) {
             try ObjectExpiry.schedule(key, in: bucket, entry)
         }

@@ -33,6 +33,8 @@ import Wire
         guard let bucket = try entry.anyBucket(self.bucket) else { return .noSuchBucket }
         guard self.sealedFor == bucket.version else { return .bucketReplaced }
         let id = UploadID(entry.version)
+        // A guest's upload is attributed to them, so that it counts against their own share of the
+        // drive's items. See `AuxiliaryShares`.
         let guest = self.sender?.owner == bucket.owner ? nil : self.sender
         let upload = Upload(
             id: id, key: self.key, sealedFor: self.sealedFor, opened: entry.now,

@@ -4,6 +4,10 @@ import Primitives
 /// Finds the abandoned uploads and unreferenced manifests that wait behind another owner's.
 ///
 /// It makes an `OwnerPass` over what is due in each of the two queues.
+///
+/// Both queues are served oldest first. If Ada abandons a million uploads before Ben abandons
+/// three, his would keep their space until all of hers are swept. In the methods, `head` is what
+/// the sweep has just taken from the front of the queue.
 public struct SweepTurns: Sendable {
     /// What an owner gets in one pass over one queue.
     private static let commandsPerOwner = 256

@@ -44,9 +44,11 @@ import Wire
 extension SystemRows {
     /// Marks the ACME keys that a removed node may have, so that the leader replaces them.
     func exposeACMEKeys(to roles: NodeRoles) throws(StoreError) {
+        // Edges have the certificate's key. Only meta nodes can also read the account's key.
         guard !roles.isDisjoint(with: [.edge, .meta]),
             var state = try self.entry.view.get(Tables.acme.key)
         else { return }
+        // The new revision keeps a `SetACMEState` that is under way from erasing the mark.
         (state.revision, state.isKeyExposed) = (state.revision &+ 1, true)
         if roles.contains(.meta) { state.isAccountExposed = true }
         self.entry.put(Tables.acme.key, state)
