@@ -43,6 +43,9 @@ public struct CertificateAuthority: Sendable {
     ) throws(CertificateError) {
         let key = try CertificateBuilder.makeKey()
         var start = now + (.zero - Self.authorityBackdating)
+        // The intermediate with the later start replaces the other; see `IntermediateRank`. If this
+        // clock is behind the one that created the previous intermediate, the new one would
+        // otherwise rank below it, and nodes would reject it.
         if let previous { start = max(start, previous + .seconds(1)) }
         let builder = try CertificateBuilder(
             commonName: "Holdfast \(root == nil ? "cluster" : "intermediate") \(cluster)", key: key,

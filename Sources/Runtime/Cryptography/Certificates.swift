@@ -50,6 +50,8 @@ public struct CertifiedKey: Equatable, Sendable, CustomStringConvertible, Custom
             if let keyPEM { try PEM.privateKey(in: keyPEM) } else {
                 try CertificateBuilder.makeKey()
             }
+        // The certificate only carries the public key. Peers don't check an applicant's dates,
+        // so it needs no period of validity.
         let builder = try CertificateBuilder(
             commonName: "Holdfast applicant", key: key, validFrom: now, until: now)
         try builder.extend(issuer: nil, [])

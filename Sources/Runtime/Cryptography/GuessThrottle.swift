@@ -73,6 +73,9 @@ public struct GuessThrottle<Source: Hashable & Sendable>: Sendable {
     }
 
     /// Removes a recorded failure that turned out not to be one.
+    ///
+    /// A caller can thus record a guess as failed before it has checked it, and take that back if
+    /// the guess is right or can't be checked.
     public mutating func forgive(_ source: Source, guess: GuessDigest? = nil) {
         guard var failures = self.failures[source],
             let index = failures.lastIndex(where: { $0.guess == guess })

@@ -13,6 +13,12 @@ struct NodeTrust: Sendable {
     let now: @Sendable () -> Timestamp
     let isRevoked: @Sendable (NodeID) -> Bool
 
+    /// Returns whether certificates under an intermediate must be rejected after a rotation.
+    ///
+    /// One that ranks below our own is accepted only if it isn't older than the one we had before,
+    /// and only within `CertificateAuthority.overlap` of our own's creation. That gives peers time
+    /// to renew their certificates. The creation time is derived from the expiry, since the start
+    /// is backdated.
     func isReplaced(intermediate rank: IntermediateRank) -> Bool {
         guard let own = self.intermediate, rank < own else { return false }
         // Known bug: ops/reference/known-bugs.md#restart-during-a-rotation
@@ -119,6 +125,10 @@ final class PeerVerifier: @unchecked Sendable {
     }
 
     /// Accepts any certificate. The handshake completes only if the client has its private key.
+    ///
+    /// An applicant asks for a certificate, so it may have none from this cluster, or an expired
+    /// one. It therefore stays anonymous, and only its key and any node that its chain names are
+    /// noted.
     private func admitApplicant(_ store: OpaquePointer?, _ trust: NodeTrust) {
         self.applicant = Applicant(
             publicKey: X509Fields.publicKey(of: X509_STORE_CTX_get0_cert(store)),
@@ -149,6 +159,9 @@ final class PeerVerifier: @unchecked Sendable {
         guard named.cluster == trust.cluster else {
             throw Rejection(reason: "issued for cluster \(named.cluster), not \(trust.cluster)")
         }
+        // A chain of two is signed by the root itself. In one of three, the signer is an
+        // intermediate, which every meta node holds. A meta node could otherwise sign itself an
+        // operator's certificate.
         guard chain.count == 3 else { return (named.node, named.roles) }
         guard named.node != NodeURI.operatorNode else {
             throw Rejection(reason: "only the root may certify an operator")

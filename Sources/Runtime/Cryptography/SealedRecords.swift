@@ -185,6 +185,10 @@ struct SealedTraffic: Sendable {
 
     // MARK: Sending
 
+    /// Returns the header of the next sealed record, or `nil` if there is no key for sending.
+    ///
+    /// Each call uses up a nonce, so the record must be sent, or the peer would reject all later
+    /// ones.
     mutating func makeHead(of payload: UnsafeRawBufferPointer, isAuthenticated: Bool) -> [UInt8]? {
         invariant(
             (1...SealedRecord.payloadLimitBytes).contains(payload.count),

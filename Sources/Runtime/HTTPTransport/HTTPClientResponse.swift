@@ -28,6 +28,8 @@ public final class HTTPClientResponse {
         self.pool = pool
         self.endpoint = endpoint
         self.isReusable = isReusable && head.keepsAlive && head.status != .switchingProtocols
+        // A response without a body is complete already. After a 101, `release` would close the
+        // connection that `switchToWebSocket` is to take over.
         if self.body.decoder.isEnded, head.status != .switchingProtocols { self.release() }
     }
 
@@ -75,6 +77,7 @@ public final class HTTPClientResponse {
         var collected: [UInt8] = []
         collected.reserveCapacity(min(Int(clamping: self.body.decoder.remaining ?? 0), limit))
         while true {
+            // One byte beyond the limit tells a body that is too large from one that just fits.
             let bytes = try await self.read(
                 upTo: min(65_536, limit - collected.count + 1), isAbandoned: isAbandoned)
             if bytes.isEmpty { return collected }

@@ -13,6 +13,7 @@ import Synchronization
 /// An HTTP server that listens on several loops and passes requests to a responder.
 public final class HTTPServer: Sendable {
     private let environment: any Environment
+    /// One server for each loop, with its own listener and connections.
     private let lanes: [LoopServer]
     private let state: ServerState
     private let adoptedCount = Atomic<UInt64>(0)
@@ -270,6 +271,8 @@ actor LoopServer {
                 await self.serve(channel, state, number, isFresh: false, first: held)
             }
         } else if isExpired {
+            // A wake-up has answered the request, and the client has sent nothing since. The
+            // deadline was only the request's, so the connection stays open as an idle one.
             let limit = self.loop.now + self.settings.idleTimeout
             self.loop.spawn { await self.rest(channel, state, number, until: limit) }
         } else {
@@ -295,6 +298,7 @@ actor LoopServer {
         }
     }
 
+    /// Waits without buffers for an idle connection's next request, and closes it at `limit`.
     private nonisolated func rest(
         _ channel: any ByteStream, _ state: ConnectionState, _ number: UInt64,
         until limit: Instant

@@ -66,6 +66,8 @@ public final class HeldRequest: Sendable {
             return state.isDue
         }
         self.resumeWaiter()
+        // The event may have come after the responder had checked for it, but before it returned.
+        // Without this, the request would miss it and wait until its deadline.
         if isDue { self.wake() }
     }
 

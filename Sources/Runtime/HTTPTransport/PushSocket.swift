@@ -92,6 +92,8 @@ public final class PushSocket: @unchecked Sendable {
         let loop = self.stream.loop
         // A wait for a stream can't be interrupted, so another task does it, and may outlast ours.
         if let armed = self.signals.withLock({ $0.readerDeadline }) {
+            // A stream allows only one waiting reader, so the running one stays. It would wake us
+            // too late for this deadline, which therefore gets its own timer.
             if deadline < armed {
                 loop.spawn {
                     do { try await loop.sleep(for: deadline - loop.now) } catch { return }

@@ -124,6 +124,8 @@ public final class WebSocketConnection {
             case .refused: try await self.sendClose(code: Self.protocolError)
             case .needMore:
                 guard let count = try self.messages.fillNow() else { return true }
+                // As for a close frame: the last messages must be taken before the end is reported.
+                // The next call reads the end of the stream again.
                 if count == 0, self.hasBinaries { return true }
                 self.isOver = count == 0
             }

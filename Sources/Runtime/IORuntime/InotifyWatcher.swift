@@ -35,7 +35,9 @@ final class InotifyWatcher: FolderWatcher {
         let watch = try inotify.use { inotify throws(FileError) in
             try self.tree.folder(folder).use { holdfast_inotify_add(inotify, $0, folder.isEmpty) }
         }
-        // The folder is open, so it is /proc that can't be found.
+        // `nil` means that the folder can't be watched: the kernel's limit on watches or its memory
+        // is exhausted, or /proc is missing. The watch is added through /proc/self/fd, and the
+        // folder is open, so ENOENT can't be about the folder.
         if watch == -ENOSPC || watch == -ENOMEM || watch == -ENOENT { return nil }
         try self.tree.check(watch, "inotify_add_watch", folder)
         return watch

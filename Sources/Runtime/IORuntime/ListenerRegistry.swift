@@ -67,6 +67,9 @@ final class ListenerRegistry: Sendable {
     }
 
     /// Wakes one listener on a running loop for each address that has one on a stalled loop.
+    ///
+    /// The kernel keeps assigning connections to a stalled loop's socket, and only that loop is
+    /// notified. The woken listener finds its own queue empty, and calls `acceptForStalledLoop`.
     func wakeStandIns() {
         for sockets in self.sockets.withLock({ $0 }).values {
             guard sockets.contains(where: \.loop.isStalled),

@@ -216,6 +216,8 @@ final class PosixFolderTree: FolderTree {
     func setOwnerOnly(_ path: [UInt8], _ isOwnerOnly: Bool) throws(FileError) {
         if isOwnerOnly { return try self.changeMode(path) { $0 & 0o700 } }
         let folder = Array(Self.split(path).prefix.dropLast())
+        // Find the permissions of a new file here, which depend on the umask and default ACLs, by
+        // creating one without a name. If the file system can't, the folder's own stand in.
         var model = try self.entry(folder)
         model.mode &= 0o644
         _ = try self.unnamedFile(in: folder)?.use { holdfast_entry_status($0, "", &model) }
@@ -300,6 +302,7 @@ final class PosixFolderTree: FolderTree {
         func write() -> Bool { pread(number, page, 1, 1) == 1 && fsync(number) == 0 }
         // The first write to a page can set the times even where later ones don't.
         guard write() else { return true }
+        // An old time makes any update visible, even within one tick of the file system's clock.
         try self.setModified(path, nanoseconds: try self.entry(path).modified / 2)
         let before = try self.entry(path).modified
         guard write() else { return true }
@@ -311,6 +314,7 @@ final class PosixFolderTree: FolderTree {
         if paths.count > Self.maxSeparateSyncs, try self.syncAll() { return }
         var synced: Set<[UInt8]> = []
         for var path in paths {
+            // A new entry is durable only once its folder is, so each ancestor is synced too, once.
             while synced.insert(path).inserted {
                 // A link has no descriptor to sync, and opening a device can have effects.
                 if let kind = try self.status(path)?.kind, kind == .file || kind == .directory {
@@ -412,6 +416,7 @@ extension PosixFolderTree {
         }
     }
 
+    /// Returns whether a path component is valid: not empty, `.` or `..`, and without a NUL.
     private static func isName(_ name: ArraySlice<UInt8>) -> Bool {
         !name.contains(0) && (name.count > 2 || name.contains { $0 != UInt8(ascii: ".") })
     }

@@ -86,6 +86,8 @@ public enum ProgramEnvironment {
     /// - Parameter text: Returns the content of a file, or `nil` if it can't be read.
     public static func processorQuota(reading text: (String) -> String?) -> Int? {
         Self.cgroupDirectories(of: "cpu", reading: text).compactMap { directory -> Int? in
+            // Version 2 has the quota and the period in one file, and version 1 in two. No limit is
+            // `max` or -1, which is dropped here, so that only the period is left.
             let numbers = ["/cpu.max", "/cpu.cfs_quota_us", "/cpu.cfs_period_us"]
                 .flatMap { text(directory + $0)?.splitBytes(separator: " ") ?? [] }
                 .compactMap { Int($0) }.filter { $0 > 0 }

@@ -85,6 +85,7 @@ public final class RealEnvironment: Environment {
     }
 
     public func releaseFreeMemory() {
+        // Ageing the idle buffers by their whole lifetime makes the pool release all of them.
         AlignedBufferPool.shared.tick(AlignedBufferPool.maxIdleTime)
         holdfast_release_free_memory()
     }

@@ -32,6 +32,7 @@ extension CallClient {
             let count =
                 switch call.stage {
                 case _ where call.response != nil: bytes.received
+                // The request hasn't been sent in full, so it waits for the outgoing bytes.
                 case .waiting, .parked, .sending: bytes.sent
                 case .sent: 0
                 }

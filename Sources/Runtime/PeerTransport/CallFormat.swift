@@ -70,6 +70,7 @@ import Wire
         let (id, uptime, progress): (UInt64, UInt64, UInt64) =
             (try reader.read(), try reader.read(), try reader.read())
         let rest = reader.readRest()
+        // 2^42 ms is 139 years. The bound keeps a peer's uptime within 64 bits as nanoseconds.
         guard uptime < 1 << 42, rest.count <= Self.addressLimitBytes,
             let address = SocketAddress(String(repairing: rest))
         else { throw .invalid(field: "process", offset: reader.offset) }
@@ -79,6 +80,9 @@ import Wire
 }
 
 /// The description of a body in a request or response head.
+///
+/// *Credit* is the receiver's permission to send the body, which it gives once it has memory for
+/// it. A small body is *eager*: it is sent without credit, which saves a round trip.
 struct BodyAnnouncement: Equatable {
     var sizeBytes: Int
     /// Whether the sender waits for credit before sending the body.

@@ -49,6 +49,9 @@ final class IncomingPeerLink: Sendable {
         self.channel.loop.spawn { self.channel.close() }
     }
 
+    /// Changes the `CallServer` under its lock, and performs the effects after releasing it.
+    ///
+    /// An effect can re-enter: a grant of memory calls `granted`, which takes the lock again.
     private func change<Value>(
         _ decide: (inout CallServer, inout ServerEffects) -> Value
     ) -> Value {
@@ -86,6 +89,7 @@ final class IncomingPeerLink: Sendable {
 
     private func granted(_ ticket: FairBudget.Ticket, to call: UInt64) {
         let isWanted = self.change { $0.granted(ticket, to: call, for: self.responder, into: &$1) }
+        // If the call has ended while it waited for memory, nothing else would return the grant.
         if !isWanted { self.budget.release(ticket) }
     }
 }

@@ -1,4 +1,7 @@
 /// The lanes from this node to one peer. Each is dialed at its first use.
+///
+/// A lane is one connection. Small calls and Raft's messages have their own, so that they don't
+/// queue behind large bodies; see `Lane`.
 struct PeerLanes {
     let control: PeerLane
     /// At least one, each on another loop if there are enough.

@@ -28,6 +28,9 @@ extension StoreError {
     }
 
     /// Whether a store can't be opened because a file is missing, or is not what RocksDB wrote.
+    ///
+    /// RocksDB reports these as I/O errors or invalid arguments. When a disposable store is opened,
+    /// they are treated as corruption instead.
     var isWrongFile: Bool {
         switch self {
         case .device(let text): text.contains("No such file") || text.contains(" a directory")

@@ -5,6 +5,10 @@ import Synchronization
 ///
 /// The HTTP server owns it and releases it when the responder has returned, so what a request has
 /// parsed stays reserved while its response stalls. See ops/design/memory.md.
+///
+/// Memory is *rationed* while the process is over its limit or runs too many requests; see
+/// `MemoryPools.isRationed`. To *give way* is to be evicted, so that others get the memory. A
+/// *division* is a part of a tenant with an equal part of its share; see `Tenant`.
 public final class RequestMemory: Sendable {
     /// What memory is reserved for. A request waits for its body, its work and its response in that
     /// order, and each has its own pool, so that waiting requests can't deadlock.
@@ -230,9 +234,12 @@ public final class RequestMemory: Sendable {
         guard !self.isEmpty else { return false }
         return self.reservations.withLock { $0 }.contains { reservation in
             let (pool, tenant) = (self.pools[reservation.use], reservation.tenant)
+            // Nobody waits for this pool, so how full it is must tell whether others need it.
             if pool === self.pools.connections {
                 return (isStalled || reservation.use == .head) && pool.isCrowded(by: tenant)
             }
+            // A stalled request gives way even to its own tenant's waiting requests. One that is
+            // merely slow gives way only to other tenants or divisions.
             if isStalled { return pool.blocks(tenant, includingItself: true) }
             if reservation.use == .task { return pool.blocks(tenant) }
             // A download may rightly take hours, unless it keeps others from the reserve.

@@ -5,6 +5,10 @@ import Primitives
 /// Tenants, and the divisions of each, take turns by deficit round robin (Shreedhar and Varghese,
 /// SIGCOMM 1995), and pay for a step once it has run. Unlike `FairQueue`, this allocates nothing
 /// for a step, of which every request has several.
+///
+/// A *step* is a task's run from one suspension to the next. A share is *heavy* for a while after a
+/// step of `longStepNanoseconds` or more, and *light* otherwise. A *stranger* is an unauthenticated
+/// client.
 public struct StepQueue<Step: Sendable>: ~Copyable {
     /// A tenant, one of its divisions, or at the root all tenants. `@unchecked Sendable`: only its
     /// queue refers to it.
@@ -84,6 +88,7 @@ public struct StepQueue<Step: Sendable>: ~Copyable {
         var share = self.root
         while share.steps.isEmpty {
             guard let next = share.current.take() ?? share.backlog.popFirst() else { return nil }
+            // No sibling is waiting, so paying off the debt turn by turn would benefit nobody.
             if next.credit <= 0, share.backlog.isEmpty { next.credit = Self.turnNanoseconds }
             guard next.credit > 0 else {
                 next.credit += Self.turnNanoseconds
