@@ -118,6 +118,7 @@ package struct ACMEClient: Sendable {
     }
 
     private static func isBase64URL(_ byte: UInt8) -> Bool {
+        // Setting bit 5 maps A-Z to a-z.
         (0x61...0x7a).contains(byte | 0x20) || "0123456789-_".utf8.contains(byte)
     }
 

@@ -86,6 +86,7 @@ package struct ACMERenewal: Sendable {
         guard attempts else { return }
         do {
             let client = try await self.connect(to: target, outbound)
+            // Connecting has just read the CA's clock, by which the certificate may not be due.
             guard record.state.isDue(at: self.now) else { return }
             let terms = client.termsOfService?.description ?? "none"
             self.logger.info("ordering a certificate", ["host": target.host, "terms": terms])
@@ -157,6 +158,8 @@ extension ACMERecord {
             self.state.failure = nil
             self.state.abandonOrder()
         } else if var failure = self.state.failure, !failure.isBinding {
+            // The changed setting may have fixed the failure, so retry at once. A *binding* failure
+            // is one for which the CA itself demands a wait, and that still applies.
             (failure.count, failure.retry) = (0, failure.time)
             self.state.failure = failure
         }

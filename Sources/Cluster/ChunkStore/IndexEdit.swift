@@ -4,6 +4,10 @@ import Primitives
 
 /// An atomic set of index changes that reads its own writes. It keeps rows, totals and segment
 /// usage consistent.
+///
+/// A record is *live* while the index locates its chunk there. It is *dead* once the chunk is
+/// deleted or stored elsewhere, until its space is reclaimed. A *tombstone* is a record of
+/// deletions, and the *watermark* is the position up to which the segments are indexed.
 struct IndexEdit {
     private let index: ChunkIndex
     private var batch = WriteBatch()

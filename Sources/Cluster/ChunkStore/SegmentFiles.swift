@@ -17,6 +17,10 @@ final class SegmentFiles: Sendable {
     private let files: any FileSystem
     private let directory: String
     private let access: Mutex<FileMode>
+    /// The path of a file that only this store's disk has, or `nil` to skip the check.
+    ///
+    /// After an unmount, the same directory path leads to another file system, where no segment
+    /// must be created or taken for lost.
     private let marker: String?
     private let syncError = Mutex<FileError?>(nil)
     private let lacksHoles = Atomic(false)

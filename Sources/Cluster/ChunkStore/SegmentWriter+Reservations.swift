@@ -4,6 +4,10 @@ import Primitives
 import Telemetry
 
 /// Lets several threads write the large records of a group, before its commit.
+///
+/// A *group* is the jobs that share one sync, not a Raft group. `concurrentPuts` chooses the
+/// records, `reserve` assigns their offsets, the threads call `Reservation.write`, and the commit
+/// indexes each with `settle`.
 extension SegmentWriter {
     /// The number of reservations that are written at a time. The other threads are left to reads.
     static let concurrentWrites = 2
@@ -38,6 +42,8 @@ extension SegmentWriter {
     /// Returns the large puts that may overtake the rest of their group and fit in one segment, or
     /// none if they aren't worth the thread switches. It doesn't block.
     func concurrentPuts(in group: [Job]) -> [(job: Int, piece: NewRecord)] {
+        // Index rows that didn't fit on the disk (`unwritten`) must be written before any new
+        // record, or the index would skip theirs.
         guard group.count > 1, self.unwritten == nil, !self.files.isReadOnly else { return [] }
         var puts: [(job: Int, piece: NewRecord)] = []
         var names: Set<ChunkName> = []

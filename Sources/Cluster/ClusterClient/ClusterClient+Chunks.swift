@@ -49,6 +49,7 @@ extension ClusterClient {
                 node, PeerRequest(kind: kind, head: []), deadline: deadline)
             return true
         } catch {
+            // A node without the store role refuses the default call, which shows that it runs too.
             if case .refused = error { return true }
             return error == .overloaded
         }

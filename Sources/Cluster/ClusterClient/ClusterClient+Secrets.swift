@@ -30,6 +30,9 @@ extension ClusterClient {
         }
     }
 
+    /// Returns the invalidations that announce a change of the key, or `nil` if none do.
+    ///
+    /// `callOwner` adds them to the request's `Basis`, which decides what ends its lease.
     private func announcements(of key: AccessKey) -> [Invalidation]? {
         key.invalidationName.map { [.access($0)] }
     }

@@ -88,7 +88,9 @@ extension ClusterClient {
         }
     }
 
-    /// Sends a request once, because a code can be used only once.
+    /// Sends a single sign-on request without retries.
+    ///
+    /// It may carry the identity provider's authorization code, which can be redeemed only once.
     package func signOn(
         _ request: SignOnRequest, deadline: Instant
     ) async throws(ClusterError) -> SignOnAnswer {
@@ -128,6 +130,8 @@ extension ClusterClient {
         _ request: Call, timeout: Duration, deadline: Instant
     ) async throws(ClusterError) -> Call.Answer {
         let group = try await self.owner(of: AccountPolicy.slot, deadline: deadline)
+        // The call below has one attempt, so it must not go to a follower. This harmless request
+        // can be retried, and leaves the leader in `routes`.
         _ = try await self.callLeader(of: group, ReadIndexRequest(group: group), deadline: deadline)
         let node = self.state.withLock { $0.routes.route(to: group) }.node
         let end = self.environment.now + timeout + self.settings.attemptTimeout

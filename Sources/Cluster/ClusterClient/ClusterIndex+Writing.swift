@@ -2,7 +2,11 @@ import Catalog
 import IORuntime
 import Primitives
 
-/// Adding entries to the index, and building it.
+/// Adding entries to the global index, and building it.
+///
+/// An entry's list may be in another group than its row. So a command that changes the row queues
+/// an `IndexNotice`, which the leader delivers later. `announce` and `expedite` add an entry
+/// without waiting for that.
 extension ClusterIndex {
     /// How long a request waits for an announcement that only saves a delay.
     private static let briefTimeout: Duration = .seconds(1)

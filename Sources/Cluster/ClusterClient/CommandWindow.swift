@@ -41,6 +41,8 @@ package struct CommandWindow: Sendable {
         case .opening: return .mustWait
         case .open(let stream):
             let first = self.pending.first ?? self.next
+            // The group keeps only the results of a stream's last `streamWindow` numbers. A command
+            // further ahead would overwrite the result that a retry of `first` still needs.
             guard self.next - first < UInt64(CatalogLimits.streamWindow) else { return .mustWait }
             let sequence = self.next
             self.next += 1

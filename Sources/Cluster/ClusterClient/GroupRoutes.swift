@@ -78,6 +78,7 @@ package struct GroupRoutes: Sendable {
     /// Records that the route's node answered as the leader.
     package mutating func answered(_ route: Route, for group: GroupID) {
         self.responded(route.firstHop)
+        // A suspect has answered only through the forwarder, so later calls must take that path.
         self.leaders[group] = self.isSuspect(route.node) ? route : Route(route.node)
     }
 

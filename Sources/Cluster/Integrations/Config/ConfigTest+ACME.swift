@@ -8,7 +8,9 @@ import IORuntime
 import MetaNode
 import Primitives
 
-/// Checks what an order needs, with no request that counts against the CA's limits.
+/// Tests the ACME settings with which the cluster orders its TLS certificate.
+///
+/// It sends no request that counts against the rate limits of the certificate authority (CA).
 extension ConfigTest {
     private static let maxProbedAddresses = 4
     private static let probeTimeout: Duration = .seconds(3)

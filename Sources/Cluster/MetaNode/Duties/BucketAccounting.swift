@@ -90,7 +90,9 @@ struct BucketAccounting: LeaderDuty {
             let isCharged =
                 charge.map { $0.sizeBytes == usage.sizeBytes && $0.items == usage.items } ?? true
             let maxItems = drive?.maxItems(for: usage.bucket) ?? .max
-            // The charge's epoch may be that of an earlier bucket with this name.
+            // A bucket with object lock reserves quota before it grows (`BucketUsage.epoch`).
+            // Ending its reservations returns the unused part to the owner, and isn't needed if it
+            // is idle. The charge's epoch may be that of an earlier bucket with this name.
             let reserves =
                 max(usage.epoch, charge?.epoch ?? 0) > 0 || converting.contains(usage.bucket)
             if reserves, !(usage.isDeleted && isCharged) {

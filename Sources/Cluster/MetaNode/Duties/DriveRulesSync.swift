@@ -11,7 +11,9 @@ struct DriveRulesSync: LeaderDuty {
     private let lead: LeaderContext
     /// Where the pass over the drives is.
     private var lastDrive: BucketName?
-    /// How the latest pass began, unless it has found a drive. Until that changes, none is due.
+    /// The conditions at the start of the latest pass, or `nil` if it found a drive to update.
+    ///
+    /// While they stay the same, another pass would find nothing either, and is skipped.
     private var cleanPass: Pass?
 
     /// What may leave a drive without its coverage.

@@ -5,8 +5,10 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Notices that a missing package was installed, long before the pauses of its tasks end. Each
-/// round assigns those tasks to an edge, until one still lacks the package.
+/// Notices that a missing decoder package, such as ffmpeg, was installed on an edge.
+///
+/// A task that lacked its package is postponed for up to an hour, so its thumbnail or text would be
+/// that late. Each round assigns such tasks to an edge, until one still lacks the package.
 struct PackageProbe: LeaderDuty {
     static let name = "package probe"
     private static let roundPause: Duration = .seconds(120)

@@ -28,6 +28,8 @@ struct RowExpiry: LeaderDuty {
         guard let rows = found?.due else { return nil }
         let began = self.lead.now
         guard await self.lead.propose([AnyCommand(rows)]) != nil else { return nil }
+        // That command took the heads of the queues, which one owner's large backlog can fill for a
+        // long time. So a second command serves the owners whose rows wait behind it.
         let before = self.turns
         let behind = try await self.lead.read { (view) throws(StoreError) in
             var turns = before

@@ -6,6 +6,10 @@ import Synchronization
 
 /// Keeps the snapshots of `SnapshotQuery`s, so that writers can't prolong a reader's pass.
 ///
+/// A client lists a large folder in many pages, which together are a *pass*. The leader answers
+/// them all from one snapshot of its store, whose ID each answer carries. These are not Raft
+/// snapshots.
+///
 /// A snapshot keeps the store from reclaiming space, so it lasts only as long as a slow reader of
 /// its folder needs it, and the disk can spare the space. Dropping one is always safe: its reader
 /// goes on with a newer one.

@@ -37,6 +37,8 @@ final class ClockWatch {
     func take(_ stamp: ClockStamp, from node: NodeID, at received: Instant) {
         self.stamps[node] = (stamp.sent, received)
         guard let echo = stamp.echo else { return }
+        // `echo.sent` is this node's own send time, which the peer returns, and `heldFor` is how
+        // long the peer waited before it did. So the round trip needs no synchronized clocks.
         self.clock.heard(
             from: node, wall: stamp.wall, roundTrip: received - echo.sent - echo.heldFor,
             at: received)

@@ -18,6 +18,8 @@ import Wire
 /// don't while the leader's log is shorter, or once it is so much longer that node 1 is offered a
 /// snapshot, or if node 1 has lost its vote meanwhile. So a replica asks whenever it gets a new
 /// leader, and before it gives up its entries for a snapshot or because it has left the group.
+///
+/// Histories are compared by *anchors*: an entry's position, with a hash of the log through it.
 package enum HistoryCheck {
     /// How a voter's history relates to the committed entry.
     package enum Standing: Equatable, Sendable {
@@ -102,6 +104,8 @@ package enum HistoryCheck {
             !driver.hasLogDiverged, let committed = driver.replica.anchor(at: driver.replica.commit)
         else { return false }
         let (term, generation) = (driver.replica.term, driver.state.generation)
+        // Nothing can be lost if nothing is committed. And if this leader has committed an entry in
+        // its own term, a majority has accepted its log.
         if committed == .zero || meta.leads(group) && committed.term == term { return true }
         var voters = driver.replica.members.voters
         // After a long absence, the members that this replica knows may all be gone.

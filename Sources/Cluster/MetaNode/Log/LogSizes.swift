@@ -8,6 +8,7 @@ package struct LogSizes: Sendable {
     private var before = LogIndex.zero
     /// The cumulative size of the log at the end of each later entry.
     private var ends: [UInt64] = []
+    /// The cumulative size at the end of the truncated entries, from which `ends` continues.
     private var start: UInt64 = 0
 
     package init() {}

@@ -10,6 +10,10 @@ import Telemetry
 import Wire
 
 /// A meta node's stores, opened and verified at startup.
+///
+/// Each group has a Raft log in the shared store `raft/`, and a *state*: its rows, in a store of
+/// its own. A state that is replaced, as by a snapshot, gets the next *generation* and with it a
+/// new directory. The log's metadata names the current generation.
 struct OpenedMeta: Sendable {
     struct Group: Sendable {
         let state: GroupState

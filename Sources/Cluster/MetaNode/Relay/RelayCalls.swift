@@ -6,6 +6,10 @@ import Synchronization
 import Telemetry
 
 /// Serves a meta node's `RelayTable` to edges, which have checked their editors' permissions.
+///
+/// The relay passes messages between the browsers that edit one file together. They may be
+/// connected to different edges, so they meet at the leader of the drive's group. Each open editor
+/// is a *member* of the file's channel, and is identified by its ticket.
 final class RelayCalls: Sendable {
     private struct State: Sendable {
         var table = RelayTable()

@@ -16,6 +16,8 @@ struct Checkpoint: Sendable {
 
     /// Creates the checkpoint and returns its last entry.
     func make() throws -> LogAnchor {
+        // If the last applied entry has been truncated, the log no longer has it, and its anchor is
+        // only in the metadata.
         let anchor =
             self.applied == self.truncated.index
             ? self.truncated

@@ -36,6 +36,8 @@ final class SnapshotSender: Sendable {
     func offer(to peer: NodeID, _ driver: GroupDriver, on meta: isolated MetaNode) {
         guard !driver.isFenced else { return }
         let group = driver.group
+        // If the log is truncated beyond the held snapshot, a follower that installed it would
+        // still lack entries. Then a new one is needed.
         if let held = self.registry[group],
             held.manifest.anchor.index >= driver.metadata.truncated.index
         {

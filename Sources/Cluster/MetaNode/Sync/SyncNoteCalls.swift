@@ -6,10 +6,18 @@ import Primitives
 import Wire
 
 /// Serves a group's `SyncNoteTable` on its leader.
+///
+/// A `SyncNote` records what a sync client has seen of a drive: a *listing* of a folder, or a
+/// *transfer* (download, upload or move) of an item. Edges let a device delete only what it has
+/// seen. Its requests may go to any edge, so the notes are kept in the leader's memory.
 enum SyncNoteCalls {
     static func answer(_ call: SyncNotesCall, on meta: MetaNode) async throws -> SyncNotesPage {
-        // A listing that a deposed leader took would be a gap in its successor's table. A transfer
-        // may be lost, so it doesn't wait for a quorum.
+        // A listing must reach the real leader, so a quorum confirms the leadership. If a deposed
+        // leader accepted it, its successor would take the folder for one that the client had no
+        // need to list, and let the client delete files in it that it has never seen.
+        //
+        // A lost transfer only makes its item count as unseen, so it doesn't wait for a quorum.
+        // Edges never send transfers and listings in the same request, so one note decides.
         let isTransfer = call.request.notes.contains(where: \.isTransfer)
         let ownership = try await meta.read(
             SlotQuery(of: call.request.drive.slot), of: call.group,

@@ -27,6 +27,7 @@ import Wire
     package static func parts<Failure>(
         of ranges: [SlotRange], limitBytes: UInt64, measure: (SlotRange) throws(Failure) -> UInt64
     ) throws(Failure) -> [Part] {
+        // `rest` is a stack. Ranges are pushed highest first, so `parts` is in slot order.
         var (rest, parts) = ([Part](), [Part]())
         for slots in ranges.reversed() {
             rest.append(Part(slots: slots, sizeBytes: try measure(slots)))

@@ -57,6 +57,8 @@ package enum LayoutPlan {
             }
             active = nodes.count { $0.state == .active }
         }
+        // `LayoutBuilder` refuses exactly two stores, which couldn't survive the failure of either.
+        // So the change waits for a third, unless the copies on a current home no longer count.
         guard active == 1 || active >= Self.minStores || Self.isUrgent(nodes, after: layout)
         else { return nil }
         let weighed = Self.weighed(nodes, after: layout, diskBytes: diskBytes)

@@ -39,6 +39,8 @@ enum MembershipPlan {
         if let successor = successors.first { return .handOver(to: successor) }
         // If all voters must leave, promote the new nodes first.
         guard members.voters.allSatisfy({ !desired.contains($0) }) else { return nil }
+        // This leader stays for one more step, because a learner can't take over. The next step
+        // hands over to one of the new voters.
         return .change(voters: desired + [status.node], learners: [])
     }
 

@@ -41,6 +41,7 @@ package enum VoterPlan {
         next.version += 1
         next.groups = table.groups.map { group in
             let voters = sets[group.voters] ?? group.voters
+            // A voter that is alone in `remote` is the witness.
             let remote = able.filter {
                 voters.contains($0.id) && !sites.contains($0.descriptor.zone)
             }
@@ -94,6 +95,8 @@ package enum VoterPlan {
             sets[place] = Self.voters(
                 after: own, of: able.filter { !taken.contains($0.id) }, unwanted, seen)
             guard former.count > 1 else { continue }
+            // The call above used only nodes that no other set has. If the set is still short, the
+            // call below borrows from the others, and prefers nodes with few replicas.
             var replicas: [NodeID: Int] = [:]
             for (old, new) in zip(former, sets) {
                 for node in new { replicas[node, default: 0] += groups[old]?.count ?? 0 }

@@ -10,6 +10,9 @@ import Primitives
 /// The guesses at one account share two limits. The more often a site has failed, the less of the
 /// main one is open to it, and then it uses the slow one. So sites that keep guessing delay only
 /// each other.
+///
+/// A *network* is an IPv4 address or an IPv6 /64, and has its own limit for each user. A *site* is
+/// an IPv4 address or an IPv6 /48, which one customer may have.
 package struct SignInAttempts {
     private enum Source: Hashable {
         case network(UserName, ClientNetwork)

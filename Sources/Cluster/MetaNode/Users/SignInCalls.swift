@@ -10,6 +10,11 @@ import Wire
 final class SignInCalls: Sendable {
     private let attempts = Mutex(SignInAttempts())
 
+    /// Checks the password and any two-factor code, and creates the session.
+    ///
+    /// Repeats of one password count as one guess, so a device with an old password doesn't delay
+    /// the new one. `attempts` is only in memory, so the user's row tells a new leader from which
+    /// networks they have signed in. A stranger's guesses don't delay sign-ins from those.
     func answer(_ request: SignInRequest, on meta: MetaNode) async throws -> SignInResponse {
         // Checked first, so that a late attempt doesn't count as a guess.
         if meta.clock.hasPassed(request.deadline) { throw GroupRefusal.timedOut }
