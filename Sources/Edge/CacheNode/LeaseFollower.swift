@@ -229,6 +229,8 @@ final class LeaseFollower: Sendable {
             } else if unknown.contains(lease.id) {
                 watched.transfer.leaseWasLost(lease.id)
             } else if let confirmed {
+                // The response may have been delayed, so it vouches for no time after the poll was
+                // sent.
                 watched.transfer.leaseWasConfirmed(lease.id, at: min(confirmed, sent))
             }
         }

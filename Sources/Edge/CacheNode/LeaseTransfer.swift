@@ -157,7 +157,8 @@ final class LeaseTransfer: ChunkSource {
                 ) { !wasSlow && origin.isNetworkCongested }
                 lengths += piece.lengths
                 body += piece.body
-                // The verification fails then.
+                // An edge that sends no frames would keep this loop running. Stop, and let `verify`
+                // reject the wrong count.
                 if piece.lengths.count != frames.count { return }
             }
         }

@@ -54,6 +54,7 @@ extension OriginClient {
                     throw .responseTooLarge(limit: Self.maxMessageBytes)
                 }
                 body += bytes
+                // On a slow network, a message that is still arriving may outlast the deadline.
                 end = max(end, loop.now + min(deadline - began, Self.maxStall))
                 self.noteArrival(ofBytes: body.count, in: loop.now - began)
                 if self.isNetworkCongested, isAbandoned() {

@@ -50,6 +50,8 @@ final class RequestFilter: Sendable {
                 // This node's time is behind by the connection's delay.
                 return
             } catch let refusal as SignedURLRefusal {
+                // An unknown key may have been created since the last fetch. So that refusal is
+                // final only if the keys were requested after this request began.
                 if !refusal.isForUnknownKey || keys.fetch?.sent ?? now >= exchange.began {
                     // A script must be able to see that its URL has expired.
                     _ = await CrossOriginRule.allowAnyOrigin(exchange)

@@ -5,6 +5,9 @@ import Synchronization
 
 /// Keeps a client from warming more than the disk tier holds, which would evict what it has just
 /// warmed. A client's requests count as one run until it pauses.
+///
+/// To *warm* a file is to load it into the cache ahead of its downloads. The *disk tier* is the
+/// part of the cache that is on disk.
 @Memberwise final class WarmingBudget: Sendable {
     private struct Run {
         /// A hash of each file that is counted in `sizeBytes`.

@@ -27,6 +27,8 @@ extension DriveAccess {
             let (located, drive) = items[index]
             let folder = DriveItem(located.item.folder, in: drive)
             let isLatest = names.insert(Name(folder: folder, key: located.item.name.key)).inserted
+            // Each depth has two rounds, shallowest first. The items of one round are restored
+            // concurrently, so those that must lose a contested name wait for the second.
             rounds[2 * located.folders.count + (isLatest ? 0 : 1), default: []].append(index)
         }
         var results = items.map { Result<LocatedItem, any Error>.success($0.located) }

@@ -309,6 +309,7 @@ package final class DriveAccess: Sendable {
         let query = ItemQuery(upload.path, in: upload.drive, for: upload.subject)
         let replaced = try await self.objects.metadata.query(query, deadline: deadline).found
         let replacedBytes = replaced?.item.file?.head.size ?? 0
+        // The new content takes the old one's place, so a full drive can still overwrite a file.
         return min(free, .max - replacedBytes) + replacedBytes
     }
 

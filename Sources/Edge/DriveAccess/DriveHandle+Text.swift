@@ -7,8 +7,12 @@ import Primitives
 /// The destination and options of a `SaveText`.
 @Memberwise package struct TextSave: Sendable {
     package let path: ItemPath
+    /// The `Item.change` that the file must still have.
     package let base: VersionID
+    /// Chosen by the client, so that it can repeat a save whose response was lost.
     package let id: UInt64
+    /// Whether the overwritten content must become an old version, even if an earlier save wrote
+    /// it.
     package let keepsVersion: Bool
     package var encoding: ChosenEncoding?
 }

@@ -65,6 +65,7 @@ package final class ShareLinkPasswords: Sendable {
             key = try await self.hashing.key(
                 of: password, salt: record.salt, costBits: record.costBits)
         } catch {
+            // The edge is overloaded and hasn't checked the password, so this was no guess.
             self.delays.withLock { $0.forgive(source) }
             throw error
         }

@@ -25,6 +25,7 @@ extension UserDrives {
         let items = drives.filter { offset == 0 || $0.fileIDOffset == offset }
             .map { DriveItem(number, in: $0) }
         let answers = await self.find(items)
+        // If a drive didn't answer, the item may be there. Report that error, not `noSuchItem`.
         var failure: any Error = DriveRefusal.noSuchItem
         for (item, answer) in zip(items, answers) {
             switch answer {

@@ -13,6 +13,7 @@ extension UserDrives {
         let name = self.subject.user
         let own = try await self.access.query(InboxQuery(of: name), deadline: self.deadline)
         let announcements = await self.announcements(bypassCache: false)
+        // Usually there is nothing to add, which saves the query for the account's creation time.
         guard own.merging(announcements) != own else { return own }
         let created = try await self.access.query(UserQuery(name), deadline: self.deadline).created
         // A wrong clock at the account's creation must not hide warnings until that date.
@@ -41,6 +42,8 @@ extension UserDrives {
             let inbox = try await access.announcements.value(
                 .everyone, in: access.environment, deadline: deadline, bypassCache: bypassCache
             ) { try await access.query(InboxQuery(of: .everyone), deadline: deadline) }
+            // Announcements are always `.configChanged`. But `.everyone` is a valid username, and
+            // if an account has had it, that user's own notifications must not be shown to all.
             let entries = inbox?.entries.filter { $0.notification.kind == .configChanged } ?? []
             return Array(entries.prefix(Inbox.maxAnnouncements))
         } catch { return [] }

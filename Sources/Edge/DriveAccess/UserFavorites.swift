@@ -21,6 +21,7 @@ package struct UserFavorites: Sendable {
     package func locatedItems() async throws -> [(DriveItem, Result<LocatedItem, any Error>)] {
         let items = try await self.items()
         var user = self.user
+        // Favorites can be in many groups. One that is down must not use up the whole deadline.
         user.deadline = min(user.deadline, user.access.environment.now + DriveSearch.groupTimeout)
         return Array(zip(items, await user.find(items)))
     }

@@ -5,6 +5,9 @@ import ObjectAccess
 import Primitives
 
 /// An invalidation that wakes a listener.
+///
+/// A *listener* is a long poll or WebSocket that waits for changes. It follows the topics of what
+/// it has read, and reads that again when a group announces one of them.
 package struct WatchTopic: Sendable {
     let hash: NameHash
     /// The slot whose group announces it.
@@ -79,6 +82,8 @@ extension UserDrives {
     private static func topics(of item: DriveItem, _ found: ItemWatch?) -> [WatchTopic] {
         let drive = item.drive
         var changes: [Invalidation] = [.bucket(drive)]
+        // Moving, deleting or sharing a folder above the item can change who sees it, without
+        // changing the item. So follow the whole path, even if the item is hidden now.
         for number in found?.path ?? [] {
             changes.append(.placement(of: DriveItem(number, in: drive)))
         }

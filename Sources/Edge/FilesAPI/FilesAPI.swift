@@ -96,6 +96,7 @@ package struct FilesAPI: EdgeAPI {
             let refusal = Refusal.notSignedIn.because(denial)
             let found = try Self.route(exchange.head, hidingOthers: refusal)
             guard found.0.audience == .anyone else { throw refusal }
+            // The route needs no credential, so a missing or invalid one is no denial to record.
             exchange.denial = nil
             return found
         case .user(let signedIn):

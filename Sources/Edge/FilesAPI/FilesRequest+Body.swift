@@ -24,6 +24,8 @@ extension FilesRequest {
         if Body.isOptional, head.contentLength == 0 { return try Body(request: [:]) }
         let bytes = try await self.jsonBody(maxBytes: maxBytes, bufferBytes: bufferBytes)
         if Body.isOptional, bytes.isEmpty { return try Body(request: [:]) }
+        // The presigned API, outside `/v1`, takes its credential in the body. `FilesAPI` has used
+        // it already, and the document would refuse it as an unknown field.
         let mayHaveToken = !head.path.starts(with: FilesAPI.pathPrefix)
         return try await self.drives.environment.process(bytes) { bytes in
             let members = try Self.members(of: bytes)

@@ -28,6 +28,7 @@ extension APIExchange {
         // A cache node's connection served another client before.
         if self.cacheNode != nil { self.exchange.attributeConnection(context.tenant) }
         await context.run(work)
+        // A parked long poll is dispatched again, and must count only once.
         if !self.isHeld { meter.record(requests: 1, bytes: 0, by: context.tenant) }
     }
 
@@ -48,6 +49,10 @@ extension APIExchange {
         }
     }
 
+    /// Returns the error for a failed read of the request's body.
+    ///
+    /// `.stalled` means that the client paused while others waited for its memory. That is reported
+    /// as overload, since the pause alone would have been allowed.
     static func readFailure(_ error: HTTPExchangeError) -> any Error {
         guard error == .stalled else { return BodyError(error) }
         let context = TenantContext.current

@@ -145,6 +145,8 @@ package final class APIExchange {
 
     /// How to look up the request's credential now.
     package var lookups: Lookups {
+        // A revocation may be what has woken a long poll or WebSocket, and the cache may not show
+        // it yet.
         let hasWaited = self.request.heldUntil != nil || self.status == .switchingProtocols
         return Lookups(hasWaited ? .current : .cached, by: self.deadline)
     }
@@ -215,6 +217,8 @@ package final class APIExchange {
             || status == self.replacement?.status
         // A read may also have written, for example to count a download.
         let isRead = Self.reads.contains(self.head.method)
+        // A write that was applied is reported even if access has ended since. Otherwise its client
+        // would believe that nothing had changed.
         if revealsNothing || (self.authorization.hasWritten && !isRead) { return true }
         do {
             try await self.authorization.confirm(by: self.deadline)

@@ -8,6 +8,9 @@ import ObjectAccess
 import Primitives
 
 /// Opening and saving a text file with its editing state, for users and for visitors of edit links.
+///
+/// The *state* is data that editors save along with the file's bytes, to merge their changes. It is
+/// opaque to the server. See `ops/design/editing.md`.
 extension DriveRequest {
     /// The bytes, their Base64, the response, and its compressed form.
     private static var memoryPerOpenedByte: Int { 5 }

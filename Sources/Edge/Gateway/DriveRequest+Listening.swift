@@ -31,6 +31,8 @@ extension DriveRequest {
     package func hold(for topics: [WatchTopic], seconds: Int) async throws -> Bool {
         let (exchange, watch) = (self.exchange, self.drives.watchers.makeWatch())
         let end = min(exchange.loop.now + .seconds(Int64(seconds)), self.credentialCheckTime)
+        // A request that was woken and finds nothing new keeps its first deadline. Otherwise each
+        // wakeup would prolong the wait.
         let limit = exchange.request.heldUntil ?? end
         guard exchange.loop.now < limit else { return false }
         try await self.follow(topics, with: watch, since: exchange.began)
@@ -83,6 +85,7 @@ extension DriveRequest {
 extension Gateway {
     /// Waits for a new listener's turn, and throws 429 if too many are waiting.
     package func admitListener(_ exchange: APIExchange) async throws {
+        // A long poll that is dispatched again was admitted before it was parked.
         guard exchange.request.heldUntil == nil else { return }
         try await self.drives.watchers.admit(on: exchange.loop)
     }

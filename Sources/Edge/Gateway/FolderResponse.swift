@@ -32,6 +32,9 @@ package enum FolderResponse {
             )
         }
         let size = archive.sizeBytes
+        // A client resumes only if the ETag is the same, so it must cover all that decides the
+        // archive's bytes. Besides the folder, that is the zip layout and the virus scan verdicts,
+        // which change the archive's notes but not the folder.
         let notes = archive.notesChecksum == 0 ? "" : "-\(archive.notesChecksum)"
         let tag = "\"\(folder.item.etag)-zip\(ZipLayout.version)\(notes)\""
         var headers = self.headers("application/zip", "\(name).zip", exchange)

@@ -23,6 +23,10 @@ package struct S3API: EdgeAPI {
     /// The prefixes of the headers that an S3 signature covers, or must cover, without naming them.
     private static let signedHeaders = ReuseKey.names("x-amz-", "content-type", "content-md5")
 
+    /// Decides whether a response may be reused for other requests, and under which cache key.
+    ///
+    /// Only anonymous and presigned requests get a key. They get none if a header that the key
+    /// omits could change the answer or the validity of the signature.
     package static func classify(_ head: RequestHead) -> RequestClass {
         guard !head.headers.contains("authorization"), head.path.count > 1 else {
             return RequestClass(head, for: Self.self)
@@ -43,6 +47,7 @@ package struct S3API: EdgeAPI {
         guard !Self.has(Self.signedHeaders, head) else { return false }
         return QueryParameter.split(head.query ?? []).allSatisfy { parameter in
             guard parameter.name.elementsEqual("X-Amz-SignedHeaders".utf8) else {
+                // A percent-encoded name could be another spelling of `X-Amz-SignedHeaders`.
                 return !parameter.name.contains(UInt8(ascii: "%"))
             }
             return parameter.value?.elementsEqual("host".utf8) == true
@@ -102,6 +107,9 @@ package struct S3API: EdgeAPI {
     }
 
     /// Refuses all requests alike until one is authorized, since drives are named after users.
+    ///
+    /// If a missing bucket got 404 and an existing one 403, anybody could test which usernames
+    /// exist. Transient errors pass unchanged, so that clients retry.
     private func respond(toAnonymous exchange: APIExchange) async throws {
         var request: S3Request?
         do {

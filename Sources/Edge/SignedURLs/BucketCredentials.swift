@@ -18,6 +18,8 @@ struct BucketURL: Credential {
         -> Identity<SignedURLScope>
     {
         let policy = self.url.policy
+        // `verify` is repeated while a transfer runs. The first call follows the check of the
+        // signature, but by a later one the signing key may no longer be valid.
         if earlier != nil { try await self.api.urls.checkKey(of: self.url, lookups) }
         let scope = try await self.api.scopes.scope(of: self.bucket, lookups)
         try scope.checkOwner()

@@ -105,6 +105,7 @@ final class VerifiedSignatures: Sendable {
         writer.writeBytes(signer.publicKey.bytes)
         writer.write(hash == .sha256)
         writer.writeBytes(parsed.signature)
+        // The other texts differ only in the URL's scheme, so the first identifies them all.
         writer.writeBytes(texts[0])
         let name = SHA256.hash(writer.bytes)
         if self.names.withLock({ $0.contains(name) }) { return true }

@@ -128,6 +128,7 @@ package final class SignedURLAPI: EdgeAPI {
         }
         var request = AccessRequest(head.method == .put ? .putObject : .deleteObject, key)
         request.precondition = try ObjectPrecondition(head.headers)
+        // Whether `If-Match` succeeds tells about the object, which a write-only URL must not.
         guard request.impliedRead == nil || policy.methods.contains(.read) else {
             throw Refusal(.outsideScope, "A condition on the ETag needs a URL that also allows GET")
         }

@@ -139,7 +139,8 @@ package final class SignedURLScopes: Sendable {
         }
         let key = ListName(bucket: name, revision: bucket.revocations.revision)
         let list = try await self.lists.value(key, in: self.environment, deadline: deadline) {
-            // A change to the list changes its revision, in the bucket's row.
+            // A change to the list changes its revision, in the bucket's row. The request has
+            // already read that row, so this lookup adds nothing to its basis.
             let found = try await Basis.using(only: [], from: nil) {
                 try await self.source.revokedURLs(of: name, deadline: deadline)
             }

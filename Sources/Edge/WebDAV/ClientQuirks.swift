@@ -54,6 +54,9 @@ package struct ClientQuirks {
     }
 
     /// Returns whether the client may delete the item through this spelling of its path.
+    ///
+    /// This is stricter than `matches`, which accepts another Unicode normalization. A client that
+    /// deletes an old spelling still has the file under the new one, so the file must stay.
     func mayDelete(_ item: LocatedItem, by path: ItemPath) -> Bool {
         self.isCaseInsensitive || item.isSpelled(as: path)
     }

@@ -82,6 +82,8 @@ package struct DAVRequest: DriveRequest {
         guard path.isInTree, !path.names.isEmpty else { return path }
         var inside = path.entering(try await self.listMounts(bypassCache: false))
         // Another edge may just have listed a mount that isn't in this one's cache yet.
+        // Bypass the cache only if the name could be a mount's, which has its owner in parentheses,
+        // and isn't that of one of the user's own items.
         if inside.mount == nil, let name = path.treeName, MountedItem.mayHave(name),
             try await self.find(ItemPath([name]), in: self.user.drive) == nil
         {

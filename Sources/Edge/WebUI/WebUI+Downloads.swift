@@ -9,6 +9,7 @@ import Primitives
 /// The download limit of links.
 extension WebUI {
     private static let refundTimeout: Duration = .seconds(10)
+    /// The longest *probe*: a request for a file's first bytes, which doesn't count as a download.
     private static let maxProbeBytes: UInt64 = 2
     /// In a smaller file, a probe could reveal much of a secret.
     private static let minProbedBytes: UInt64 = 256
@@ -31,7 +32,8 @@ extension WebUI {
         let ticket = request["ticket"].flatMap { UInt64($0, radix: 16) }
         if ticket == nil, link.isUsedUp { throw Self.downloadLimitReached }
         guard exchange.head.method != .head else { return try await send() }
-        // No list of robots is complete.
+        // No list of robots is complete. An unknown client may be a mail scanner, which would use
+        // up a download before the recipient opens the link. So it must ask explicitly.
         guard request.action != nil || request.client != .unknown else {
             throw Refusal(
                 .link(.unknownClient),
@@ -61,6 +63,8 @@ extension WebUI {
         }
         var failure: (any Error)?
         do { try await send() } catch { failure = error }
+        // The whole response was charged to the ticket in advance. If it was interrupted, credit
+        // the unsent bytes, so that the client can resume without using another download.
         if let admitted, admitted.lengthBytes > exchange.offeredBytes {
             // If this fails, the client has fewer bytes left to resume with.
             _ = await self.count(

@@ -89,6 +89,8 @@ extension WebUI {
                 "Upload-Key must have at least \(Self.minKeyBytes) random characters")
         }
         let hash = SHA256.hash(Array("file request".utf8) + opened.link.token.sha256 + key)
+        // The prefix lets the drive find all unfinished uploads of one link, to abort them
+        // together.
         let resumeKey = Array((opened.link.uploadPrefix + hash).prefix(hash.count))
         let document =
             if request["chunk"] == nil {
@@ -115,6 +117,8 @@ extension WebUI {
         plan.details.modifiedNanoseconds = Self.modificationTime(document?["modified_at"]?.text)
         let network = ClientNetwork(opened.exchange.clientAddress)
         let route = Array(TenantContext.current.tenant.path.dropFirst().dropLast())
+        // Unfinished uploads are limited. At the limit, the drive groups them by these hashes and
+        // aborts one of a sender who has more, so that one visitor can't lock out the others.
         plan.divisions = (route + [network.site, network.text]).map { StableHash.of($0.utf8) }
         let upload: FileUpload
         do {

@@ -25,6 +25,8 @@ import Primitives
     fileprivate static let team = "team"
 
     /// Returns whether any mount could have this name.
+    ///
+    /// Every mount's name shows its owner in parentheses, as in `Plans (anna)`.
     package static func mayHave(_ name: ItemName) -> Bool { name.utf8.contains(UInt8(ascii: "(")) }
 
     /// Returns whether the mount may have this name, which must still show the owner (see

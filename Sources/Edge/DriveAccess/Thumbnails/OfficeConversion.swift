@@ -17,6 +17,7 @@ package enum OfficeConversion {
         of file: FoundObject, _ format: FileFormat, in drive: BucketName, _ drives: DriveAccess,
         on loop: any EventLoop, startingBy deadline: Instant
     ) async throws -> FoundObject {
+        // The number is an index into `components` in `CThumbnail/Office.c`.
         let (number, needs): (UInt64, DecoderPackage) =
             switch format.type {
             case .spreadsheet: (1, .calc)
@@ -39,6 +40,7 @@ package enum OfficeConversion {
     ) async throws -> FoundObject {
         guard try await drives.objects.metadata.hasReached(.thirdRelease, deadline: deadline)
         else { throw DecodeError.upgrading }
+        // Component 3 is Calc too, but writes a grid instead of a PDF.
         let job = DecoderJob(name: "office", number: 3, needs: .calc, outputBytes: Self.outputBytes)
         let grid = try await drives.derive(
             .grid, of: file, from: file, by: job, in: drive, on: loop, startingBy: deadline

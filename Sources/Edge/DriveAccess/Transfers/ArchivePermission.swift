@@ -46,6 +46,8 @@ final class ArchivePermission {
         }
         authorization?.release(self.requirement.take())
         guard !files.isEmpty else { return }
+        // The listing has checked these files. While it is younger than the interval between two
+        // checks of a running request, another query would gain nothing.
         if self.drives.environment.now - self.listed >= Authorization.period {
             let deadline = self.drives.stepDeadline
             do {

@@ -8,6 +8,9 @@ import Primitives
 ///
 /// Methods throw a `DriveRefusal` if the drive rejects the operation, and an `AccessError` if the
 /// cluster fails it.
+///
+/// A *planned* upload declares the file's size in advance, and can complete when its last part
+/// arrives. An *open-ended* one takes parts of any size until the client completes it.
 package struct FileUploads: Sendable {
     /// The maximum size of a file, and of a part.
     package static let maxBytes: UInt64 = 40 << 40
@@ -69,6 +72,7 @@ package struct FileUploads: Sendable {
                 refusal = try await drive.refusalOfUpload(to: ItemPath(from: upload.item))
             }
             switch refusal {
+            // Only the permission matters here. A full drive must not make the upload disappear.
             case nil, .quotaExceeded: return upload
             case .forbidden: throw DriveRefusal.forbidden
             case .some: throw DriveRefusal.noSuchUpload

@@ -13,6 +13,7 @@ package struct UploadParts {
     var revision: UInt64 = 0
     /// The parts, in ascending order.
     package internal(set) var kept: [ListedPart] = []
+    /// The parts that were uploaded but don't belong to the file. The sweep releases them.
     var leftOut = PartSet()
 
     package mutating func keep(only numbers: [PartNumber]) {
@@ -86,6 +87,8 @@ package struct UploadParts {
                 )
             }
         }
+        // Only blocks that span parts had to be read. A result without any is cheap to compute
+        // again, and would take the place of an expensive one in the small cache.
         drives.uploadHashes.forget(key) { $0.spanning.all.isEmpty }
         guard var hashes else { return Hashes() }
         // Release 0.2.0 can't read the names.

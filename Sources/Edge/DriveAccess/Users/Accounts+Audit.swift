@@ -42,6 +42,8 @@ extension Accounts {
             if success ?? outcome == outcome { try await self.record(events) }
             return outcome
         }
+        // An entry's key in the log normally has its command's log position, which an edge can't
+        // know. A random number takes its place, and stays the same if the command is repeated.
         let id = self.environment.randomNumber()
         let entries = events.enumerated().map { index, event in
             QueuedAudit(
@@ -51,6 +53,8 @@ extension Accounts {
         let audit = CommandAudit(entries, on: success.map { CommandResult($0) })
         let outcome = try await self.submit(command, audit: audit)
         guard success ?? outcome == outcome else { return outcome }
+        // For a drive in another slot, the command has only queued the entries. The leader would
+        // deliver them too, but possibly after this call has returned.
         for drive in Set(entries.map(\.drive)).sorted() where drive.slot != slot {
             try await self.cluster.deliver(
                 entries.filter { $0.drive == drive }, deadline: self.deadline)

@@ -24,11 +24,15 @@ extension Accounts {
         }
         let field = section.secretField?.name
         let secret = field.flatMap { changes[$0] } ?? ""
+        // A new secret must not be among the plain values. An empty one stays there, since that is
+        // how a field is reset.
         var change = ChangeConfig(
             section.name, values: changes.filter { $0.key != field || secret.isEmpty })
         let names = changes.keys.sorted().joined(separator: ", ")
         let events =
             names.isEmpty ? [] : self.events(.configChanged, name: section.name, [.changed: names])
+        // A secret is stored wrapped by the master key. If that key is rotated in between, the
+        // command answers `.wrongMasterKey`, and the secret must be wrapped again.
         for _ in 0..<Self.wrappingAttempts {
             if !secret.isEmpty {
                 change.wrappedSecret = try await self.cluster.generate(

@@ -36,6 +36,8 @@ extension Accounts {
         guard let token, token.purpose == .confirmation, token.user == name else {
             throw AccountError.linkExpired
         }
+        // The token from the mail is the credential for this change, in place of a session. The
+        // leader verifies it again, so `.forbidden` means that it is no longer valid.
         var owner = self
         owner.credential = .signedInUser(secret: secret)
         do {

@@ -29,9 +29,12 @@ extension Accounts {
         let recovery = (0..<Self.recoveryCodes).map { _ in
             Base32.encode(self.environment.randomBytes(Self.recoveryCodeBytes)).lowercased()
         }
+        // A secret is stored wrapped by the master key. If that key is rotated in between, the
+        // command answers `.wrongMasterKey`, and the secret must be wrapped again.
         for _ in 0..<Self.wrappingAttempts {
             let made = try await self.cluster.generate(
                 .existing(.twoFactor(user), secret: secret), deadline: self.deadline)
+            // `lastStep` marks the confirming code as used, so that it can't also sign in.
             let factor = TwoFactor(
                 wrappedSecret: made.wrapped, recoveryCodes: recovery.map { TokenHash(of: $0) },
                 lastStep: step)

@@ -4,6 +4,9 @@ import IORuntime
 import Primitives
 
 /// Webhooks, which are credentials of the users who create them.
+///
+/// A webhook stores its creator's `User.keyEpoch`. It is *revoked* once the two differ, as after a
+/// password change. Its row remains, so every lookup must compare them.
 extension Accounts {
     private static let webhookSecretBytes = 32
 
@@ -41,6 +44,7 @@ extension Accounts {
     ) async throws -> (id: WebhookID, secret: String) {
         let stored = try await self.index.webhooks(of: subject.user)
         let epoch = try await self.find(UserQuery(subject.user))?.keyEpoch ?? 0
+        // Deleting revoked webhooks here bounds the rows of one user.
         for revoked in stored where revoked.epoch != epoch {
             _ = try await self.submit(ChangeWebhook(.delete, revoked.id, of: subject.user))
         }
@@ -51,7 +55,10 @@ extension Accounts {
         let id = WebhookID(number, in: folder.drive)
         let secret = self.environment.randomBytes(Self.webhookSecretBytes)
         guard let cipher = try await self.cipher(for: id) else { throw DriveRefusal.noSuchItem }
+        // A URL's path or query may contain a secret, so only its origin is stored in plain text.
         let encrypted = cipher.encrypt(url)
+        // A secret is stored wrapped by the master key. If that key is rotated in between, the
+        // command answers `.wrongMasterKey`, and the secret must be wrapped again.
         for _ in 0..<Self.wrappingAttempts {
             let wrapped = try await self.cluster.generate(
                 .existing(.webhook(id), secret: secret), deadline: self.deadline

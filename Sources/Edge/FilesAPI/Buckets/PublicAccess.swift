@@ -32,6 +32,7 @@ struct PublicAccess {
         ]
     }
 
+    /// Whether the policy has any statement besides the one that `changesToPublic` adds.
     var hasCustomPolicy: Bool { self.statements.contains { $0 != self.publicRead } }
 
     /// `public`, `custom-public`, `private`, or `per-object` if that depends on each object's ACL.

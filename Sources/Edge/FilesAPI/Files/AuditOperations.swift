@@ -19,6 +19,8 @@ enum AuditOperations {
         if isAboutAccount, let account = UserName(drive.text), account != subject.user,
             try await request.actsAsAdministrator()
         {
+            // An administrator has no role in the drive, so read as its owner. The filter below
+            // keeps only the entries without an item, which hides those about files.
             subject = account.subject
         } else {
             try await GrantOperations.checkManager(of: FileReference(drive, ItemPath()), request)
@@ -55,6 +57,8 @@ enum AuditOperations {
             ActivityDocument(
                 time: ISOTime.text($0.time), action: "\($0.action)", username: $0.user.text)
         }
+        // The entries are newest first. Unless they reach back to the item's creation, earlier ones
+        // are missing.
         let isComplete = entries.last?.action == .created
         await request.respond(.ok, ItemActivityDocument(entries: documents, complete: isComplete))
     }

@@ -33,6 +33,9 @@ enum ChangeOperations {
         if let text {
             var cursor = try ChangeCursor(cursor: text, field: "since")
             let seen = try self.seen(request)
+            // Wait only if there is nothing to answer yet. In the middle of a pass, the next page
+            // is due. And only the query checks that the numbers in `seen` are from the drive's
+            // history.
             if cursor.places.isEmpty, seen.isEmpty, wait > 0,
                 try await self.holds(request, for: folder, after: cursor.since, seconds: wait)
             {
@@ -43,6 +46,9 @@ enum ChangeOperations {
                 in: folder.drive, for: subject, start: cursor.places, limit: limit,
                 includesAncestors: ancestors, snapshot: try self.snapshot(request),
                 acceptsPlaceholders: try request.flag("placeholders"))
+            // After a restore from a backup, the cursor may refer to changes that the drive has
+            // lost. Such a cursor fails one of these checks. The client then gets 409 if it has
+            // sent `restore_generation`, and otherwise a new cursor with `reset`.
             if let changes = try await self.changes(query, request),
                 cursor.driveCreated == changes.driveCreated,
                 cursor.since <= changes.folder.item.change
@@ -154,6 +160,9 @@ enum ChangeOperations {
 }
 
 /// A client's position in the change feed. Clients treat it as an opaque string.
+///
+/// A *pass* is the series of pages that reports all changes after `since`. It advances `since` only
+/// with its last page.
 @Wire struct ChangeCursor: WireMessage, Equatable {
     let since: VersionID
     /// See `ItemChanges.driveCreated`.

@@ -84,6 +84,7 @@ enum ContentOperations {
         upload.details.isOwnerOnly = try request.choice("owner_only")
         upload.details.compression = try await request.declaredCompression(
             request.parameter("compression"))
+        // These two details are stored in formats that older nodes can't read.
         if let encoding = try RequestValue.encoding(request.parameter("encoding")) {
             let metadata = request.drives.objects.metadata
             try await metadata.require(.thirdRelease, deadline: request.deadline)

@@ -139,6 +139,8 @@ enum DownloadURLOperations {
         try found.scan?.requireReadable()
         guard let latest = found.item.file else { throw DriveRefusal.wrongKind }
         let head = found.object?.head ?? latest.head
+        // An item's details describe its current version, so they must not be reported for an old
+        // one. Likewise, the file's hashes don't match the bytes of a thumbnail.
         let details = head.version == latest.head.version ? latest.details : FileDetails()
         func hash(_ bytes: [UInt8]?) -> String? {
             wanted.thumbnail != nil ? nil : bytes.map { Hex.encode($0) }

@@ -24,6 +24,8 @@ enum FetchOperations {
         try await request.checkRestoreGeneration(body.restoreGeneration, of: drive)
         let fetch = FileFetch(
             files, in: drive, for: try request.subject, request.drives, on: request.exchange.loop)
+        // Small outputs are collected in `piece`. A large one is sent without that copy, and waits
+        // here until the piece before it has been returned.
         var large: ArraySlice<UInt8>?
         var headers = request.exchange.makeHeaders()
         headers.addChecked("Cache-Control", "no-store")

@@ -34,6 +34,7 @@ enum NotificationOperations {
         try await request.gateway.admitListener(exchange)
         let view = try await ChangeView(request, followsAccount: request.flag("account"))
         try await request.follow(view.topics, with: watch, since: exchange.began)
+        // Once `push` has the watch, it ends it with the socket. Until then, this function must.
         var isPushing = false
         defer { if !isPushing { watch.end() } }
         guard let socket = try await exchange.switchToWebSocket() else { return }

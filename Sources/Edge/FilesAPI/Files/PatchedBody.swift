@@ -6,6 +6,9 @@ import ObjectAccess
 import Primitives
 
 /// The content that a patch builds from a base file. The patch is applied as it arrives.
+///
+/// A client that changes a little of a file sends a `Patch` instead of the content. Each of its
+/// commands either copies a range of the *base*, a stored version, or brings literal bytes.
 final class PatchedBody: BodySource {
     /// How much of the patch is read ahead to parse a command.
     private static let readAheadBytes = 4 << 10

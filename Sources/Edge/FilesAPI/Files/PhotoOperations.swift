@@ -23,6 +23,7 @@ enum PhotoOperations {
         var search = try await self.search(request)
         search.limit = 1
         let page = try await search.page(deadline: request.deadline)
+        // The counts cover all matches, whatever the page's limit. January 2015 is 201501.
         let months = page.months.sorted { $0.key > $1.key }.map { month, count in
             PhotoMonthsDocument.Month(
                 month: "\(month / 100)-\(String(month).suffix(2))", count: Int(count))
@@ -102,6 +103,7 @@ enum PhotoOperations {
         }
         file.add(.width, .integer(details.width))
         file.add(.height, .integer(details.height))
+        // Setting bit 24 keeps the leading zeros of the six hexadecimal digits.
         file.add(.color, .text("#\(String(details.color | 1 << 24, radix: 16).suffix(6))"))
         if let length = details.durationMilliseconds { file.add(.duration, .integer(length)) }
         if let camera = details.camera { file.add(.camera, .text(camera)) }

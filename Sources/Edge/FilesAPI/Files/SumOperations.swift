@@ -9,6 +9,10 @@ import ObjectAccess
 import Primitives
 
 /// The hashes by which a client finds out which parts of a file it needn't transfer.
+///
+/// Without `piece_size`, the response has the hash of each block. With it, the response has a
+/// `PieceSum` for each *piece* of that size in a range of blocks, so that a client can find the
+/// unchanged bytes within a block.
 enum SumOperations {
     private static let blockBytes = Int(CatalogLimits.blockBytes)
     /// The maximum number of block hashes in a page, which covers 16 GiB.
@@ -55,6 +59,7 @@ enum SumOperations {
     ) async throws {
         let blocks = FileBlocks(reader, forClients: true)
         let hashes = try await blocks.hashes(from: first, limit: Self.pageBlocks)
+        // `hashes` has 32 bytes for each block.
         let next = first + hashes.count / 32
         let page = BlockHashesDocument(
             versionID: "\(reader.head.version)", size: reader.head.size,

@@ -220,6 +220,7 @@ enum UsageOperations {
         guard isCSV else {
             return await request.respond(.ok, document(page.items, page.nextCursor))
         }
+        // A client that sets `limit` gets only that page, also as CSV.
         var next = request.parameter("limit") == nil ? page.next : nil
         try await self.sendCSV(page.items.map(\.json), name, columns, request) {
             guard let after = next else { return nil }

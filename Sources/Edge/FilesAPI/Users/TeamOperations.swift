@@ -33,6 +33,8 @@ enum TeamOperations {
             members += team.members.count
             return members <= Self.maxMembersPerPage
         }
+        // Only a client that has sent `limit` or `cursor` gets a shortened page. Any other would
+        // take it for the whole list.
         if page.isExpected, fitting.count < page.items.count {
             (page.items, page.next) = (Array(fitting), fitting.last?.name)
         }
@@ -82,6 +84,7 @@ enum TeamOperations {
             }
         } catch {
             var refusal = Refusal(of: error)
+            // Users and teams share their errors, but this request calls the field `name`.
             if refusal.field == "username" { refusal.field = "name" }
             throw refusal
         }

@@ -46,6 +46,8 @@ package struct LinkSecret: Credential {
             let holder = Holder(opened: opened, key: try await self.provePassword(of: link))
             return Identity(holder, sender: link.visitor, limits: .init(expires: link.expires))
         }
+        // This is a repeated check of a running request, which has proved the password already. It
+        // goes on unless the link's settings have changed what it was allowed.
         let before = earlier.holder.opened.link
         // A link with a download limit can't open an editor, so a new limit closes open ones.
         let isLimited = before.options.maxDownloads == nil && link.options.maxDownloads != nil

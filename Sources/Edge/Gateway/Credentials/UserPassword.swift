@@ -82,6 +82,7 @@ extension Gateway {
     package func authorize(
         name: String, password: String, label: String, for exchange: APIExchange
     ) async throws -> Authorized<SignedInUser> {
+        // An app password is a session's token, which names its user, so `name` isn't needed.
         guard BearerToken(password) == nil else {
             do {
                 return try await self.authorize(SessionToken(password, self.users), for: exchange)

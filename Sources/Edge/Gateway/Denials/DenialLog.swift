@@ -38,6 +38,8 @@ package final class DenialLog: Sendable {
         private(set) var refused = 0
 
         mutating func take(for share: String) -> Bool {
+            // Separate totals keep a flood of unauthenticated requests from using up the tenants'
+            // budget.
             let pool = share.hasBytePrefix(DenialLog.networkPrefix) ? 1 : 0
             guard self.totals[pool] < Self.maxTotal, self.shares[share] ?? 0 < Self.maxPerShare
             else {

@@ -63,6 +63,8 @@ package struct HotPath: Sendable {
         let count = transport.respondNow(head, body: body)
         self.responses.add()
         self.slices.countHot(count, of: response.head)
+        // The request is metered here only if it is complete. Otherwise the ordinary path takes
+        // over the response, and meters it.
         guard count == body.count else { return false }
         transport.attribute(to: tenant)
         self.meter.record(requests: 1, bytes: UInt64(count), by: tenant)

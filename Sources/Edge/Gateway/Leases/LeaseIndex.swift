@@ -3,6 +3,10 @@ import IORuntime
 import Primitives
 
 /// An edge's leases, by their keys and by the invalidations that drop them. It does no I/O.
+///
+/// A lease is *dropped* when it may serve no new requests. A reusable lease is *watched* until
+/// then, under its *targets*: the invalidations that drop it. A cache node learns of its drops by
+/// polling its *feed*. If the edge can't list all that the node has missed, it reports a *gap*.
 package struct LeaseIndex: Sendable {
     enum Key: Hashable, Sendable {
         /// A lease for the edge's own clients.
@@ -73,6 +77,8 @@ package struct LeaseIndex: Sendable {
     /// Drops the leases under a target, and remembers the time for those that are being issued.
     package mutating func invalidate(_ target: InvalidationTarget, at now: Instant) {
         self.history.record(target, at: now)
+        // Sorting keeps the order of the feeds independent of the dictionary's, so that simulations
+        // are repeatable.
         guard let leases = self.watched[target]?.values.sorted(by: { $0.number < $1.number }) else {
             return
         }

@@ -148,6 +148,8 @@ extension LeaseTable {
             state.attached.insert(path, for: key, sizeBytes: 1)
             return path
         }
+        // If the node got this chunk under another path, it probably still has it, but can't say so
+        // for this one. For the same path, trust its `Holdfast-Have` header.
         return firstPath == path && have != "\(chunk)"
     }
 

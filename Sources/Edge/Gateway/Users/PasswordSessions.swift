@@ -62,6 +62,7 @@ final class PasswordSessions: Sendable {
         throw Refusal.tooManyPasswords(waitSeconds: UInt64(clamping: wait.components.seconds + 1))
     }
 
+    /// Takes back the wrong guess that `admit` has counted, once the password has proved right.
     func verified(_ key: [UInt8], from source: Source) {
         self.delays.withLock { $0.forgive(source, guess: GuessDigest(salted: key)) }
     }

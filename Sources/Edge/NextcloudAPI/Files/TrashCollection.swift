@@ -41,6 +41,7 @@ struct TrashCollection {
 
     /// Returns the item that an entry's name refers to.
     private func item(_ name: String) async throws -> DriveItem {
+        // In `notes.doc.d42`, only digits follow the last `d`, whatever the file is called.
         guard let mark = name.utf8.lastIndex(of: UInt8(ascii: "d")),
             let number = UInt64(name[name.index(after: mark)...])
         else { throw DAVProblem.notFound }

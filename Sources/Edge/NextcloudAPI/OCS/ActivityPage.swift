@@ -33,6 +33,8 @@ struct ActivityPage {
         if id <= 0 {
             self.since = nil
         } else {
+            // An ID of 31 bits is a tick modulo `maxID`, so take the latest tick that it can mean.
+            // A larger ID has the whole tick. Both are one more than that, since 0 means no cursor.
             let tick = min(id - 1, latest)
             self.since = id > Self.maxID ? tick : latest - (latest - tick) % Self.maxID
         }
@@ -62,6 +64,8 @@ struct ActivityPage {
         for entry in entries {
             let tick = Self.tick(of: entry.time)
             if let since, !self.precedes(since, tick) { continue }
+            // Entries of one tick would have the same ID, so only the first is shown, and the
+            // others are counted.
             if self.byTick[tick] != nil {
                 self.byTick[tick]?.others += 1
             } else if let number = entry.item {

@@ -9,6 +9,9 @@ import Primitives
 import WebDAV
 
 /// Nextcloud's notifications API. It lists the user's unread notifications.
+///
+/// The list also has *hints*, which aren't in the inbox. Each tells a desktop client's user about a
+/// team drive, which syncs only once it is selected. See `TeamDriveHints`.
 @Memberwise struct OCSNotifications {
     static let prefix = ["apps", "notifications", "api", "v2"]
     static var capabilities: JSONValue {

@@ -54,6 +54,8 @@ enum OCSOperations {
                 return true
             }
             (status, message) = (problem.status, problem.message)
+            // Version 1 sends an error with HTTP 200, and the denial of a successful response is
+            // recorded only if it is noted as partial.
             if isV2 {
                 request.exchange.denial = problem.refusal.denial
             } else {

@@ -89,6 +89,7 @@ import WebDAV
             let number = self.request.syncID(of: located.item, in: notice.item.drive).number
             let sender = senders[notice.sharedBy] ?? notice.sharedBy.text
             let path = JSONValue.text("/\(notice.name)")
+            // In OCS, 0 is a share with a user, and 1 a share with a group, which is a team here.
             let kind: Int = notice.recipient == self.request.user ? 0 : 1
             let seconds = share.recorded.milliseconds / 1_000
             documents.append([

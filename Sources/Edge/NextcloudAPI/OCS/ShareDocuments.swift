@@ -86,6 +86,8 @@ struct ShareDocuments {
         for (depth, number) in located.ancestors.enumerated() {
             let item = DriveItem(number, in: drive)
             guard let mount = self.mounts.first(where: { $0.item == item }) else { continue }
+            // The mount's name replaces the path down to it. If Team/Plans is mounted as Shared,
+            // Team/Plans/a.txt is /Shared/a.txt.
             return join([mount.name] + Array(names.dropFirst(depth)))
         }
         return nil

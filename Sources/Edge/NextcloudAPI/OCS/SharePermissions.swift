@@ -43,6 +43,8 @@ enum SharePermissions {
         }
         let role = try self.role(in: form, on: item, isLink: isLink)
         guard !isLink, bits & self.share != 0 else { return role }
+        // The bits of an editor plus resharing stand for a manager. An existing manager stays one,
+        // but this API doesn't promote anybody.
         if old.access.role == .manager, role == .editor { return .manager }
         // The Android app's "Can edit" includes resharing, also when only the expiry changes.
         let isPreset = role == .editor && head.userAgent?.containsBytes("(Android)") == true

@@ -36,6 +36,8 @@ extension DesktopDevice {
                 return try await self.delete(parts, of: item)
             }
         }
+        // The device has seen all of it. The condition keeps a file that arrives after this check
+        // from being deleted too.
         try await FileMethods.delete(target, if: .change(item.change), self.request)
     }
 
@@ -82,6 +84,8 @@ extension DesktopDevice {
                 try await drives.drive(name, for: subject, deadline: deadline).delete(
                     ItemPath(from: part.number), precondition: .change(part.change))
             }
+            // A subtree that has changed meanwhile has something unseen, so it is right that it
+            // stays.
             for case .failure(let error) in results where !error.isLostRace { throw error }
         }
     }

@@ -12,6 +12,11 @@ import WebDAV
 ///
 /// These clients delete and move without conditions, and record ETags for work that has failed.
 /// This type compensates, using what the leader of the drive's group has noted about the device.
+///
+/// A *run* is one pass of the client: it lists its root, then each folder whose ETag differs from
+/// the one in its *journal*, its local database, and then transfers and deletes. A *note* records
+/// what the device has listed or transferred. Each request may reach another edge, so the notes are
+/// in the leader's memory. See `SyncEvidence` and `ops/design/webdav.md`.
 struct DesktopDevice: SyncDevice {
     let request: DAVRequest
     let drive: BucketName
@@ -139,6 +144,8 @@ struct DesktopDevice: SyncDevice {
             try await self.renewListedETags(from: child, at: ancestors + [child.number], in: run)
             isRenewed = true
         }
+        // Renewing a subfolder's ETag has changed this folder's too, so only the deepest listed
+        // folders need a command.
         if !isRenewed { try await self.renewETag(of: folder) }
     }
 

@@ -11,6 +11,10 @@ import WebDAV
 ///
 /// The File Provider has no sync runs. It lists a folder, and downloads a file, when the user opens
 /// it. So a listing shows what the user may delete, but not which content a save is based on.
+///
+/// The leader of the drive's group keeps *notes* on what the device has listed and transferred. The
+/// two `DesktopDevice`s here each give access to one table of them. An item's `revision` is the
+/// last change to the item itself, while a folder's `change` also covers all below it.
 struct FileProviderDevice: SyncDevice {
     private let request: DAVRequest
     /// Notes the revision of each item that the device has transferred, created or moved, and
@@ -135,6 +139,7 @@ struct FileProviderDevice: SyncDevice {
         return isAllSeen ? nil : parts
     }
 
+    /// Returns whether the device has seen a change, because one of the notes is at least as new.
     private static func isCovered(_ change: VersionID, by notes: VersionID?...) -> Bool {
         notes.compactMap { $0 }.contains { change <= $0 }
     }

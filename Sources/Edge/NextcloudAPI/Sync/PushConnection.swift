@@ -107,6 +107,8 @@ struct PushConnection {
 
     /// Authenticates the client, reads its tree, and watches that from now on.
     func update() async throws -> Update {
+        // Take the time before reading. The watch follows its topics from then on, so a change that
+        // arrives during these reads isn't missed.
         let start = self.exchange.loop.now
         let changes = self.watch?.takeChanges() ?? .all
         let request = try await self.dav.authenticate(self.exchange, (self.name, self.password))

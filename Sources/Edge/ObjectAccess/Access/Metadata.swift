@@ -39,6 +39,8 @@ package struct Metadata: Sendable {
             }
             return outcome
         } catch {
+            // The closure above can only throw a `ClusterError`, so it reports a revocation as
+            // `.unavailable`. Throw the denial instead, or the client would retry.
             if case .unavailable = error, let denial = self.authorization?.denial { throw denial }
             throw AccessError(error)
         }
@@ -63,6 +65,8 @@ package struct Metadata: Sendable {
         _ query: Q, deadline: Instant
     ) async throws -> QueryResult<Q.Answer> {
         let result = try await self.cluster.query(query, deadline: deadline)
+        // A drive answers alike for a missing item and a hidden one. Remember the query, so that
+        // `DenialLog` can find out after the response which it was.
         var isRefused = result.found == nil
         if Q.self == UploadPreflightQuery.self {
             isRefused = isRefused || (result.found as? UploadPreflight)?.refusal != nil

@@ -79,6 +79,8 @@ package struct BucketHandle {
         var command = ConfigureBucket(
             self.name, change, owner: owner, audit: audit, basis: basis?.digest,
             furtherChanges: further)
+        // Nobody could delete locked versions that exceed the quota, so such a bucket reserves
+        // quota before it grows. See `BucketUsage.epoch`.
         if case .objectLock = change { command.reservesQuota = true }
         switch try await self.metadata.submit(command, deadline: self.deadline) {
         case .bucketConfigured: return

@@ -163,6 +163,8 @@ package struct Buckets: Sendable {
                 name: name, owner: owner, wrappedKey: wrapped.bytes,
                 limitBytes: drive?.limitBytes(for: name),
                 maxItems: drive?.maxItems(for: name) ?? .max, settings: settings, audit: audit)
+            // Nobody could delete locked versions that exceed the quota, so such a bucket reserves
+            // quota before it grows. See `BucketUsage.epoch`.
             create.reservesQuota = settings.objectLock != nil
             switch try await self.metadata.submit(create, deadline: deadline) {
             case .bucketCreated: return .created

@@ -8,6 +8,9 @@ import Primitives
 /// index. It contains the format version (1), the number of frames and the size of each (4 bytes
 /// each, little-endian), and the encrypted frames. Nothing is synced and there is no checksum: a
 /// file that is torn, stale or misplaced fails authentication when it is read.
+///
+/// `SHARD` is one of 256 subdirectories, chosen by the chunk's name. `LABEL` is a hash by which a
+/// cache node finds the chunk again after a restart (see `SliceReader.label`).
 package struct SliceFiles: Sendable {
     private static let formatVersion: UInt8 = 1
     private static let maxHeaderBytes = 5 + 4 * SliceCache.framesPerSlice

@@ -14,6 +14,8 @@ extension TTLCache {
             keys.append(key)
         }
         ranks.sort()
+        // Rank each value by its owner's running total. If ada has three values of cost 1 and ben
+        // has one, hers rank 1, 2 and 3, and his ranks 1. So she loses two before he loses any.
         var held: [String: Int] = [:]
         for index in ranks.indices {
             ranks[index].cost += held[ranks[index].owner] ?? 0

@@ -31,6 +31,8 @@ package struct ChunkRun: WireMessage, Equatable {
     }
 
     /// Returns at most `maxChunks` chunks, starting with the one that contains `position`.
+    ///
+    /// The result lists their keys, and no longer has the bucket's.
     package func limited(from position: UInt64, maxChunks: Int) -> ChunkRun {
         var (first, start) = (0, self.start)
         for chunk in self.chunks {

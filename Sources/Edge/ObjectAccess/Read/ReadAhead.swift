@@ -20,7 +20,11 @@ struct ReadAhead {
 
     /// Whether the client was so slow that fetched bytes were dropped.
     private(set) var hasStalled = false
+    /// The bytes that the client has read promptly since it last stalled.
+    ///
+    /// Unless the range is a seek, it starts with a credit of `initialSlices`.
     private var sequentialBytes: Int
+    /// The window that the waits call for, before `sequentialBytes` limits it.
     private var slices = Self.initialSlices
     private var isSlow = false
     private var last: (arrival: Instant, sizeBytes: Int)?
@@ -52,6 +56,9 @@ struct ReadAhead {
         if isRepeat { (self.sequentialBytes, self.hasStalled) = (0, true) }
     }
 
+    /// Adapts the window to how long the reader has waited for some bytes.
+    ///
+    /// The first wait doesn't widen it, because nothing could have been prefetched before it.
     mutating func arrived(_ sizeBytes: Int, after wait: Duration, at now: Instant, maxSlices: Int) {
         if wait >= Self.congestion {
             self.slices /= 2

@@ -36,7 +36,7 @@ package final class SharedTurn: Sendable {
         var demand: (@Sendable (Tenant) -> Void)?
     }
 
-    /// That of the slice which the current task fetches.
+    /// The turn of the slice that the current task fetches.
     @TaskLocal package static var current: SharedTurn?
 
     private let state = Mutex(State())
@@ -66,6 +66,7 @@ package final class SharedTurn: Sendable {
             state.demand = demand
             return state.tenants
         }
+        // A set's order differs between runs, and a simulation must be repeatable.
         for tenant in tenants.sorted(by: { $0.path.lexicographicallyPrecedes($1.path) }) {
             demand(tenant)
         }

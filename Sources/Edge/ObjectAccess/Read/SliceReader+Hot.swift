@@ -27,6 +27,8 @@ extension SliceReader {
     }
 
     /// Counts the hot bytes of a version that were sent.
+    ///
+    /// Inline content is in no slice, so it doesn't count as a hit of the slice cache.
     package func countHot(_ count: Int, of head: ObjectHead) {
         if head.size > CatalogLimits.inlineBytes { self.counters.count(count, from: .memory) }
         self.counters.bytesRead.add(UInt64(count))

@@ -12,6 +12,9 @@ package enum CacheTier: String, Sendable { case memory, disk }
 /// All `ObjectReader`s of a process share one instance. See ops/design/read.md.
 package final class SliceReader: Sendable {
     /// The labels that were given most recently, by label and by chunk.
+    ///
+    /// A *label* is a cache node's hash of a URL's path. It lets the node tell the edge which chunk
+    /// it already has for that path, so that the edge needn't send the content again.
     private struct Labels {
         var chunks = SieveCache<UInt64, ChunkName>(capacityBytes: SliceReader.maxLabels)
         var labels = SieveCache<ChunkName, UInt64>(capacityBytes: SliceReader.maxLabels)
@@ -57,6 +60,8 @@ package final class SliceReader: Sendable {
     // MARK: For `ObjectReader`
 
     func makeSlice(_ frames: VerifiedFrames, from tier: CacheTier?) -> CachedSlice {
+        // The disk tier stores encrypted frames. Keep them only for a slice that it may still
+        // admit, since they double the slice's size in memory.
         let mayReachDisk = self.disk != nil && tier == nil
         return CachedSlice(frames.plain, sealed: mayReachDisk ? frames.sealed : nil, from: tier)
     }

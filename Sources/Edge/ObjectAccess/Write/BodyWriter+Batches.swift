@@ -22,6 +22,8 @@ extension BodyWriter {
         let limit = min(Self.largestBatchedBytes, self.settings.chunkBytes)
         func isSmall(_ size: Int) -> Bool { size > self.inlineBytes && size <= limit }
         let small = bodies.filter { isSmall($0.bytes.count) }
+        // `results` starts with the small bodies, in order. Inserting the others by ascending index
+        // puts every result at the position of its body.
         var results = try await self.write(small: small, in: destination.bucket, loop, deadline)
         for (index, body) in bodies.enumerated() where !isSmall(body.bytes.count) {
             do {

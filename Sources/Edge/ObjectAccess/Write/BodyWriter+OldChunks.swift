@@ -50,6 +50,7 @@ extension BodyWriter {
         let nodes = Set<NodeID>(chunks.flatMap { $0.holders }).sorted()
         let answers = await nodes.concurrentMap { node -> [ChunkName]? in
             let names: [ChunkName] = chunks.filter { $0.holders.contains(node) }.map { $0.name }
+            // An empty range of frames asks only whether the store has the chunk.
             let reads = names.map { ReadChunkRequest(name: $0, frames: 0..<0) }
             do {
                 let reply = try await self.chunkReader.send(reads, to: node, on: loop, by: deadline)

@@ -45,6 +45,7 @@ extension ObjectAccess {
             return StoredObject(
                 version: version, modified: modified, etag: head.etag, checksums: head.checksums,
                 sizeBytes: head.size)
+        // The version in `head` no longer exists. The caller looks up the source again and retries.
         case .sourceChanged: return nil
         case .bucketRefused(let refusal): throw refusal
         case .quotaExceeded: throw AccessError.quotaExceeded

@@ -50,6 +50,11 @@ extension ObjectAccess {
 
     typealias StoredVersion = (version: VersionID, modified: Timestamp)
 
+    /// Makes a written body the key's current version.
+    ///
+    /// A body whose manifest fits one row is committed with a single command. A larger one was
+    /// stored as the parts of an *implicit upload*, a multipart upload that the client never sees,
+    /// which is completed here.
     private func commit(
         _ body: WrittenBody, _ options: PutOptions, to key: ObjectKey, in bucket: OpenBucket,
         on loop: any EventLoop

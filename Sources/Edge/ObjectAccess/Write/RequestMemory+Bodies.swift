@@ -8,6 +8,8 @@ extension RequestMemory {
     package func collect(_ source: any BodySource, maxBytes: Int) async throws -> [UInt8] {
         var bytes: [UInt8] = []
         while bytes.count <= maxBytes {
+            // `free` is how much more may arrive without a reservation. Ask for one byte beyond it:
+            // if that byte arrives, the body isn't short, and `maxBytes` is reserved once.
             let free = Self.freeBytes / 4 - bytes.count
             let next = try await source.next(upTo: free < 0 ? 64 << 10 : free + 1)
             if next.isEmpty { break }

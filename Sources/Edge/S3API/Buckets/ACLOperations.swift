@@ -26,6 +26,8 @@ package enum ACLOperations {
 
     static func put(_ name: BucketName, _ request: S3Request) async throws {
         let isPublic = try await self.authorize(.putBucketAcl, nil, in: name, request)
+        // A drive has no ACL to store. `authorize` has refused `public-read` for it, and `private`
+        // changes nothing.
         if try request.granted.bucket.isDrive { return await request.respond() }
         try await request.configure(.acl(isPublic: isPublic))
     }
@@ -37,6 +39,9 @@ package enum ACLOperations {
     }
 
     /// Reads and authorizes a new ACL, and returns whether it is public.
+    ///
+    /// Policies can test the new ACL, which may be in the body, so the route can't authorize the
+    /// request in advance.
     private static func authorize(
         _ action: S3Action, _ key: ObjectKey?, in bucket: BucketName, _ request: S3Request
     ) async throws -> Bool {

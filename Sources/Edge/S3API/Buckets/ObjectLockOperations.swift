@@ -59,6 +59,8 @@ enum ObjectLockOperations {
                 root.required("Mode", ObjectRetention.Mode.named), since: request.now,
                 until: root.required("RetainUntilDate", ISOTime.timestamp))
         }
+        // Policies can test the requested retention, which is in the body. So unlike the other
+        // operations here, this one isn't authorized by its route.
         try await request.authorize(
             .putObjectRetention, object.key, in: object.bucket, setting: controls)
         try await request.change(
@@ -85,6 +87,7 @@ enum ObjectLockOperations {
         if let value = field(try await request.head(of: object).attributes.controls) {
             return value
         }
+        // The error tells a bucket without Object Lock from a version without this setting.
         guard try await request.settings().objectLock != nil else {
             throw BucketRefusal.lockNotEnabled
         }

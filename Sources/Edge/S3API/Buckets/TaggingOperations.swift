@@ -7,6 +7,10 @@ import Primitives
 import Wire
 
 /// The tags of buckets and of object versions.
+///
+/// `S3Call.perform` authorizes each operation with its route's action before calling it. Only
+/// PutObjectTagging calls `authorize` itself: a policy can test the new tags
+/// (`s3:RequestObjectTag`), and those are known only once the body is read.
 enum TaggingOperations {
     static func get(_ object: ObjectName, _ request: S3Request) async throws {
         let head = try await request.head(of: object)
@@ -52,7 +56,7 @@ enum TaggingOperations {
     }
 }
 
-/// The tags of a bucket or an object, in the order in which they were set.
+/// The tags of a bucket or an object, in their document's order, or by key if from a header.
 @Wire package struct TagSet: WireMessage, Equatable {
 
     @Limit(Self.limit) package let tags: [ObjectTag]
@@ -100,9 +104,12 @@ enum TaggingOperations {
             }
             return text
         }
+        // One tag beyond the limit is enough to refuse the header, so the rest isn't decoded.
         let tags = try QueryParameter.split(header[...]).prefix(ObjectControls.maxTags + 1).map {
             try ObjectTag(text($0.name), text($0.value ?? []))
         }
+        // The order is visible in GetObjectTagging. The compatibility suite s3-tests uploads with
+        // `foo=bar&bar`, and expects `bar` first (`test_put_obj_with_tags`).
         try self.init(checking: tags.sorted { $0.key < $1.key }, limit: ObjectControls.maxTags)
     }
 

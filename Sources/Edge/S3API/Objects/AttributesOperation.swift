@@ -76,6 +76,7 @@ package enum AttributesOperation {
         let marker = try PageParameter.partNumber(
             request.headers.text("x-amz-part-number-marker"), of: "x-amz-part-number-marker")
         var parts: [ListedPart] = []
+        // Without a marker, start at the first part. After the highest part number there is none.
         if let first = marker.map(\.next) ?? .min, limit > 0 {
             parts = try await reader.listParts(
                 from: first, limit: limit, deadline: request.deadline)

@@ -39,6 +39,8 @@ package struct PostForm: Sendable {
             throw S3Refusal(.invalidArgument, "Bucket POST must contain a field named 'key'.")
         }
         let maxBytes = CatalogLimits.objectKeyBytes.upperBound
+        // Check before substituting. A key that repeats `${filename}` many times, with a long file
+        // name, would otherwise expand to far more memory than the form takes.
         guard pattern.ranges(of: "${filename}").count * self.fileName.utf8.count <= maxBytes else {
             throw S3Refusal(.keyTooLong)
         }

@@ -53,6 +53,8 @@ struct UserLockMethods {
         switch outcome {
         case .lockGranted(let lock): await self.respond([lock])
         case .driveRefused(let refusal):
+            // Another user may have locked the file since the check above. Then answer as that
+            // check would have, with their lock.
             let winners = try await self.locks().filter { !request.subject.isExempt(from: $0) }
             guard refusal == .locked, !winners.isEmpty else { throw DAVProblem(refusal) }
             await self.respond(winners)

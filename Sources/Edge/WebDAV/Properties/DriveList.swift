@@ -52,6 +52,7 @@ enum DriveList {
         var share: Share?
     }
 
+    /// Returns the entries of `/dav`, each item once even if several shares lead to it.
     private static func items(_ request: DAVRequest) async throws -> [Listed] {
         let subject = request.subject
         var items = [
