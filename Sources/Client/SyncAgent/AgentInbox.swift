@@ -56,6 +56,9 @@ final class AgentInbox: Sendable {
         var isCancelled = false
         var excludedPaths: [String]?
         var pass = Pass.first
+        /// Whether a notification from the server is held back until the requested pass ends.
+        ///
+        /// `publish` then delivers it, and meanwhile keeps the status from saying `upToDate`.
         var defersRemoteChange = false
     }
 

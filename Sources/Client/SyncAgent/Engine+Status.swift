@@ -37,6 +37,8 @@ extension Engine {
         self.status.conflictCount = copies.count
         self.status.conflicts = copies.suffix(SyncStatus.maxListed)
             .compactMap { self.trees.path(of: $0, on: .local) }
+        // The count includes every held item, but a held folder stands for its contents in the
+        // list.
         let held = self.core.heldDeletions
         self.status.heldDeletions = held.count
         self.status.heldPaths =
@@ -47,6 +49,8 @@ extension Engine {
 
     private func addProblem(_ path: @autoclosure () -> String, _ error: ItemError) {
         self.status.problemCount += 1
+        // Beyond the limit, the first problem of each kind is still listed. Otherwise many invalid
+        // names could hide a full disk, and `SyncAlert` would never report it.
         let isListed = self.status.problems.reversed().contains { $0.code == error.code }
         guard self.status.problems.count < SyncStatus.maxListed || !isListed else { return }
         self.status.problems.append(

@@ -164,6 +164,10 @@ final class Engine {
         }
     }
 
+    /// Makes the changes to the folder durable, and then the state that describes them.
+    ///
+    /// In the other order, a power failure could leave a download recorded as synced but missing
+    /// from the disk. The next scan would take that for a deletion by the user.
     func commit() throws(SyncError) {
         try onFolder { () throws(FileError) in try self.folder.flush() }
         try onState { () throws(StoreError) in try self.trees.commit() }
@@ -205,6 +209,9 @@ final class Engine {
         try self.commit()
     }
 
+    /// Discards the stored trees, and returns the error that makes the next run merge both sides.
+    ///
+    /// If the store fails its own check or the reset, that error is returned instead.
     func outdated(_ reason: String) -> SyncError {
         do throws(SyncError) {
             try onState { () throws(StoreError) in try self.trees.check() }

@@ -55,6 +55,8 @@ struct ChangeBurst {
         }
         self.insert(record)
         let (count, deletions) = self.counted
+        // Before the burst, the folder had `total + deletions` files. This tests whether `count` is
+        // more than half of that.
         let isMost = count >= Self.minFiles && 2 * count - deletions > total
         guard isMost || count >= Self.maxFiles else { return nil }
         return IncomingMassChange(
@@ -62,6 +64,9 @@ struct ChangeBurst {
     }
 
     /// Returns whether a file is a loose object, a pack or a loose reference of a git repository.
+    ///
+    /// `git gc` deletes such files by the thousand. If they counted, routine maintenance of a
+    /// synced repository would be announced as a mass change.
     static func gitPrunes(_ path: String, sizeBytes: UInt64) -> Bool {
         // SHA-1 and SHA-256. A reference has one, and a newline.
         let hashDigits: [UInt64] = [40, 64]

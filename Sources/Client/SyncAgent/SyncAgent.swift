@@ -55,6 +55,8 @@ package final class SyncAgent: Sendable {
             let start = self.setup.environment.now
             let error = await AgentRun.run(self.setup, isContinuous: true)
             guard let error, !Task.isCancelled else { return }
+            // A run that lasted this long was working, so its error is a new failure: retry soon,
+            // and log it even if it equals the last one.
             if self.setup.environment.now - start > delays.limit * 4 {
                 (delays, reported) = (Self.retryDelays, nil)
             }

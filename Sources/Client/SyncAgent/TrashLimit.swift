@@ -59,6 +59,10 @@ final class TrashLimit {
     }
 
     /// Returns what to ask the server next, and the waiting entries to try again afterwards.
+    ///
+    /// The oldest files in the trash are asked about first, since `answered` removes those that the
+    /// server has, which frees space. Only if there is no such question are the waiting files
+    /// themselves asked about, so that `admit` may let them bypass the trash.
     func nextQuestions() -> (questions: [Question], entries: [EntryID]) {
         let entries = Array(self.waiting.keys.sorted().prefix(Self.maxQuestions))
         let files = entries.compactMap { self.waiting.removeValue(forKey: $0) }

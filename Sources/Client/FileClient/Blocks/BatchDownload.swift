@@ -12,8 +12,10 @@ struct BatchDownload: Sendable {
     /// Smaller files arrive sooner in a batch from an edge than one by one from a cache node, which
     /// asks an edge about each.
     private static let minCachedBytes = 32 << 10
-    /// The requests to a cache node for each that suits the connection. They mostly wait for its
-    /// leases.
+    /// The number of concurrent requests to a cache node for each transfer permit.
+    ///
+    /// It is more than one, since such a request mostly waits for the node to get a lease, and
+    /// leaves the connection idle meanwhile.
     private static let cacheRequestsPerPermit = 4
 
     /// Downloads small files: the larger ones from the client's cache node if it has

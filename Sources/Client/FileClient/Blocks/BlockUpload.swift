@@ -97,6 +97,7 @@ struct BlockUpload: Sendable {
         else { return nil }
         let parts = PartPlan(sizeBytes: sizeBytes, partBytes: partBytes)
         var missing: [Int] = []
+        // Each pair is the first and last number of a run of missing parts, counted from 1.
         for pair in document.missing {
             // An empty file has one part.
             guard pair.count == 2, let first = pair.first, let last = pair.last,
@@ -175,6 +176,7 @@ struct BlockUpload: Sendable {
             check = ContentCheck(
                 contentHash: expected.contentHash, blockCount: expected.blocks.count)
         }
+        // Otherwise the last part would store the file, before `complete` has asked the gate.
         if self.gate != nil { request.query.append(("complete", "false")) }
         if copies.segments(of: range, maxCopies: 1).contains(where: { $0.source != nil }) {
             do throws(FileClientError) {

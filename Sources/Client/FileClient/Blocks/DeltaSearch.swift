@@ -6,6 +6,10 @@ import IORuntime
 ///
 /// It first compares whole blocks, at any position. It then looks for the pieces of the remaining
 /// remote blocks at every offset of the remaining local blocks.
+///
+/// A *piece* is a short section of the remote file, for which the server sends checksums, as in
+/// rsync. A *copy* is a range of the file being built that the other file already has, and so need
+/// not be transferred.
 struct DeltaSearch: Sendable {
     /// If more remote blocks remain, a sample of them must have something in common with the local
     /// file. That keeps an edge from reading all of a file that was rewritten.
@@ -121,6 +125,7 @@ struct DeltaSearch: Sendable {
     ) async throws(FileClientError) -> [PieceIndex.Match] {
         let range = self.localHashes.range(block)
         return try await self.client.environment.onDisk { () throws(FileError) in
+            // A piece that begins at the block's last byte extends into the next block.
             let bytes = try self.local.read(
                 range.count + index.pieceBytes - 1, at: range.lowerBound)
             return index.search(bytes, at: range.lowerBound, sha256: SHA256.hash)

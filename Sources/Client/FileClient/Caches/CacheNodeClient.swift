@@ -62,6 +62,8 @@ final class CacheNodeClient: Sendable {
     /// Records which node a successful response of the files API names.
     func edgeAnswered(_ head: ResponseHead) {
         var node = head.headers.text("holdfast-cache-node").flatMap { EdgeAddress($0) }
+        // A client that reaches all edges over TLS must not send signed URLs, or receive files, in
+        // the clear.
         if self.requiresTLS, node?.isSecure == false { node = nil }
         self.state.withLock { $0.node = node }
     }

@@ -9,6 +9,7 @@ extension DriveClient {
     /// Creates a folder and its parents, unless they exist.
     func createFolder(_ path: String) async throws(FileClientError) {
         let words = path.splitBytes(separator: "/")
+        // The first component is the drive or a folder ID, which is never created here.
         guard words.count > 1 else { return }
         _ = try await self.send(
             .post, ["folders"],

@@ -92,6 +92,8 @@ extension ObjectClient {
         var results = [Result<Void, EdgeRefusal>](repeating: .success(()), count: objects.count)
         for error in document.all("Error") {
             let (key, version) = (error.first("Key")?.text ?? "", error.first("VersionId")?.text)
+            // A quiet response lists only the failures. Keys are compared as bytes, since `String`
+            // equality ignores Unicode normalization. Versions count only if both sides name one.
             let named = objects.indices.filter {
                 objects[$0].key.utf8.elementsEqual(key.utf8)
                     && (version == nil || objects[$0].version ?? version == version)

@@ -47,6 +47,7 @@ package struct ObjectClient: Sendable {
         make.acceptedRefusals = [.conflict]
         let status = try await self.drives.fetchConfirming(make).head.status
         guard status == .conflict else { return true }
+        // This throws if the bucket that now exists is not accessible.
         _ = try await self.edges.fetch(EdgeRequest(.head, path))
         return false
     }

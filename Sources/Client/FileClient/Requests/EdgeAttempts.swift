@@ -87,6 +87,10 @@ package struct EdgeAttempts: Sendable {
     }
 
     /// The pause is half of the time waited so far, so it grows exponentially.
+    ///
+    /// Overload uses up no round, and it clears `firstFailure`. Otherwise the time spent waiting
+    /// for a busy cluster would count against `window`, and the request would get only `minRounds`
+    /// after a broken connection. The longer `overloadWindow` applies instead.
     private mutating func backOff(atLeast rest: Duration?, now: Instant, jitter: UInt64) -> Step {
         let since = self.firstOverload ?? now
         (self.firstFailure, self.firstOverload) = (nil, since)

@@ -156,6 +156,8 @@ extension FileError {
         case .exists(let path): "\(path): already exists"
         case .full(let path): "\(path): no space left on device"
         case .system(let call, let path, let errno):
+            // Linux numbers: 1 EPERM, 13 EACCES, 20 ENOTDIR, 21 EISDIR, 22 EINVAL, 36 ENAMETOOLONG
+            // and 84 EILSEQ.
             switch errno {
             case 13, 1: "\(path): permission denied"
             case 21: "\(path): is a folder"

@@ -60,6 +60,9 @@ final class MeteredNetwork: Sendable {
     // MARK: Bandwidth limits
 
     /// Returns how much to move at a time, or `nil` if the direction has no limit.
+    ///
+    /// That amount is a *turn*: 1/32 of a second at the limit, from 1 to 64 KiB. `move` pauses once
+    /// per turn, so a large buffer causes many short pauses instead of one long silence.
     func turnBytes(_ direction: NetworkEstimator.Direction) -> Int? {
         self.limits[direction.rawValue].map { min(max($0 / 32, 1 << 10), 64 << 10) }
     }

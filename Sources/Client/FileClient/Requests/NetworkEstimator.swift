@@ -146,6 +146,9 @@ package struct NetworkEstimator: Sendable {
     }
 
     /// Returns the fraction of the connection that the transfer has had.
+    ///
+    /// Four concurrent transfers each get a quarter of the bandwidth. Unless their waiting times
+    /// were scaled by that fraction, the connection would seem four times slower than it is.
     private mutating func remove(_ transfer: Transfer, at now: Instant) -> Double {
         let index = transfer.direction.rawValue
         self.flows[index].advance(to: now)

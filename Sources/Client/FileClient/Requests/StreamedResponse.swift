@@ -115,6 +115,8 @@ final class StreamedResponse {
     private func endMeasurement() {
         self.isEnded = true
         guard let transfer = self.transfer.take() else { return }
+        // Only in a compressed body do zstd's frames separate waiting for the network from waiting
+        // for the edge; see `receive`. Otherwise `waited` includes both.
         let (bytes, waited, isExact) = (self.wireBytes, self.waited, self.decoder != nil)
         self.network.estimate {
             $0.ended(transfer, bytes: bytes, waited: waited, isExact: isExact, at: $1)

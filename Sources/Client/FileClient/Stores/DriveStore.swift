@@ -24,6 +24,8 @@ struct DriveStore: RemoteStore {
                 ofFolder: folder.id, isDeep: isDeep, after: cursor, about: path.description)
             var page = ListingPage()
             page.next = next
+            // List an empty folder as its own key. Otherwise `forEachPage` would find nothing, and
+            // report the folder as missing.
             if isDeep, entries.isEmpty, cursor == nil, !path.isBucket {
                 page.objects = [RemoteObject(folder, key: path.key)]
             }
@@ -72,6 +74,7 @@ struct DriveStore: RemoteStore {
         try await self.drives.file(at: path)?.isFolder ?? false
     }
 
+    /// Does nothing, since an upload never creates a drive.
     func prepare(_: RemotePath) {}
 
     func createFolder(_ path: RemotePath) async throws(FileClientError) {

@@ -52,6 +52,10 @@ struct EventSet {
     }
 
     /// Returns the folders below `top` that have a child without an event, each after its parent.
+    ///
+    /// The server reports the number of items below each folder. If that is 10, but the folder's
+    /// reported children and their own totals add up to 7, it has children without an event. For a
+    /// folder that was just moved in, the caller can learn those only by listing it.
     func foldersWithOtherChildren(below top: UInt64) -> [UInt64] {
         let items = self.items(below: top)
         var counted: [UInt64: UInt64] = [:]

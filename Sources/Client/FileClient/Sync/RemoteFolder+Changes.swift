@@ -74,6 +74,9 @@ extension RemoteFolder {
                     let all = listed.items.merging(reported)
                     return .changes(all.events(below: self.number), state)
                 }
+                // If the drive is restored between two requests, the listings and the feed come
+                // from different histories. With their change numbers in `seen`, the next round
+                // detects that.
                 seen.append(state.change)
                 let pages =
                     Int(clamping: state.totals.files &+ state.totals.folders) / self.pageItems

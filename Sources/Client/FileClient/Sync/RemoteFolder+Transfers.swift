@@ -42,6 +42,8 @@ extension RemoteFolder {
         guard let item = RemoteItem(document), let stored = item.file else {
             throw .malformedResponse(subject: subject)
         }
+        // After a lost response, `run` can return a later version by another user. The caller must
+        // not record that version as the content of its own file.
         guard stored.sizeBytes == hashes.sizeBytes,
             stored.contentHash.map({ $0 == hashes.contentHash }) ?? true
         else {

@@ -123,6 +123,9 @@ import Primitives
         let (fence, id) = (self.client.edges.fence, self.id(self.number))
         // A request that fails from now on may have been sent too late for this fence.
         fence.hasUnknownOutcome = false
+        // Mark the current token as one that this client is replacing. The drive refuses it as soon
+        // as it grants the new one, even if that response is late or lost. Without the mark, such a
+        // refusal would look like the fence of a clone (`isWriterShared`).
         fence.retire()
         do {
             let path = ["files", id, "fences", "\(writer)"]
@@ -199,6 +202,7 @@ import Primitives
             guard let number = UInt128(version, radix: 16),
                 !versions.contains(where: { $0.version == version })
             else { return }
+            // Version IDs are hexadecimal numbers, and the list is kept newest, or largest, first.
             let older = versions.firstIndex { (UInt128($0.version, radix: 16) ?? 0) < number }
             versions.insert((version, hash), at: older ?? versions.count)
         }
@@ -210,6 +214,9 @@ import Primitives
             // may be older than it.
             guard versions.contains(where: { $0.hash == hash }) else { break }
         }
+        // The client looks for an unconfirmed upload only among the versions newer than the one
+        // that it was meant to overwrite. If that one were missing here, an older version with the
+        // same content would pass for the upload. Its ID marks the position; its hash is unknown.
         for version in baseVersions { insert(version, nil) }
         return versions
     }

@@ -15,6 +15,7 @@ extension FileClient {
         progress: TransferProgress, report: @escaping @Sendable (TransferEvent) -> Void
     ) async throws(FileClientError) {
         var transfer = Transfer(options: options, progress: progress, report: report)
+        // A download from a drive follows the ignore file of the remote folder. Buckets have none.
         let patterns =
             path.home == .bucket ? [] : try await DriveStore(client: self).ignoreFile(in: path)
         transfer.options.filter = options.filter.ignoring(for: path, patterns: patterns)

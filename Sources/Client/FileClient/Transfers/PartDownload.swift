@@ -38,6 +38,9 @@ struct PartDownload: Sendable {
     }
 
     /// Returns the record from an earlier run, or empties the file and writes a new one.
+    ///
+    /// The record says which parts are complete. It is kept in the temporary file itself, after the
+    /// object's last byte.
     private func record(in file: any File) async throws(FileClientError) -> PartialRecord {
         let size = self.object.sizeBytes
         let fresh = PartialRecord(
@@ -80,6 +83,8 @@ struct PartDownload: Sendable {
                 return true
             }
             try await self.client.environment.onDisk { () throws(FileError) in
+                // After a power failure, the part's flag may be on disk without its data. The final
+                // checksum detects that. Without one, the data must be durable first.
                 if self.object.check.isNone { try file.sync() }
                 try file.write([1], at: record.markOffset(part))
             }

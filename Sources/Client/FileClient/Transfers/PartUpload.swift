@@ -19,6 +19,7 @@ struct PartUpload: Sendable {
     private struct Opened: Sendable {
         let upload: MultipartUpload
         let plan: PartPlan
+        /// The parts that an earlier run has uploaded, by part number.
         let there: [Int: UploadedPart]
     }
 

@@ -59,6 +59,8 @@ package struct PathFilter: Sendable {
     /// The filter that selects every path.
     package static let all = PathFilter([])
     /// Ignores only the names that sync uses for itself, such as `.holdfast`.
+    ///
+    /// The pattern `!*` turns off the default ignore patterns, but cannot override those names.
     static let ownNames = SyncRules(patterns: Array("!*".utf8))
 
     private let rules: [Rule]

@@ -15,6 +15,9 @@ import Primitives
     package private(set) var linkTarget: [UInt8]?
 
     /// Returns whether a drive's file is the same, or `nil` if only its content can tell.
+    ///
+    /// A link is compared by its target. A regular file differs if the drive has a link there, or
+    /// if its flags are known and differ.
     func isSame(as file: FileDocument) -> Bool? {
         if let target = self.linkTarget {
             return file.isLink

@@ -44,6 +44,7 @@ extension SyncStatus {
                 Problem(path: name.isEmpty ? "." : "", code: "share-\(code)", message: "\(error)")
             ]
         }
+        // The combined state is whichever of the two comes later in this list.
         let order: [State] = [.upToDate, .incomplete, .syncing, .scanning]
         if order.drop(while: { $0 != self.state }).contains(share.state) {
             self.state = share.state
