@@ -37,6 +37,9 @@ package final class BackupReader: RowSource, Sendable {
     /// Visits all of a group's rows in one family, in key order and at most about 2 MiB at a time.
     /// An unreadable page is visited as a failure, so that the caller can continue after it.
     ///
+    /// With `checksDigests`, a page also fails if the rows that its layers add up to don't have the
+    /// page's digest.
+    ///
     /// - Throws: The error of `visit`.
     package func scan(
         _ family: Family, of group: BackupRecord.Group, checksDigests: Bool = false,

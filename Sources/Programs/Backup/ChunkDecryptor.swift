@@ -36,6 +36,7 @@ package struct ChunkDecryptor: Sendable {
         self.reassembly.add(copy)
         var rest: [Int] = []
         for index in self.missing {
+            // A whole copy has the frame itself. A fragment yields it only together with others.
             let frame = copy.name.fragment == nil ? copy.body[index] : self.reassembly.frame(index)
             if let frame, let plain = self.open(frame, at: index) {
                 try write(plain, index * SealedLayout.frameBytes)

@@ -58,6 +58,7 @@ final class BackupSource: ExportSource {
     }
 
     func copy(_ number: Int, of chunk: ChunkReference) async throws -> StoredCopy? {
+        // A backup offers one copy of each chunk. The reader already tries every pack that has it.
         guard number == 0 else { return nil }
         do {
             let sealed = try await self.reader.chunk(chunk.name, checksum: chunk.checksum)
@@ -69,6 +70,10 @@ final class BackupSource: ExportSource {
         }
     }
 
+    /// Reports something as unreadable, or throws if the storage seems to be unreachable.
+    ///
+    /// Damage never ends the export. But without the limit, an outage of the storage would report
+    /// every remaining file as unreadable, one failed read at a time.
     private func skip(_ what: String, after error: any Error) throws {
         if case BackupError.storage = error,
             self.consecutiveFailures.add(1, ordering: .relaxed).newValue >= Self.maxFailures

@@ -110,6 +110,7 @@ final class ExportTarget: Sendable {
             try self.tree.remove(draft.path)
             return nil
         }
+        // If the last chunks are unreadable, the draft is short. Extend it to the file's size.
         try draft.file.truncate(to: stored.head.size)
         return try self.setAside(draft, at: path, in: "incomplete")
     }

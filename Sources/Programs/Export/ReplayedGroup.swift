@@ -24,6 +24,8 @@ package struct ReplayedGroup: Sendable {
         let starts = (states + [MemoryStore(families: CatalogFamilies.all)])
             .compactMap { state in Self.applied(in: state).map { (state: state, applied: $0) } }
             .sorted { $0.applied > $1.applied }
+        // The state that replays furthest wins, and among equals one that is readable throughout.
+        // The newest isn't always it: it may be corrupt, while an older one catches up by the logs.
         var best: (replayed: ReplayedGroup, isIntact: Bool)?
         for start in starts {
             let replayed = ReplayedGroup(group, start.state, from: start.applied, logs)

@@ -56,6 +56,8 @@ struct SurvivingGroups {
             let rank: (Epoch, Int)
             do {
                 switch try CatalogView(state).ownership(of: slot) {
+                // In a move's epoch, the new group owns the slot and the old one has released it.
+                // The owner wins. If its state ended before that, the old group's rows are used.
                 case .owned(let epoch, _): rank = (epoch, 1)
                 case .released(let epoch, _): rank = (epoch, 0)
                 case nil: continue

@@ -35,6 +35,7 @@ extension ClusterOperator {
         let runs = self.cluster.groupTable?.slots ?? []
         let sources = runs.filter { $0.slots.first <= last && first <= $0.slots.last }.map(\.group)
         let needed = self.cluster.dataGroups.filter { $0 == group || sources.contains($0) }
+        // Only the error matters: this throws unless the target and all sources respond.
         _ = try await self.lookUp(ConfigurationQuery(), inEach: needed)
         let requested: [SlotMove]
         switch try await self.proposeToSystem(MoveSlots(slots: slots, to: group)) {

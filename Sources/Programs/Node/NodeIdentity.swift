@@ -20,6 +20,7 @@ import Wire
 /// The node adds these files itself:
 ///
 /// - `acme.cache`: an edge's copy of the ACME certificate and its key; see `PublicCertificate`.
+/// - `addresses`: see `NameWatch`.
 /// - `begun`: records that the node has data; see `DataDirectory`.
 /// - `damaged`: see `DiskFailureRecord`.
 /// - `name-conflict`: see `NameConflict`.
@@ -51,7 +52,8 @@ extension NodeIdentity {
         try files.makeDirectoryDurably(directory)
         func utf8(_ text: String?) -> [UInt8]? { text.map { Array($0.utf8) } }
         let buckets: String = self.buckets.map { "\(Hex.encode($0.encoded))\n" }.joined()
-        // Those of an interrupted attempt have keys that this cluster couldn't unwrap.
+        // An interrupted attempt may have left a `buckets` file, whose keys this cluster couldn't
+        // unwrap. So an existing file is overwritten even if there are no buckets now.
         let hadBuckets = try files.exists(directory + "/" + File.buckets)
         let bucketBytes: [UInt8]? = hadBuckets || !buckets.isEmpty ? utf8(buckets) : nil
         let contents: [(String, [UInt8]?)] = [

@@ -72,6 +72,9 @@ package struct Scrubs: Sendable {
     /// - Returns: The final reports. Those with a status have a scrub that this call has seen run.
     package func run(progress: ([Report]) -> Void) async -> [Report] {
         let environment = self.cluster.environment
+        // A scrub is identified by its start time. `started` has that of each store's requested
+        // scrub, and the store has finished once its last scrub has that time. A scrub that the
+        // store began by itself doesn't count.
         var started: [NodeID: Timestamp] = [:]
         var heard: [NodeID: Instant] = [:]
         var finished: [NodeID: Report] = [:]
@@ -89,6 +92,7 @@ package struct Scrubs: Sendable {
                     }
                 }
             }
+            // A store that has never answered isn't in `heard`, so nothing waits for it.
             let isWaiting = heard.contains {
                 finished[$0.key] == nil && environment.now - $0.value < Self.silenceTimeout
             }

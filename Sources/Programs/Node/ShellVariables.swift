@@ -58,6 +58,8 @@ package struct ShellVariables: Equatable, Sendable {
             Variable(name: "AWS_DEFAULT_REGION", value: "holdfast-1"),
         ]
         let addresses = Self.addresses(of: listeners)
+        // `AWS_ENDPOINT_URL` is the first edge's URL. If that is HTTPS, S3 tools need the cluster's
+        // own certificate authority to verify it.
         let bundle =
             listeners.first.map { $0.url.hasPrefix("https") } ?? false
             ? [Variable(name: "AWS_CA_BUNDLE", value: authority)] : []

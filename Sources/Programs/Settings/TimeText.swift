@@ -47,12 +47,15 @@ package enum TimeText {
             text = String(ISOTime.text(now + .seconds(days * 86_400)).prefix("YYYY-MM-DD".count))
         }
         if let timeOfDay = words.dropFirst().first {
+            // RFC 3339 requires two digits for the hour, so `9:30` becomes `T09:30`.
             text += (timeOfDay.dropFirst().first == ":" ? "T0" : "T") + timeOfDay
         }
         // RFC 3339 requires seconds before an offset.
         if text.count == "YYYY-MM-DDThh:mm+hh:mm".count, text.dropLast(2).last == ":" {
             text = "\(text.dropLast(6)):00\(text.suffix(6))"
         }
+        // Try what may be missing from an RFC 3339 time: nothing, the offset, the seconds too, or
+        // the whole time of day.
         let suffixes = ["", "Z", ":00Z", "T\(defaultTimeOfDay):00Z"]
         let nanoseconds = suffixes.compactMap { ISOTime.nanoseconds(of: text + $0) }.first
         return nanoseconds.map { Timestamp(milliseconds: $0 / 1_000_000) }

@@ -80,6 +80,8 @@ enum CodingCommand {
         // The widest code that leaves a spare store to repair onto.
         let possible = ErasureCode.allCases.filter { $0.obstacle(on: layout.nodes) == nil }
         let suggested = possible.last { $0.fragmentCount < stores } ?? possible.last ?? .twoPlusTwo
+        // Without CODE, `on` keeps the current code, so that `on --after 7d` changes only the age.
+        // `plan` shows the suggestion instead.
         let code = given ?? (applies ? old?.code : nil) ?? suggested
         var policy = old ?? CodingPolicy(code: code)
         (policy.code, policy.minAgeSeconds) = (code, age.map { UInt32($0) } ?? policy.minAgeSeconds)
@@ -109,6 +111,7 @@ enum CodingCommand {
         {
             throw CommandError.failed("with \(code), \(obstacle)", code: .refused)
         }
+        // `on` never applies a code that is only a suggestion: the operator must name it.
         guard applies, given != nil || old != nil else {
             let others = possible.filter { $0 != code }.map(\.description).joined(separator: ", ")
             if !others.isEmpty { OutputLine.write("other possible codes: " + others) }

@@ -155,6 +155,8 @@ extension InitCommand {
         exposesAdmin: Bool
     ) -> [NewCluster.NodePlan] {
         let hosts = (0..<count).map { hosts[$0 % hosts.count] }
+        // By default, the nodes on one machine share a zone, which is named after the first of
+        // them. All loopback addresses, such as 127.0.0.1 and 127.0.0.2, are one machine.
         let machines = hosts.map { SocketAddress(host: $0, port: 0).isLoopback ? "localhost" : $0 }
         let zones =
             zones

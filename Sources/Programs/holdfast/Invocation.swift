@@ -13,7 +13,7 @@ struct Invocation: Sendable {
     let operands: [String]
     let options: ParsedOptions
     let environment: RealEnvironment
-    /// The client, if the command has needed it to choose a form.
+    /// The client, if the command has already created it to choose among a `Verb`'s forms.
     var client: FileClient?
 
     /// Parses the values of options.

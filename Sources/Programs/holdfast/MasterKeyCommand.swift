@@ -39,6 +39,8 @@ enum MasterKeyCommand {
         ).unless(.alreadyExists, identifiedBy: "replaces") { call in
             let ids = try await Self.keyIDs(call)
             let old = call.options.value("replaces")?.lowercased() ?? ""
+            // The rotation is done if a newer key follows the old one in the files, or if the old
+            // one is retired, after which it may have been dropped from them.
             if ids.dropLast().contains(old) { return true }
             return try await Self.retiredKeys(call).contains(old)
         },

@@ -71,6 +71,8 @@ enum RemoveCommand {
     ) async throws -> (status: Int32, failed: Int) {
         guard let drives = client.drives else { return (ExitStatus.success, 0) }
         let operands = zip(options.operands, paths).filter { $0.1.home != .bucket }
+        // These are the operands whose last component is `.` or `..`, or that have none. They are
+        // checked first, so that nothing is deleted if one is refused.
         for (text, _) in operands where CopyTarget.name(of: text) == nil {
             throw CommandError.usage("refusing to remove '\(text)'")
         }

@@ -102,6 +102,9 @@ enum ShareCommand {
 
     private static let expiresSecondsRange: ClosedRange<Int64> = 1...(3_650 * 86_400)
 
+    /// Parses `--expires`.
+    ///
+    /// - Returns: `nil` if the option is absent, and `.some(nil)` for `never`.
     private static func expiry(_ options: ParsedOptions, now: Timestamp) throws -> Timestamp?? {
         guard options.value("expires") != "never" else { return .some(nil) }
         guard let seconds = try options.lifetime(in: Self.expiresSecondsRange, from: now) else {

@@ -15,6 +15,8 @@ struct VerbSyntax: Sendable {
             let name = String(word.filter { !"[]…".contains($0) })
             let isRequired = word.first != "["
             if name.hasPrefix("--") {
+                // An option is a flag if its own bracket closes, as in `[--yes]`, or if it is
+                // followed by another option, an optional argument, or nothing.
                 let isFlag = word.last == "]" || "[-".contains(words.first?.first ?? "[")
                 let value = isFlag ? nil : words.popFirst()
                 let kind: OptionParser.Kind = value.map { $0.last == "…" ? .list : .value } ?? .flag

@@ -7,6 +7,9 @@ import Primitives
 /// This process's `BackupHold` in every group, which it renews while the work makes progress.
 ///
 /// Safety doesn't depend on this process's clock: once the hold has lapsed, `confirm` fails.
+///
+/// In group 0, the hold is the lock that keeps other processes out. In a data group, it suspends
+/// the deletion of chunks, and is acquired only by `suspendDeletion`.
 struct ActiveHold: Sendable {
     private static let renewalPeriod = BackupHold.lifetime / 6
     /// Ten minutes, for a hung index disk. `WatchedStorage` gives up on a destination sooner.
@@ -36,8 +39,10 @@ struct ActiveHold: Sendable {
         do { result = .success(try await body(hold)) } catch { result = .failure(error) }
         renewal.cancel()
         await renewal.finished()
-        // What can't be released expires.
+        // What can't be released expires, so a failure must not replace the result of `body`. Group
+        // 0 is last, or the next process could acquire it and find a data group still held.
         _ = await hold.setInDataGroups(.release)
+        // This only discards the error, as above. The project doesn't allow `try?` on I/O.
         _ = await [GroupID.system].concurrentResults { group in
             try await hold.set(.release, in: group)
         }
@@ -59,6 +64,10 @@ struct ActiveHold: Sendable {
         return try await self.setInDataGroups(.acquire).map { result in try result.get() }
     }
 
+    /// Renews the hold until it is lost, the task is cancelled, or `steps` stops advancing.
+    ///
+    /// A hung process that kept renewing would block other backups and the deletion of chunks
+    /// indefinitely. Other errors are left to the next round, since a lifetime has six.
     private func keepRenewing(_ steps: StepCounter) async {
         let stall = StallDetector(steps, maxIdleChecks: Self.maxIdleRenewals)
         while !stall.check() {

@@ -10,6 +10,10 @@ import Primitives
 /// A write or a deletion can land long after its process has lost the hold. So each new backup and
 /// each deletion is recorded first, and later holders allow for it. Any other difference means
 /// damage, a clone, or that either side has returned to an earlier state.
+///
+/// A backup is *pending* from just before its file is written until it is recorded as the newest.
+/// If the next holder doesn't find that file, the backup is *abandoned*, and the file is deleted
+/// should it appear later. A *foreign* backup is one that this cluster didn't create.
 final class BackupHistory {
     let hold: ActiveHold
     /// The repository's backups at the last `list`, oldest first.
@@ -125,11 +129,15 @@ final class BackupHistory {
         }
     }
 
+    /// The listed backups up to the recorded newest, without those whose deletion has begun.
     private var kept: [String] {
         let (newest, deleting) = (self.head.newest ?? "", self.destination.deleting)
         return self.names.filter { $0 <= newest && !deleting.contains(Self.files(of: $0)[0]) }
     }
 
+    /// Returns a digest of a set of names, which only a holder of the repository's key can compute.
+    ///
+    /// It is an XOR, so `list` can add one name without knowing the others.
     private func digest(of names: [String]) -> UInt64 {
         var digest: UInt64 = 0
         for name in names {
@@ -208,6 +216,8 @@ final class BackupHistory {
         self.destination.interval = interval
         self.destination.missingChunks = backup.missingCount
         self.destination.masterKeys = self.run.masterKeys.ids
+        // Another schedule's repository may not have had a backup since the master key changed. The
+        // status then names its keys, because those are still needed to open it.
         let behind = self.status.headsInUse.last {
             $0.repository != self.head.repository && $0.destination?.isScheduled == true
         }
@@ -253,6 +263,7 @@ final class BackupHistory {
             try await run.cluster.submitIdempotent(
                 command, deadline: run.environment.now + ActiveHold.callTimeout)
         }
+        // The command has no effect if another process has taken the hold, yet it succeeds.
         try await self.hold.confirm()
     }
 }

@@ -36,6 +36,7 @@ extension BackupRun {
         guard let path = ItemPath(key: key), let owner = UserName(bucket.owner.text) else {
             return false
         }
+        // The owner may be a user or a team. This subject has full access in either case.
         let subject = Subject(owner, teams: [Membership(.manager, in: owner)])
         return try await self.find(ItemQuery(path, in: bucket.name, for: subject)) != nil
     }

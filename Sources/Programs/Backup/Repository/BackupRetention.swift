@@ -16,6 +16,7 @@ import Primitives
     /// Selects from the names of backups, which are in order of their sequence numbers.
     package func kept(of names: [String]) -> Set<String> {
         invariant(self.newest > 0, "a prune keeps the newest backup")
+        // The newest existing backup always stays, because the upcoming one may fail.
         var (kept, names) = (Set(names.suffix(1)), names)
         if let upcoming { names.append(BackupRecord.name(0, at: upcoming)) }
         kept.formUnion(names.suffix(self.newest))

@@ -8,6 +8,9 @@ import Wire
 ///
 /// It is only a cache, which `refresh` compares with the list of packs. So once a damaged pack is
 /// deleted, its blobs are absent, and the next backup stores them again.
+///
+/// A *blob* is a chunk or a piece of metadata, such as a page of rows. A *pack* is an immutable
+/// file of many blobs, whose header lists them. Packs of metadata are stored twice.
 package struct BlobIndex: Sendable {
     struct Location: Sendable {
         let pack: String
@@ -36,6 +39,8 @@ package struct BlobIndex: Sendable {
     var deleting: [String] = []
 
     /// Returns the size of a pack's header, or `nil` if the file is not a pack.
+    ///
+    /// A pack's name ends with `-SIZE`, so its header can be fetched with a single ranged read.
     package static func headerBytes(of path: String) -> Int? {
         guard let dash = path.lastByteIndex(of: "-"),
             let size = Int(path[dash...].dropFirst()),

@@ -73,6 +73,7 @@ final class IndexStore: Sendable {
         func open(_ path: String) throws -> any OrderedStore {
             guard try lock.tryLock() else { throw BackupError.busy }
             do { return try stores.open(path, Self.options) } catch {
+                // The index is only a cache of the packs' headers, so a damaged one is rebuilt.
                 try environment.files.removeTree(path)
                 return try stores.open(path, Self.options)
             }
@@ -104,6 +105,7 @@ final class IndexStore: Sendable {
         do {
             return try await self.environment.blocking(.cache, throwing: { try work(self.store) })
         } catch {
+            // The database may be corrupt. `close` now deletes it, so the next run starts afresh.
             self.isKept.store(false, ordering: .relaxed)
             throw BackupError.storage(
                 "the index in \(self.disk?.directory ?? "memory") failed: \(error)")

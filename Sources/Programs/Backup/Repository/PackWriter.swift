@@ -4,6 +4,9 @@ import Primitives
 import Wire
 
 /// Collects blobs into packs. A blob is durable only after `flush`.
+///
+/// A *blob* is a chunk or a piece of metadata. A *pack* is one file of the repository: an encrypted
+/// header that lists its blobs, and then the blobs, each encrypted on its own.
 struct PackWriter {
     /// The size at which a pack is written. Its last blob may exceed it.
     static let packBytes = 32 << 20
@@ -59,6 +62,7 @@ struct PackWriter {
             blobs.map { PackEntry(id: $0.id, sealedBytes: UInt32($0.sealed.count)) })
         let headerBytes = header.encoded.count + RepositoryFormat.overheadBytes
         let name = Hex.encode(self.repository.environment.randomBytes(16))
+        // The name includes the header's size, so that a reader can fetch exactly the header.
         let path = "\(RepositoryFormat.packs)/\(name.prefix(2))/\(name)-\(headerBytes)"
         var pack = self.repository.seal(header.encoded, for: path)
         pack.reserveCapacity(headerBytes + header.entries.sealedBytes)

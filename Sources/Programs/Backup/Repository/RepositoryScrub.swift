@@ -19,6 +19,10 @@ struct RepositoryScrub {
     /// Packs to replace, because the mode of a lock can't be changed.
     var weaklyLocked: [String] = []
 
+    /// Verifies the fraction `share` of the backups and packs, and replaces the suspect packs.
+    ///
+    /// Packs continue after `position`, so successive runs cover them all. Backups have no such
+    /// position, and start at a random one.
     mutating func run(share: Double) async throws {
         func count(of total: Int) -> Int {
             share > 0 ? max(Self.minCount, Int((Double(total) * min(share, 1)).rounded(.up))) : 0

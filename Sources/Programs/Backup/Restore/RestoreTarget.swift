@@ -25,6 +25,7 @@ struct RestoreTarget: Sendable {
 
     var deadline: Instant { self.cluster.loop.now + Self.callTimeout }
 
+    /// Returns `system` as a manager of the bucket's owner, so that it needs no grant there.
     func subject(in bucket: Bucket) -> Subject {
         let teams = UserName(bucket.owner.text).map { [Membership(.manager, in: $0)] }
         return Subject(self.user, teams: teams ?? [], origin: self.origin)
@@ -35,6 +36,9 @@ struct RestoreTarget: Sendable {
     }
 
     /// Permanently deletes a version. If it is current, the previous one takes its place.
+    ///
+    /// A drive can delete only old versions one by one. So the previous version is first copied
+    /// over the file, which makes the damaged one old. A file without a previous version is purged.
     func remove(_ file: DamagedFile) async throws {
         let version = file.head.version
         switch file.entry {

@@ -40,6 +40,7 @@ struct CertificateRenewal: Sendable {
     ///
     /// - Parameter issuer: This node's own issuer, if it is a meta node.
     func run(issuer: CertificateIssuer?) async {
+        // Starting at the node's own number spreads the nodes' requests over their contacts.
         var turn = Int(self.configuration.node.rawValue)
         var reported: EnrollmentError?
         while true {

@@ -158,6 +158,8 @@ final class NodeCredentials: ChannelSecurity {
     }
 
     /// Returns the intermediate in `pem`, or `nil` if it is the current one.
+    ///
+    /// An older one is refused, or a meta node that is behind could undo a rotation.
     private func successor(_ pem: String) throws -> CertificateAuthority? {
         let offered = try CertificateAuthority(text: pem)
         guard offered.pem != self.intermediate?.pem else { return nil }

@@ -10,6 +10,8 @@ import Wire
 
 /// A member's side of founding and joining: it gives identities and `authority/` to the nodes that
 /// have proven the cluster secret.
+///
+/// `authority/` is the directory with the key of the cluster's root certificate authority.
 struct Sponsor: Sendable {
     private typealias Name = NodeIdentity.File
 

@@ -25,6 +25,7 @@ final class WaitingNode: Sendable {
     private let pair: CertifiedKey
     private let key: TokenHash
     private let security: TLSChannelSecurity
+    /// The cluster whose identity the node still has, if it has lost only its data.
     private let former: ClusterID?
     private let logger: Logger
     private let promise = Mutex<FoundingPromise?>(nil)
@@ -116,6 +117,11 @@ final class WaitingNode: Sendable {
         }
     }
 
+    /// Asks a listed peer for its state.
+    ///
+    /// A stale DNS record may lead to a member of another cluster, so a member is also asked to
+    /// confirm that the name is its own. That is a second request, which release 0.2.0 doesn't
+    /// answer. Without a confirmation, the first answer stands.
     private func state(of peer: SocketAddress) async -> FoundingAnswer {
         let answer = await self.send(.state(name: peer.description), to: peer)
         guard case .unconfirmedMember = answer,

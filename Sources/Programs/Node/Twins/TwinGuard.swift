@@ -25,7 +25,9 @@ struct TwinGuard: Sendable {
     private static let pause: Duration = .seconds(4)
     /// How long a meta node waits for the twin. The asking node waits three times as long.
     private static let callTimeout: Duration = .seconds(2)
-    /// The heads of requests. An empty one asks only for the callee's name.
+    /// The head of a request that has the callee call the asking node's ID, and report who answers.
+    ///
+    /// A request with an empty head asks only for the callee's own name.
     private static let search: [UInt8] = [1]
     /// Says that the caller may have its name, even if that is a former one.
     private static let claim: [UInt8] = [2]
@@ -66,6 +68,8 @@ struct TwinGuard: Sendable {
         let last = try await environment.withFiles {
             try NodeConfiguration.last(in: self.directory, $0)
         }
+        // A copy that has just become a fork has a new name too, but needs no check: it and the
+        // originals refuse each other. A node without peers has nobody to ask.
         let isRenamed =
             last.map { $0.address != name && $0.fork == self.own.fork } == true
             && !self.others.isEmpty
@@ -94,6 +98,8 @@ struct TwinGuard: Sendable {
             try await self.report(reason, on: admin)
             try await self.startup.loop.sleep(for: Self.pause)
         }
+        // Peers refuse a name from which they have seen this node move. If it has moved back to
+        // one, they would keep refusing it unless they forget its former names.
         _ = await self.ask(Self.claim)
         try await environment.withFiles {
             try IdentityFiles.remove([NodeIdentity.File.nameConflict], from: self.directory, $0)

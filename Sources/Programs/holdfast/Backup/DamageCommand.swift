@@ -47,6 +47,8 @@ enum DamageCommand {
     private static func list(_ call: Invocation) async throws {
         let limit = try call.settings.number("limit", in: 1...1_000_000) ?? Self.defaultLimit
         let admin = try await call.cluster()
+        // The silent groups are the data groups whose leaders don't answer. The report skips them,
+        // so it may miss damaged files, and the command then fails as incomplete.
         let silent = try await admin.silentGroups()
         var report = try await DamageReport(of: admin.cluster, skipping: silent, limit: limit)
         var isSearched = false

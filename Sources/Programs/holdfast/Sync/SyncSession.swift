@@ -79,6 +79,8 @@ extension SyncRegistry {
                     let old = try await self.client(for: folder, options)
                     defer { old.close() }
                     do {
+                        // This request only tests the token. If it succeeds, the folder keeps its
+                        // session. After any error, it gets a new one.
                         _ = try await old.drives?.names()
                         continue
                     } catch {}
