@@ -20,8 +20,8 @@ extension ISOTime {
             let value = rest.prefix(digits).reduce(0) { $0 * 10 + Int($1 - 0x30) }
             rest = rest.dropFirst(digits)
             if let mark {
-                // Setting bit 0x20 ignores case, since RFC 3339 allows `t` for `T`.
-                guard rest.first.map({ $0 | 0x20 == mark | 0x20 }) == true else { return nil }
+                // RFC 3339 allows `t` for `T`. The other marks have bit 0x20 set already.
+                guard rest.first == mark || rest.first == mark | 0x20 else { return nil }
                 rest = rest.dropFirst()
             }
             return value
@@ -46,7 +46,9 @@ extension ISOTime {
         var offsetMinutes = 0
         if rest.count == 6, let sign = rest.first, [0x2b, 0x2d].contains(sign) {
             rest = rest.dropFirst()
-            guard let hours = number(2, then: UInt8(ascii: ":")), let minutes = number(2, then: nil)
+            guard let hours = number(2, then: UInt8(ascii: ":")),
+                let minutes = number(2, then: nil),
+                hours < 24, minutes < 60
             else { return nil }
             offsetMinutes = (hours * 60 + minutes) * (sign == 0x2d ? -1 : 1)
         } else {

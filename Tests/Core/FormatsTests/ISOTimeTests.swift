@@ -19,6 +19,7 @@ import Testing
     @Test(arguments: [
         "", "2001-02-03", "2001-02-03 04:05:06Z", "2001-02-03T04:05:06", "2001-13-03T04:05:06Z",
         "2001-02-03T04:05:06.Z", "2001-02-03T04:05:06Zx", "2001-02-03T04:05:06+0100",
+        "2001\r02\r03T04:05:06Z", "2001-02-03T04:05:06+99:99",
     ])
     func `a malformed time is rejected`(text: String) {
         #expect(ISOTime.nanoseconds(of: text) == nil)
