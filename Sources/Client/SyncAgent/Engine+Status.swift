@@ -16,6 +16,9 @@ extension Engine {
         case .upToDate: self.status.state = .upToDate
         case .incomplete:
             self.status.state = .incomplete
+            // Nothing explains why the sides differ, so list the unsettled (*open*) entries as
+            // waiting. A *leftover* is a folder kept only for its ignored files, and has nothing to
+            // sync.
             if self.status.problemCount == 0, self.status.heldDeletions == 0 {
                 for id in self.trees.openIDs where self.trees[id]?.isLeftover == false {
                     self.addProblem(self.core.path(of: id), .waiting)

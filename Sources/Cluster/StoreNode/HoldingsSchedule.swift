@@ -42,7 +42,11 @@ package struct HoldingsSchedule: Sendable {
         now >= self.due[group] ?? self.first
     }
 
-    /// Returns whether the counts of the cluster's data groups may still be too high.
+    /// Returns whether the data groups may still count copies that this store lacks.
+    ///
+    /// After a disk is lost or restored from a snapshot, rows list the store as a holder of chunks
+    /// that it no longer has. The chunks look safer than they are until every group has been
+    /// scanned, and the leaders' reports include what was found missing.
     package mutating func isChecking(_ groups: [GroupID], at now: Instant) -> Bool {
         if !groups.isEmpty, groups.allSatisfy({ self.due[$0] != nil }) { self.isComplete = true }
         return !self.isComplete || now < self.countedAt ?? now

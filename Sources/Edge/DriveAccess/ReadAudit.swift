@@ -117,7 +117,8 @@ package final class ReadAudit: Sendable {
                     self.dropped.add()
                     return false
                 }
-                // Links and cache nodes can have a new address for each read, so theirs wait.
+                // Links and cache nodes can have a new address for each read, so theirs wait. A
+                // link's subject always has a scope.
                 if relay == nil, subject.scope == nil {
                     mustScheduleFirstReads = state.firstReads.isEmpty
                     state.firstReads.append(key)

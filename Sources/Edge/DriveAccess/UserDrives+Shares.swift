@@ -50,6 +50,7 @@ extension UserDrives {
                 pageSize: items.count == 1 ? Self.completeLimit : CatalogLimits.listPage
             ).filter {
                 wanted.contains($0.notice.item)
+                    // `ItemNumber.none` asks for any item of its drive.
                     || wanted.contains(DriveItem(ItemNumber.none, in: $0.notice.item.drive))
             }
             return found
@@ -115,6 +116,8 @@ extension UserDrives {
             }
             // A key begins with its stage: 1 if anybody has answered, 2 if not, and 3 if revoked.
             if let stage = read.next?.bytes.first, stage < 3 {
+                // This list has unread current shares, so the page must end at the last one read.
+                // If none was read, the end is "0", which precedes every rank.
                 let end: String? = read.items.last.map {
                     FirstSharePage.rank(of: $0, isPending: stage == 2, for: user)
                 }
@@ -125,6 +128,8 @@ extension UserDrives {
         let ranks: [String] = shares.map { self.rank(of: $0) }.filter { first.contains($0) }
         if ranks.count > limit { first.end = ranks.sorted()[limit - 1] }
         let cuts: [String] = first.cuts.filter { $0 < first.end }.sorted()
+        // The cursor has space for only so many cuts. Ending the page at the first one that doesn't
+        // fit makes that one and all later ones unnecessary.
         if cuts.count > FirstSharePage.maxCuts { first.end = cuts[FirstSharePage.maxCuts] }
         first.cuts = Array(cuts.prefix(FirstSharePage.maxCuts))
         var page = Page<Share, ShareCursor>(shares.filter { first.contains(self.rank(of: $0)) })

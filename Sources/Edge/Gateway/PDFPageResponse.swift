@@ -35,6 +35,7 @@ package enum PDFPageResponse {
         guard number > 0 || isWhole || isGrid || isMail || page == "count" else { throw noSuchPage }
         guard file.head.size > 0 else { throw missing("This file is empty") }
         drives.reads.note(found.item, in: drive, by: subject, on: exchange.loop)
+        // This refuses nothing now. It ends the request if access is revoked while it runs.
         drives.requireReadPermission(
             to: DriveItem(found.item.number, in: drive), version: file.head.version, for: subject)
         var headers = exchange.makeHeaders()
@@ -54,6 +55,8 @@ package enum PDFPageResponse {
         if isOffice {
             do {
                 if isGrid {
+                    // This read is noted above. The recorder is for those that a cache serves
+                    // later.
                     let audit = drives.reads.recorder(of: found.item, in: drive, by: subject)
                     return try await Self.serveGrid(of: file, in: drive, drives, exchange, audit)
                 }

@@ -178,6 +178,9 @@ package struct S3Call: Sendable {
     func perform(_ request: S3Request) async throws {
         if let action = self.route.action, let bucket {
             do {
+                // Only UploadPart and CompleteMultipartUpload have `.putObject` in their route.
+                // They carry no tags, ACL or lock, so a policy's conditions on those would refuse
+                // them. `.continuation` skips these conditions, which the upload's start has met.
                 try await request.authorize(
                     action, self.key, in: bucket, as: action == .putObject ? .continuation : nil)
             } catch let denial as Denial {

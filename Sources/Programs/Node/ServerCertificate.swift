@@ -64,6 +64,8 @@ package final class ServerCertificate: ChannelSecurity {
     }
 
     /// Delays handshakes until a time, or with `nil` no longer.
+    ///
+    /// A starting node has yet to load the certificate from ACME, and would show clients another.
     func holdHandshakes(until end: Instant?) { self.heldUntil.withLock { $0 = end } }
 
     package func secure(

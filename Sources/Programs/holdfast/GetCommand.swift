@@ -29,6 +29,7 @@ enum GetCommand {
             \(ClientCommand.optionsHelp)
 
             """,
+        // Folders are always downloaded. `-r` is accepted as in `cp -r`, and changes nothing.
         parser: ClientCommand.parser(
             flags: ["quiet", "recursive", "sync", "skip-same", "skip-unchanged", "verify"],
             shortFlags: ClientCommand.recursiveFlags, lists: ClientCommand.filterOptions,
@@ -65,6 +66,8 @@ enum GetCommand {
                                 report: display.report)
                         }
                         let item = try await DriveOperand(path, typedAs: text, drives)
+                        // `get docs copy` creates `copy`, so repeating it after an interruption
+                        // would create `copy/docs`. The hint on resuming names `docs/.` instead.
                         if target.changesOnRepeat(item.name, isFolder: item.file.isFolder) {
                             display.resume(withContentsOf: text)
                         }

@@ -39,6 +39,7 @@ public protocol SealedRecordTransport: AnyObject, Sendable {
 ///     5   tag      16 bytes
 ///     21  payload
 public enum SealedRecord {
+    /// Fits one slice with the 16-byte tags of its 16 frames.
     public static let payloadLimitBytes = (1 << 20) + 256
     /// The maximum size of the plain bytes that are written together with a payload.
     public static let plainLimitBytes = 4 << 10
@@ -230,6 +231,8 @@ struct SealedTraffic: Sendable {
             destination.copyBytes(from: self.held[self.heldStart..<self.heldStart + count])
             self.heldStart += count
         } else if !self.held.isEmpty {
+            // Not when the last byte is taken, since `pass` may yet rewind. But before the stream
+            // is read again, or `pass` would take new bytes for held ones.
             self.held.removeAll(keepingCapacity: true)
             self.heldStart = 0
         }
@@ -252,6 +255,7 @@ struct SealedTraffic: Sendable {
     mutating func end(_ payload: UnsafeRawBufferPointer, isAuthenticated: Bool) -> Bool {
         let covered = isAuthenticated ? payload : Self.nothing
         let isValid = self.received?.verify(covered, tag: self.head[5...]) ?? false
+        // In a series of sealed records, at most this many plain bytes come with the next one.
         self.expectedWithinBytes = SealedRecord.plainLimitBytes
         self.head.removeAll(keepingCapacity: true)
         self.isNext = false

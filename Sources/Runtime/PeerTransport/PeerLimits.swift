@@ -24,7 +24,7 @@ public struct PeerLimits: Sendable {
     static let sharedBulkLanes = 64
     /// Bodies up to this size may be sent eagerly. Larger ones wait for the receiver's credit.
     public static let eagerBodyBytes = 256 << 10
-    /// The largest eager sealed response: one block, for which its reader has reserved memory.
+    /// The largest eager sealed response: one slice, for which its reader has reserved memory.
     static let eagerSealedBytes = Self.largePartBytes
     /// The lowest rate of the line to a peer at which its calls don't time out.
     static let minBytesPerSecond = 8 << 10
@@ -57,6 +57,8 @@ public struct PeerLimits: Sendable {
     /// A few lost packets stall TCP for seconds, which must not cost a minute's transfer.
     public var stallTimeout: Duration = .seconds(10)
     /// A connection is closed after this many pings without a call or message, about 30 seconds.
+    ///
+    /// A ping is itself a write, so an idle connection sends one only every other `pingInterval`.
     public var maxUnusedPings = 15
     /// A cluster of up to this many nodes keeps unused connections, which saves handshakes.
     public static let maxMeshNodes = 9

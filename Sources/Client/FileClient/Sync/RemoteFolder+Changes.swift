@@ -82,6 +82,8 @@ extension RemoteFolder {
                     Int(clamping: state.totals.files &+ state.totals.folders) / self.pageItems
                 if (missing.count - 1) / Self.listingsPerPage > pages { missing = [self.number] }
                 for folder in missing where folder == self.number || !listed.isComplete(folder) {
+                    // Only later numbers add anything: a history that has `state.change` also has
+                    // what preceded it.
                     seen += try await self.list(folder, into: &listed, afterPage)
                         .filter { $0 > state.change }
                 }
@@ -160,7 +162,9 @@ extension RemoteFolder {
             if !page.hasMore { return (events, state) }
             guard state.cursor != cursor else { throw self.malformedResponse }
             // If a co-editor creates and deletes items faster than they are read, each pass would
-            // take longer than the last. A listing from a snapshot doesn't. Empty pages count too.
+            // take longer than the last. A listing from a snapshot doesn't. A page can be empty
+            // although more follow, so each counts as at least a tenth of a full one. Otherwise a
+            // series of empty pages would never reach the limit.
             itemsRead += max(page.changes.count, limit / 10)
             let itemCount = state.totals.files &+ state.totals.folders
             if self.snapshot != nil, itemsRead - Self.maxFeedItems > itemCount { return nil }

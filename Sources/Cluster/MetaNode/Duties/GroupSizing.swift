@@ -51,8 +51,11 @@ struct GroupSizing: LeaderDuty {
         return nil
     }
 
-    /// Logs the founders, and then what the group needs before it imports rows. The second entry
-    /// also makes a majority persist that the first is committed, so it can campaign after a crash.
+    /// Logs the founders, and then what the group needs before it imports rows.
+    ///
+    /// The *founders* are a new group's first voters. A replica without a state never assumes them,
+    /// so a change to the same members writes them into the log. The second entry also makes a
+    /// majority persist that the first is committed, so it can campaign after a crash.
     private func prepare() async throws -> Bool {
         let (lead, deadline) = (self.lead, self.lead.now + self.settings.timeout)
         guard try await lead.meta.read(ConfigurationQuery(), of: lead.group) != nil else {
@@ -80,10 +83,14 @@ struct GroupSizing: LeaderDuty {
     static func report(of meta: isolated MetaNode) -> GroupSizes {
         let sizes = meta.dutyReports.sizes.withLock { $0 }
         let groups = meta.groupOrder.compactMap { group -> GroupSize? in
-            // A new group would take a date that this one ignores for being in the past.
+            // A negative error means that the leader's date is far behind log time. This group
+            // ignores such a date, but a group split from it would take it. Without a size, it
+            // isn't split.
             guard meta.leads(group), var size = sizes[group], let driver = meta.groups[group],
                 driver.logClock.error >= .zero
             else { return nil }
+            // `GroupPlan` considers a relocation finished once these equal the table's voters,
+            // which must not happen in the middle of the change.
             size.voters = driver.replica.members.isJoint ? [] : driver.replica.members.voters
             return size
         }

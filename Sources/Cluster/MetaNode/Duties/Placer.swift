@@ -63,7 +63,9 @@ struct Placer: LeaderDuty {
         if !plan.operations.isEmpty, await self.lead.propose(plan.operations) == nil { return nil }
         self.scan = plan.scan
         if let converting, plan.conversionScan == nil {
-            // Chunks are converted by twice their minimum age, unless scans would never rest.
+            // Scanning again after the minimum age converts a chunk by twice that age. The pause is
+            // at least one period for each step of the scan, or a large group's scans would never
+            // rest.
             let age = Duration.seconds(min(layout.coding?.policy.minAgeSeconds ?? 0, 86_400))
             let pause = max(age, settings.period * (converting.steps + 1))
             self.conversionsDue = (self.lead.now + pause, layout.version)
@@ -86,6 +88,7 @@ struct Placer: LeaderDuty {
     /// their copies don't count, and a chunk that has no others would be reported as lost.
     private func mayDropHolders(of plan: PlacementPlan, by layout: Layout) async -> Bool {
         let commands = plan.operations.compactMap { $0.command as? PlaceChunks }
+        // A plan has at most one such command. `uncounted` are the nodes whose copies it ignores.
         guard let uncounted = commands.first?.uncounted, !uncounted.isEmpty else { return true }
         guard await self.lead.meta.refreshTables() else {
             // Repair goes on without group 0, unless an unknown store shows that the layout is old.

@@ -50,6 +50,7 @@ extension MetaNode {
         if didYield { return self.logger.info("packet loss has ended") }
         self.logger.warning(
             "losing packets; this node will avoid leading", ["peers": "\(self.links.lossyPeers)"])
+        // The group check hands over leadership, which shouldn't wait for its next period.
         self.nextGroupCheck = now
     }
 
@@ -92,6 +93,7 @@ extension MetaNode {
     // MARK: Sending
 
     func queue(heartbeats outgoing: [Outgoing], of driver: GroupDriver) {
+        // A replica whose log differs from the majority's is silent until it has been rebuilt.
         guard !outgoing.isEmpty, !driver.hasLogDiverged else { return }
         // Only the leader knows the last entry that all members hold. Heartbeats carry it to the
         // followers, which need it to truncate their logs (`TruncationBounds`).

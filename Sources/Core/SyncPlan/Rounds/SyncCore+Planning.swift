@@ -48,6 +48,10 @@ extension SyncCore {
 
     /// Returns the deletions among `ids`, except of what has only been moved to a place that can't
     /// be synced, or is in a git pack that the server lacks.
+    ///
+    /// `packedByGit` has a value only for the deletions that `git gc` explains: `true` if the
+    /// server has the packs, and `false` if the deleted file may still be its only copy of the
+    /// content.
     func deletions(among ids: [EntryID]) -> [EntryID] {
         let misplaced = self.folder.misplacedInodes
         let packed = self.trees.position.mayBeIncomplete ? [:] : self.trees.packedByGit(ids)
@@ -130,6 +134,8 @@ extension SyncCore {
         var ranks: [Int: [(step: Step, lane: JobLane)]] = [:]
         for step in plan.steps {
             guard let entry = self.trees[step.id] else { continue }
+            // `served` has the files that still differ after a download. They go last, so that one
+            // that keeps changing doesn't hold up the others.
             let rank =
                 self.schedule.served.contains(step.id)
                 ? .max : step.operation.rank(of: entry, at: self.author.time)
@@ -187,6 +193,8 @@ extension SyncCore {
         // After a crash, the stored trees must explain what was done to the folder.
         let changesFolder = self.schedule.queues[.local]?.isEmpty == false
         effects.append(.checkStore)
+        // If an excluded item were removed before its exclusion is stored, a crash would make that
+        // look like the user's deletion.
         if self.trees.hasNewExclusions || changesFolder { effects.append(.commit) }
         let lanes = JobLane.allCases.filter { self.schedule.queues[$0]?.isEmpty == false }
         self.runNext(lanes.map { .fill($0, permits: self.freePermits(in: $0)) })
@@ -213,7 +221,9 @@ extension SyncCore {
     /// Takes the steps for one of a lane's free permits.
     mutating func fill(_ lane: JobLane, permits: Int, into effects: inout [SyncEffect]) {
         guard permits > 0, case let steps = self.take(from: lane), !steps.isEmpty else { return }
+        // A scan verifies the folder only if no operation has followed it.
         self.progress.hasScannedAll = false
+        // The plan doesn't reflect these changes, so another round must follow at once.
         if lane == .local {
             self.schedule.isOutdated = true
             effects += steps.map(SyncEffect.change)
@@ -268,6 +278,8 @@ extension SyncCore {
         var intent = intent
         let id = intent.entry.id
         if case .download = intent.operation { self.trees.willDownload(id) }
+        // A file that keeps growing never becomes quiet, so what it has so far, its *prefix*, is
+        // hashed and sent at intervals.
         if intent.operation == .hash(.local), self.schedule.busyFiles.isPrefixDue(id, at: self.now)
         {
             intent.isPrefix = true

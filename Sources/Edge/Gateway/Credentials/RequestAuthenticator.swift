@@ -82,6 +82,9 @@ final class RequestAuthenticator: Sendable {
     }
 
     /// Returns the last known signing key, if it must now be loaded again.
+    ///
+    /// It may have been revoked, so it must not authorize anything. It only decides who is charged
+    /// for the reload: a request that it verifies doesn't queue with unauthenticated clients.
     func outdatedKey(_ name: String, _ scope: SigV4Scope) -> KnownKey? {
         let name = KeyName(accessKey: name, scope: scope)
         guard self.known.fresh(name, at: self.environment.now) == nil,

@@ -249,6 +249,7 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
                 case .fetch(let load) = self.find(
                     key, at: now, deadline: timeout, mustLoad: false, isSystem: true)
             else { return cached.use() }
+            // A spawned task works for the system, so all tenants may join this load.
             environment.loopRoles.background.spawn {
                 let outcome: Outcome
                 do {
@@ -334,6 +335,10 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
         Task.isCancelled || TenantContext.current.isAbandoned()
     }
 
+    /// Lets callers use the cached value again after a failed load, up to `maxStaleAge`.
+    ///
+    /// `expireIfChanged` looks only at changes since `attemptedAt`. Otherwise the same change would
+    /// expire the entry again, and every caller would wait for the unavailable metadata.
     @inlinable func postponeRefresh(of key: Key, at now: Instant) {
         self.state.withLock { state in
             state.cached[key]?.attemptedAt = now

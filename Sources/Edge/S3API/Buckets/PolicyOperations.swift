@@ -18,13 +18,17 @@ enum PolicyOperations {
 
     static func put(_ name: BucketName, _ request: S3Request) async throws {
         let (text, policy) = try await request.document(limitBytes: S3Request.documentLimitBytes) {
-            // `BucketPolicy` also parses stored policies, so it doesn't limit escaped marks.
+            // Long runs of combining marks make a `String` slow (see `OutsideText`), and JSON can
+            // hide them in escapes such as `\u0301`. `BucketPolicy` accepts those, because stored
+            // policies may predate the limit. So a new policy is first parsed with the limit.
             guard let text = String(checking: $0), JSONValue($0) != nil else {
                 throw PolicyError("A policy must be valid JSON in \(OutsideText.rule)")
             }
             return (text, try BucketPolicy(text, of: name))
         }
-        // Taking access away must not depend on the groups of the grantees who stay.
+        // `admit` returns the first grantee that doesn't exist: anybody could later take that name
+        // at single sign-on, and with it the access. It gets only the new grantees, so that taking
+        // access away works even if the group of one who stays is unavailable.
         let known = Set(try await request.bucket(name).read().grantees)
         let unknown = try await request.directory.admit(
             policy.grantees.filter { !known.contains($0) }, to: name, on: request.exchange.loop,

@@ -16,6 +16,8 @@ enum UploadOnlyFolders {
     static func handle(
         _ request: DAVRequest, _ path: DAVPath, _ wanted: PropertySelection
     ) async throws -> Bool {
+        // This runs after the ordinary lookup has ended in 404. `place.start` may be the shared
+        // folder, and a single name a file in it.
         guard !path.isInTree, case .item(let drive, let place) = path.place,
             place.names.count <= 1
         else { return false }
@@ -47,15 +49,21 @@ enum UploadOnlyFolders {
         let shares = try await user.currentShares(of: folder).filter {
             $0.notice.isFolder && $0.notice.role == .uploader
         }
+        // The user's list of shares lags behind the grants, so the drive must confirm the share.
         return try await user.confirmedUploadOnly(among: shares).isEmpty ? nil : shares.first
     }
 
+    /// Returns a file as the user uploaded it within the last minute, from its `UploadReceipt`.
+    ///
+    /// WebDAV clients look for a file that they have sent, and send it again if it is missing. The
+    /// file's own row would reveal whether its name was taken, and what has happened to it since.
     private static func recentUpload(
         _ name: ItemName, in folder: DriveItem, _ request: DAVRequest
     ) async throws -> LocatedItem? {
         let query = UploadReceiptQuery(of: name, in: folder, for: request.subject)
         do {
             let receipt = try await request.query(query)
+            // The query can't check the expiry, because an idle group's time stands still.
             return receipt.expires > request.drives.clusterTime ? receipt.file : nil
         } catch is DriveRefusal {
             return nil

@@ -105,6 +105,8 @@ import Wire
         item.content = .file(file)
         item.recordChange(tree.entry.version)
         try tree.editing.releaseState(of: &row)
+        // `quietly` wakes neither webhooks nor the indexing of text. An unsettled row wakes them
+        // once the file has gone a minute without a save.
         row.isSettled = false
         return try tree.editing.quietly {
             try tree.write(item, from: target.item)
@@ -128,16 +130,21 @@ import Wire
         file.details.createdSeconds = old.details.createdSeconds
         try entry.manifests.add(self.content, as: head.manifest, in: self.drive)
 
-        // The audit log gets one entry for each user who saves during a run.
         var (subject, next) = (self.subject, run ?? EditingRow.Run(start: entry.now))
+        // The audit log gets one entry for each user who saves during a run. `sender` hashes the
+        // name, and tells a link's visitors from its creator, as whom they act. A subject without
+        // an origin isn't audited.
         let saver = ItemWeight.sender(subject.user, kind: subject.link == nil ? 0 : 1)
         if next.savers.contains(saver) { subject.origin = nil } else { next.savers.append(saver) }
-        // `store` releases the old state.
+        // `store` releases the old state. The first save of a run wakes webhooks and search like
+        // any write, and so is settled. Later ones leave that to the row's expiry, as in `touch`.
         (row.state, row.run, row.isSettled) = (nil, next, run == nil)
         guard run != nil else {
             return try tree.store(file, at: target.path, .refused, by: subject)
         }
 
+        // A sync client may have downloaded the save that is replaced here, and finds no version
+        // for it. The trace tells it that its copy is an earlier draft, not a conflict.
         if let hash = old.details.contentHash {
             let trace = ReplacedSave(
                 version: old.head.version, replaced: entry.now, replacedChange: entry.version)

@@ -88,6 +88,7 @@ extension ShareLink {
         else { return }
         try entry.audit(
             .linkDeleted, by: subject, item: item.number, name: tree.title(of: item), in: drive,
+            // Compared with itself, no setting differs, which leaves only the label.
             details: AuditDetails(of: self, after: self))
     }
 
@@ -127,7 +128,8 @@ extension ShareLink {
         try tree.claims.admit(
             self.subject.user, beside: entry.view.links(to: place).map(\.creator),
             limit: CatalogLimits.linksPerItem)
-        // A link never grants more access than its creator has.
+        // The role needs no check here. Requests through the link act as its creator (see
+        // `ShareLink.subject`), so it never grants more access than they have.
         let link = ShareLink(
             token: self.token, item: place, creator: self.subject.user, label: self.label,
             created: entry.now,
@@ -171,6 +173,10 @@ extension ShareLink {
         return .linkDeleted
     }
 
+    /// Returns whether the subject manages the item, or has created the link.
+    ///
+    /// A creator needs no access any longer, unless their session has a scope. That must then reach
+    /// the item and have the manager role, as for creating a link.
     private func mayDelete(
         _ link: ShareLink, to items: [Item], _ entry: OpenEntry
     ) throws(StoreError) -> Bool {

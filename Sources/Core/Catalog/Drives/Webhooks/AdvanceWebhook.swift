@@ -63,10 +63,14 @@ import Wire
             }
             return .nothingToSend
         }
+        // A test goes first, even during a pause, and stays in the row until its attempt is
+        // recorded. While messages are suspended, it is dropped below instead of kept for later.
         if let test = webhook.test, !self.isSuspended { return .messageReady(test, webhook) }
         if let encryptedURL { webhook.replaceURL(with: encryptedURL) }
         webhook.test = nil
         webhook.isDue = false
+        // `checked` starts the wait for the next daily check. During a pause it is the pause's
+        // start instead, so setting it would prolong the pause.
         if webhook.pauseSeconds == 0 { webhook.checked = entry.now }
         let top = AuthorizedItem(item: folder, path: found, subject: self.subject, access: access)
         let outcome =
@@ -82,6 +86,8 @@ import Wire
         if message == nil {
             let changes = try WebhookMessage.readChanges(of: &webhook, below: top, in: drive)
             guard !changes.isEmpty else {
+                // `folders` is where an unfinished walk through the changes continues. A read has a
+                // limited number of steps, so it may find nothing although more changes follow.
                 webhook.isDue = !webhook.position.folders.isEmpty
                 if !webhook.isDue { webhook.behindSince = nil }
                 return webhook.isDue ? .cursorAdvanced : .nothingToSend
@@ -134,6 +140,7 @@ import Wire
             return .deliveryRecorded
         } else if delivery.succeeded {
             try entry.set(self.id.messageKey, to: nil)
+            // The receiver has caught up only if this message ended the walk through the changes.
             if webhook.position.folders.isEmpty { webhook.behindSince = nil }
             webhook.failures = 0
         } else if self.status == 410 {

@@ -68,6 +68,7 @@ import Wire
     func wake(at change: VersionID, in entry: OpenEntry) throws(StoreError) {
         try self.update(in: entry) { cursor in
             if !cursor.backlog.isScanning {
+                // Just below all versions of that entry, so that the pass reads all of its changes.
                 cursor.position = WorkPosition(since: change.before(entries: 0))
             }
             (cursor.woken, cursor.backlog.isScanning) = (change, true)
@@ -97,6 +98,9 @@ import Wire
 @Wire struct WorkCursor: WireMessage, Equatable {
     var position = WorkPosition(since: VersionID(rawValue: 0))
     /// The last change that may have caused work.
+    ///
+    /// The leader reads the changes from a snapshot. If this has changed when its `AdvanceWork` is
+    /// applied, the snapshot lacked some, and another pass follows.
     var woken = VersionID(rawValue: 0)
     var backlog = WorkBacklog()
 

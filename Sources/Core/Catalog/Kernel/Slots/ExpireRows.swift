@@ -61,6 +61,7 @@ extension ExpireRows {
         var expired: [(rank: Int, end: Timestamp, row: SlotRowName)] = []
         for section in SlotSection.allCases where section.isIndexed {
             let first = try view.queuedRows(of: section, through: clock.time)
+            // A row of weight N gets one turn for every N rows of a kind with weight 1.
             let weight = section.kind.expiryWeight
             for (rank, row) in first.enumerated() {
                 guard let value = try view.value(of: row), let span = try row.lifespan(value) else {

@@ -65,7 +65,9 @@ import Wire
         guard let newest = ring.last, let wrapping = self.wrapping, ring.contains(wrapping),
             !replaced.contains(newest)
         else { return false }
-        // So is the other node's file, if it lacks the only key that was ever current.
+        // Nothing here is newer than the current key, so the other node needs it only if it has
+        // missed a rotation. If no key was ever replaced, there was none to miss, and a file that
+        // lacks the current key is probably another cluster's too.
         if newest == wrapping { return !replaced.isEmpty }
         return newest > other || replaced.contains(other)
     }
