@@ -63,6 +63,8 @@ import WebDAV
             guard Self.id(of: item) == id, seen.insert(item).inserted else { continue }
             shares += try await self.request.userDrives.currentShares(of: item).prefix(1)
         }
+        // Strangers can fill the page with offers. That must not slow a notification's buttons.
+        guard shares.isEmpty else { return shares }
         for share in try await self.page().items where Self.id(of: share.notice.item) == id {
             if seen.insert(share.notice.item).inserted { shares.append(share) }
         }
