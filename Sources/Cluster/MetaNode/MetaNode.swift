@@ -329,8 +329,10 @@ package actor MetaNode {
         self.disk.reported(envelope.space, by: peer)
         self.activity.heard(peer, at: received)
         if let clock = envelope.clock { self.clockWatch.take(clock, from: peer, at: received) }
-        if let report = envelope.link, let sent = envelope.clock?.sent {
-            self.links.heard(report, from: peer, sent: sent, received: received)
+        if let report = envelope.link, let clock = envelope.clock {
+            let roundTrip = clock.echo.map { received - $0.sent - $0.heldFor }
+            self.links.heard(
+                report, from: peer, sent: clock.sent, received: received, roundTrip: roundTrip)
         }
         self.comparison.take(envelope.digests, from: peer, on: self)
         if self.isStopped { return }

@@ -17,13 +17,13 @@ struct SlowNetworkScenarioTests {
     private static let twoMegabits = 250_000
 
     /// Returns a cluster with the real sizes of chunks, and the real grace periods.
-    private static func testbed(nodeCount: Int) throws -> Testbed {
+    private static func testbed(nodeCount: Int, seed: UInt64 = 1) throws -> Testbed {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = nodeCount
         settings.segmentBytes = 32 << 20
         (settings.access, settings.maintenance) = (ObjectAccessSettings(), MaintenanceSettings())
         settings.sweep = SweepSettings()
-        let testbed = try Testbed(settings)
+        let testbed = try Testbed(seed: seed, settings)
         testbed.simulator.network.streamBufferBytes = 1 << 20
         testbed.simulator.network.conditions.delay = .milliseconds(50)...(.milliseconds(51))
         return testbed
@@ -41,9 +41,11 @@ struct SlowNetworkScenarioTests {
         testbed.total { $0.meta?.counters.electionsWon.value ?? 0 }
     }
 
-    @Test(.ci) func `an upload over a slow uplink has no stand-ins, and causes no election`() throws
-    {
-        try Self.testbed(nodeCount: 5).run { testbed in
+    @Test(.ci, arguments: Tier.sample(1...12 as ClosedRange<UInt64>))
+    func `an upload over a slow uplink has no stand-ins, and causes no election`(
+        seed: UInt64
+    ) throws {
+        try Self.testbed(nodeCount: 5, seed: seed).run { testbed in
             try await testbed.simulator.loop.sleep(for: .seconds(10))
             let elections = Self.elections(in: testbed)
             for machine in testbed.cluster.machines {

@@ -9,7 +9,10 @@ import Wire
 /// needs no synchronized clocks, and ignores a delay that is long but steady. Links are graded by
 /// their *errored seconds* (ITU-T G.826), so that a single pause or outage counts only once.
 package struct PeerLinkHealth: Equatable, Sendable {
-    /// The increase in transit time that counts as a retransmission.
+    /// The increase in transit time, beyond one idle round trip, that counts as a retransmission.
+    ///
+    /// TCP needs a round trip to notice a loss. A smaller increase may come from the queue that
+    /// `SendWindow` allows an upload on a slow line, which grows with the round trip too.
     private static let minStall = Duration.milliseconds(150)
     /// The lateness of its own heartbeat round at which this node counts as overloaded.
     private static let minLag = Duration.milliseconds(50)
@@ -22,6 +25,8 @@ package struct PeerLinkHealth: Equatable, Sendable {
         var received: Instant
         var report: PeerLinkReport
         var inbound = ErroredSeconds()
+        /// The shortest round trip so far.
+        var roundTrip: Duration?
         /// Whether a heartbeat stalled in the current second, or `nil` if none has arrived in it.
         var hasStalled: Bool?
 
@@ -45,10 +50,15 @@ package struct PeerLinkHealth: Equatable, Sendable {
 
     /// Records a heartbeat. `sent` is on the peer's monotonic clock.
     package mutating func heard(
-        _ report: PeerLinkReport, from peer: NodeID, sent: Instant, received: Instant
+        _ report: PeerLinkReport, from peer: NodeID, sent: Instant, received: Instant,
+        roundTrip: Duration?
     ) {
         var link = self.links[peer] ?? PeerLink(sent: sent, received: received, report: report)
-        let isStall = received - link.received >= (sent - link.sent) + Self.minStall
+        if let roundTrip, roundTrip >= .zero {
+            link.roundTrip = min(link.roundTrip ?? roundTrip, roundTrip)
+        }
+        let stall = Self.minStall + (link.roundTrip ?? .zero)
+        let isStall = received - link.received >= (sent - link.sent) + stall
         link.hasStalled = isStall || link.hasStalled == true
         link.sent = sent
         link.received = received

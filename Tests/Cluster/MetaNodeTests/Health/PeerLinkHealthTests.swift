@@ -57,7 +57,8 @@ import Testing
             while let first = self.paths[path].first, first.due <= self.now {
                 self.paths[path].removeFirst()
                 self.nodes[to].heard(
-                    first.report, from: ids[from], sent: first.sent, received: self.now)
+                    first.report, from: ids[from], sent: first.sent, received: self.now,
+                    roundTrip: self.delay * 2)
             }
         }
     }
