@@ -222,6 +222,8 @@ final class CostRun {
     private func record(_ name: String, from source: String) async throws {
         let isAnnounced = name == "PATCH /v1/config/mail"
         if isAnnounced { try await self.ada.wait(Self.announcementTime) }
+        // Leaders read the setting every few seconds, so the cluster may seem quiet before that.
+        if name == "POST /v1/scanning/rescan" { try await self.ada.wait(.seconds(5)) }
         var cost = await self.meter.settledCost()
         // Every user may see an announcement, so it rightly wakes their listeners.
         if isAnnounced { cost = cost?.filter { !$0.key.hasSuffix("for bystanders") } }

@@ -15,6 +15,7 @@ import Testing
         "GET /v1/cluster/packages": "an operator's report on every group",
         "GET /v1/links": "an administrator's report on all users",
         "GET /v1/scanning/findings": "an administrator's report on all drives",
+        "POST /v1/scanning/rescan": "an administrator's order to scan all drives again",
         "GET /v1/me/notifications": Self.wholeInbox,
         "GET /ocs/v2.php/apps/notifications/api/v2/notifications": Self.wholeInbox,
     ]

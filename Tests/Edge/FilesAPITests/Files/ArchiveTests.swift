@@ -26,6 +26,8 @@ import Testing
         try APIClient.run { ada, ben in
             try await ada.create("ada/a")
             try await ben.expect(201, "PUT content/ben/a", body: .large(1_000_000))
+            // Let the new file be indexed first, which waits for memory in the same pool.
+            try await ben.wait(.seconds(5))
             let ids = ["ada": try await ada.id("ada/a"), "ben": try await ben.id("ben/a")]
             func open(_ user: APIClient, _ name: String) async throws -> OpenRequest {
                 guard format == "fetch", let id = ids[name] else {
