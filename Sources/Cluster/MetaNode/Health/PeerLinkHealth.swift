@@ -12,7 +12,7 @@ package struct PeerLinkHealth: Equatable, Sendable {
     /// The increase in transit time, beyond one idle round trip, that counts as a retransmission.
     ///
     /// TCP needs a round trip to notice a loss. A smaller increase may come from the queue that
-    /// `SendWindow` allows an upload on a slow line, which grows with the round trip too.
+    /// `SendWindow` allows an upload on a slow network, which grows with the round trip too.
     private static let minStall = Duration.milliseconds(150)
     /// The lateness of its own heartbeat round at which this node counts as overloaded.
     private static let minLag = Duration.milliseconds(50)
