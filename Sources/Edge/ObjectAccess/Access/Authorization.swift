@@ -71,6 +71,8 @@ package final class Authorization: Sendable {
     /// The time between checks. Cached credentials are refreshed when they are half a second old,
     /// so a revocation takes effect within one second.
     package static let period: Duration = .milliseconds(500)
+    /// Checks that take this long are repeated. A link's take 600 ms with a round trip of 100 ms.
+    private static let maxRoundTime: Duration = .seconds(1)
     /// How long a request continues on its last confirmation while metadata is unavailable.
     private static let defaultGracePeriod: Duration = .seconds(5)
     /// How long a request then stalls, waiting for an answer, before it fails.
@@ -196,8 +198,20 @@ package final class Authorization: Sendable {
         }
     }
 
-    /// Runs checks until one fails, and returns the error of one that had no answer.
+    /// Runs the checks, and returns the error of one that had no answer.
+    ///
+    /// The checks ask different groups in turn. If one has waited through an election, the earlier
+    /// answers are that old, and ben's session may have been revoked since. So they run again, but
+    /// only once, or a slow network would fail every request.
     private func run(_ due: State, _ lookups: Lookups) async throws(Denial) -> (any Error)? {
+        let began = self.loop.now
+        if let failure = try await self.runOnce(due, lookups) { return failure }
+        guard self.loop.now - began >= Self.maxRoundTime else { return nil }
+        return try await self.runOnce(due, lookups)
+    }
+
+    /// Runs checks until one fails, and returns the error of one that had no answer.
+    private func runOnce(_ due: State, _ lookups: Lookups) async throws(Denial) -> (any Error)? {
         // A denial is final, even if the checks would pass now. Some come from `revoke` alone.
         if let denial = due.denial { throw denial }
         var failure: (any Error)?

@@ -81,6 +81,30 @@ import Testing
         }
     }
 
+    @Test(arguments: [false, true])
+    func `a credential that is revoked while a later check waits is noticed`(isTransfer: Bool) {
+        self.run { authorization, credential, loop in
+            authorization.require { _ in
+                credential.state.withLock { $0.isValid = false }
+                try await loop.sleep(for: .seconds(3))
+            }
+            // The grace period is over, so a transfer waits for its checks too.
+            try await loop.sleep(for: .seconds(6))
+            await #expect(throws: Denial.revoked(.unknown(.session))) {
+                if isTransfer { return try await authorization.validate() }
+                try await authorization.confirm(by: loop.now + .seconds(10))
+            }
+        }
+    }
+
+    @Test func `checks that are always slow still pass`() {
+        self.run { authorization, credential, loop in
+            authorization.require { _ in try await loop.sleep(for: .seconds(3)) }
+            try await authorization.recheck(by: loop.now + .seconds(10))
+            #expect(credential.state.withLock { $0.checks } <= 2)
+        }
+    }
+
     @Test func `a transfer on a partitioned edge stops within five seconds`() {
         self.run { authorization, credential, loop in
             credential.state.withLock { $0.isValid = nil }
