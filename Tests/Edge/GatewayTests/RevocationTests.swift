@@ -107,6 +107,32 @@ import Testing
         }
     }
 
+    @Test(.ci) func `a slow listing gets no further page after its user has left the team`() throws
+    {
+        try APIClient.run { ada, ben in
+            try await ada.call("POST", "/v1/teams", ["name": "crew"])
+            for name in ["ada", "ben"] {
+                try await ada.call("PUT", "/v1/teams/crew/members/\(name)", ["role": "editor"])
+            }
+            try await ada.waitForRevocation()
+            // The first page fills the connection's buffers.
+            for batch in 0..<11 {
+                let names = (0..<100).map { "\(batch)-\($0)" + String(repeating: "n", count: 200) }
+                try await ada.create(names, in: "crew/d")
+            }
+            let listing = try await OpenRequest(
+                ben, "PROPFIND /dav/crew/d/", headers: ["Depth: 1", "Connection: close"])
+            try await ada.wait(.milliseconds(300))
+            try await ada.call("DELETE", "/v1/teams/crew/members/ben")
+            try await ada.waitForRevocation()
+            try await ada.put("crew/d/secret", "x")
+
+            let response = try await listing.read()
+            expectEqual(response.status, 207)
+            expectTrue(response.bytes.firstRange(of: Array("secret".utf8)) == nil)
+        }
+    }
+
     @Test func `no log line contains a secret from a URL`() throws {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 3

@@ -225,6 +225,8 @@ enum UsageOperations {
         try await self.sendCSV(page.items.map(\.json), name, columns, request) {
             guard let after = next else { return nil }
             let more = try await read(after, CatalogLimits.listPage)
+            // The page was read with the teams that the user had when the request began.
+            try await request.confirmCredential()
             next = more.next
             return more.items.map(\.json)
         }

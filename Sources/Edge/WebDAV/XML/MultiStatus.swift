@@ -92,7 +92,12 @@ extension DAVRequest {
                 if count % MultiStatus.itemsPerStep == 0 {
                     try await self.exchange.loop.sleep(for: .zero)
                 }
-                if !response.writeNext(to: &xml), try await !addPage(&response) {
+                if response.writeNext(to: &xml) { continue }
+                if try await addPage(&response) {
+                    // The page was read with the teams that the user had when the request began,
+                    // and a slow client chooses how long ago that is.
+                    try await self.confirmCredential()
+                } else {
                     xml.close("d:multistatus")
                     xml.text("\n")
                     isAtEnd = true
