@@ -24,6 +24,9 @@ extension FilesRequest {
             }
             let isRecent = try await self.users.isRecentlyAuthenticated(signedIn.session)
             guard isRecent else { throw Refusal.reauthenticationRequired }
+            guard audience == .administrators else { return }
+            // A demotion leaves the session valid, so the credential's own check would pass.
+            self.users.requireAdministrator(signedIn.session, for: self.exchange)
         }
     }
 

@@ -138,6 +138,22 @@ import Testing
         }
     }
 
+    @Test func `an administrator who was demoted during a wait gets no report`() throws {
+        try Self.run { ada, ben in
+            let target = "/v1/cluster/usage/accounts"
+            try await ada.call("PATCH", "/v1/users/ben", ["administrator": true])
+            try await ada.waitForRevocation()
+            try await ben.at(1).call("GET", target)
+            Self.cutOff(1, ada.testbed)
+            let report = try await OpenRequest(ben.at(1), "GET \(target)")
+            try await ada.call("PATCH", "/v1/users/ben", ["administrator": false])
+            try await ada.wait(.milliseconds(1_300))
+            ada.testbed.simulator.network.heal()
+
+            try await expectEqual(report.read().status, 403)
+        }
+    }
+
     @Test func `a request that waited is served if its access remains`() throws {
         try Self.run { ada, _ in
             try await ada.at(1).put("ada/a", "first")

@@ -106,6 +106,14 @@ package final class UserAuthenticator: Sendable {
             .isRecentlyAuthenticated(at: self.cluster.clock.time) == true
     }
 
+    /// Requires that a session's user stays an administrator for as long as a request runs.
+    package func requireAdministrator(_ session: UserSession, for exchange: APIExchange) {
+        exchange.authorization.require { lookups in
+            let found = try await self.session(session.token, in: session.user.slot, lookups)
+            guard found.user.isAdministrator else { throw Denial.notAdministrator }
+        }
+    }
+
     /// Updates the session's last-used time in the background, on a best-effort basis.
     private func noteUse(of session: UserSession) {
         let last = session.lastUsed ?? session.created
