@@ -154,6 +154,25 @@ import Testing
         }
     }
 
+    @Test func `a public object's lease doesn't hide an acknowledged write`() throws {
+        try Self.run(hasAllSlots: true) { ada, _ in
+            let (visitor, open) = (ada.anonymous.at(1), ["x-amz-acl": "public-read"])
+            try await ada.expect(200, "PUT /ada-site")
+            try await ada.expect(200, "PUT /ada-site/a", text: "old", headers: open)
+            for _ in 1...4 {
+                try await visitor.expect(200, "GET /ada-site/a")
+                try await ada.wait(.milliseconds(200))
+            }
+            Self.cutOff(1, ada.testbed)
+            try await ada.expect(200, "PUT /ada-site/a", text: "new", headers: open)
+            let read = try await OpenRequest(visitor, "GET /ada-site/a")
+            try await ada.wait(.milliseconds(300))
+            ada.testbed.simulator.network.heal()
+
+            try await expectEqual(read.read().body, Array("new".utf8))
+        }
+    }
+
     @Test func `a request that waited is served if its access remains`() throws {
         try Self.run { ada, _ in
             try await ada.at(1).put("ada/a", "first")

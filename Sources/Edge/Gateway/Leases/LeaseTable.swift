@@ -116,8 +116,8 @@ package final class LeaseTable: Sendable {
             exchange.cacheForRedirect(in: self.access.metadata.cluster) == nil
         else { return false }
         if hit.needsReadIndex {
-            // A share link must see every acknowledged change, even one of a moment ago. So wait
-            // until the streams have delivered those, and see whether the lease has survived.
+            // A share link or public object must see every acknowledged change, even one of a
+            // moment ago. So wait for the streams to deliver those, and see if the lease survives.
             for group in hit.lease.options?.groups ?? [] {
                 guard await self.headCache.catchUp(with: group) else { return false }
             }
@@ -279,7 +279,8 @@ package final class LeaseTable: Sendable {
             limits: limits, lifetime: lifetime, staleIfError: stale, groups: groups,
             targets: Self.targets(of: reads, in: groups),
             isInBucket: isInBucket,
-            needsReadIndex: exchange.requestClass.credential == .shareLink)
+            // Only a signed URL may return content from before an acknowledged write (P2).
+            needsReadIndex: [.shareLink, .anonymous].contains(exchange.requestClass.credential))
     }
 
     private static func targets(
