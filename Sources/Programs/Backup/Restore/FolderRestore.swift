@@ -152,8 +152,9 @@ package struct FolderRestore: Sendable {
             return try await target.drive(bucket).createFolder(path, createsParents: true).item
                 .number
         }
+        // An editor of the folder may have put a forged file there, which has only the right hash.
         if let hash = file.details.contentHash, let earlier = try await self.find(path, in: bucket),
-            earlier.file?.details.contentHash == hash
+            earlier.file?.details.contentHash == hash, earlier.file?.hasTrustedHashes == true
         {
             return earlier.number
         }
