@@ -93,7 +93,7 @@ package struct FailedCopy {
             guard copy.isFolder, original.isFolder else {
                 // Equal names aren't enough, since either file may have been edited. A file in
                 // place of a folder fails here too.
-                guard let file = copy.file, let wanted = original.file, file.hasBytes(of: wanted),
+                guard let file = copy.file, let wanted = original.file, wanted.hasBytes(of: file),
                     file.head.attributes.metadata.allSatisfy(
                         wanted.head.attributes.metadata.contains),
                     let versions = try await self.allVersions(of: copy, in: target)
@@ -103,7 +103,7 @@ package struct FailedCopy {
                 let history = try await source.versions(of: ItemPath(from: original.number))
                 let kept: [StoredFile] = [wanted] + history.map { $0.file }
                 for version in versions {
-                    guard kept.contains(where: { version.file.hasBytes(of: $0) }) else {
+                    guard kept.contains(where: { $0.hasBytes(of: version.file) }) else {
                         return false
                     }
                 }
@@ -187,12 +187,23 @@ package struct FailedCopy {
 }
 
 extension StoredFile {
-    /// Returns whether two files have the same content, judging by size and hashes.
+    /// Returns whether this file can take the place of `other`, judging by size and hashes.
     ///
     /// A wrong `true` can delete the only copy of a file, whereas a wrong `false` keeps a
     /// duplicate. So every hash that both files have must agree.
     func hasBytes(of other: StoredFile) -> Bool {
         guard self.head.size == other.head.size else { return false }
+        // Copies within a drive share their bytes, whatever is known about the hashes.
+        if self.head.manifest == other.head.manifest, self.head.sealedFor == other.head.sealedFor,
+            self.head.etag == other.head.etag
+        {
+            return true
+        }
+        // A forged file has the size and content hash of other bytes, and may have no SHA-256 that
+        // contradicts them. It passes only for a damaged file, whose copies keep the wrong hash.
+        guard !self.mayBeForged,
+            (self.details.hashState == .damaged) == (other.details.hashState == .damaged)
+        else { return false }
         let hashes = [
             (self.head.sha256, other.head.sha256),
             (self.details.contentHash, other.details.contentHash),

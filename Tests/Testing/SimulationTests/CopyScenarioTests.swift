@@ -1,4 +1,5 @@
 import Catalog
+import Cryptography
 import DriveAccess
 import IORuntime
 import ObjectAccess
@@ -53,6 +54,26 @@ import Testing
     @Test func `a failed copy stays in the trash if it has properties of its own`() throws {
         try self.run(quotaBytes: nil) { fixture in
             try await fixture.createCopy(properties: [1, 2])
+            try await fixture.removeFailedCopy()
+            try await expectEqual(fixture.trash().count, 1)
+        }
+    }
+
+    @Test func `a move doesn't take a forged file for its own copy`() throws {
+        try self.run(quotaBytes: nil) { fixture in
+            async let forgery: Void = fixture.forgeInCopy()
+            let refusal = try await fixture.transfer(isMove: true)
+            try await forgery
+            expectEqual(refusal, .nameTaken)
+            try await expectEqual(fixture.children(of: ItemPath([]), in: fixture.ada), ["plans"])
+        }
+    }
+
+    @Test func `a failed copy stays in the trash if a forged file has replaced an original`() throws
+    {
+        try self.run(quotaBytes: nil) { fixture in
+            try await expectNil(fixture.transfer(isMove: false))
+            try await fixture.forge(in: fixture.ada)
             try await fixture.removeFailedCopy()
             try await expectEqual(fixture.trash().count, 1)
         }
@@ -120,10 +141,12 @@ private struct CopyFixture: Sendable {
     }
 
     private func put(
-        _ path: ItemPath, _ body: [UInt8], in owner: UserName, by user: UserName
+        _ path: ItemPath, _ body: [UInt8], in owner: UserName, by user: UserName,
+        contentHash: [UInt8]? = nil
     ) async throws {
         var upload = DriveAccess.Upload(to: path, in: owner.drive, by: user)
         upload.createsParents = true
+        upload.details.contentHash = contentHash
         let wanted = upload
         _ = try await self.withDrives { drives, loop, deadline in
             try await drives.store(BytesSource(body), wanted, on: loop, deadline: deadline)
@@ -188,11 +211,29 @@ private struct CopyFixture: Sendable {
         }
     }
 
-    /// Puts a file into the copy as soon as its folder exists.
-    func writeNote() async throws {
+    /// Stores other bytes under the name and content hash of the last original, as copying a file
+    /// does that was forged in release 0.2.0.
+    func forge(in owner: UserName) async throws {
+        let path = ItemPath(self.plans.names + [try #require(ItemName("9"))])
+        let hash = SHA256.hash(SHA256.hash(bytes(10_000, 9)))
+        try await self.put(path, bytes(10_000, 99), in: owner, by: owner, contentHash: hash)
+    }
+
+    /// Puts a forged file into the copy as soon as its folder exists.
+    func forgeInCopy() async throws {
+        try await self.awaitCopy()
+        try await self.forge(in: self.bob)
+    }
+
+    private func awaitCopy() async throws {
         while try await self.children(of: ItemPath([]), in: self.bob).isEmpty {
             try await self.testbed.simulator.loop.sleep(for: .microseconds(100))
         }
+    }
+
+    /// Puts a file into the copy as soon as its folder exists.
+    func writeNote() async throws {
+        try await self.awaitCopy()
         let name = try #require(ItemName("note"))
         try await self.put(
             ItemPath(self.plans.names + [name]), Array("mine".utf8), in: self.bob, by: self.bob)
