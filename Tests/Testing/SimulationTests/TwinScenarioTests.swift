@@ -68,6 +68,25 @@ struct TwinScenarioTests {
         }
     }
 
+    @Test(.full) func `a copy of a live fork waits, although it lists the originals`() throws {
+        try Self.withCluster { nodes in
+            let fork = Self.copies(of: nodes)
+            for machine in nodes.machines { machine.crash() }
+            var settings = [
+                "HOLDFAST_PEERS": Self.trial, "HOLDFAST_FORK": "trial", "HOLDFAST_FORK_LIVE": "on",
+            ]
+            try nodes.start(apart: fork, with: settings)
+            try nodes.pass(.seconds(20))
+            #expect(try nodes.attempt("GET", "0", at: fork[0]) != nil)
+
+            let copy = nodes.addMachine("u1", copying: fork[0])
+            settings["HOLDFAST_PEERS"] = "u1.cluster,n2.cluster,n3.cluster"
+            try nodes.start(apart: [copy], with: settings)
+            try nodes.pass(.seconds(15))
+            #expect(try nodes.probe("/readyz", of: copy)?.contains("holdfast node release") == true)
+        }
+    }
+
     @Test(.full)
     func `a node moves to a new name, and its old machine stays out until it is released`()
         throws

@@ -69,9 +69,10 @@ struct TwinGuard: Sendable {
             try NodeConfiguration.last(in: self.directory, $0)
         }
         // A copy that has just become a fork has a new name too, but needs no check: it and the
-        // originals refuse each other. A node without peers has nobody to ask.
+        // originals refuse each other. A node without peers has nobody to ask. Forks are compared
+        // by name, since a copy of a live fork forgets the originals that it lists as peers.
         let isRenamed =
-            last.map { $0.address != name && $0.fork == self.own.fork } == true
+            last.map { $0.address != name && $0.fork?.name == self.own.fork?.name } == true
             && !self.others.isEmpty
         var previous = NameRound.Verdict.unknown
         while true {
