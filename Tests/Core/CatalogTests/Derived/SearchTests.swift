@@ -207,6 +207,19 @@ final class Searcher {
         #expect((1..<16).contains(page.results.items.count))
     }
 
+    @Test func `an index doesn't follow into another history of its drive`() throws {
+        let (lost, kept) = (try Searcher(["plan"]), try Searcher(["plan"]))
+        for (seed, searcher) in [lost, kept].enumerated() {
+            searcher.world.group.histories = SeededGenerator(seed: UInt64(seed))
+        }
+        try lost.world.change(lost.world.move(path("plan"), to: path("thesis")))
+        _ = try lost.names(SearchOptions())
+        // The node's replica is rebuilt from a majority that has used the same log positions.
+        for file in ["shopping", "taxes"] { try kept.add(file) }
+        kept.cache = lost.cache
+        try expectEqual(kept.names(SearchOptions("plan")), ["plan"])
+    }
+
     @Test func `an index that is lent still counts, and can be evicted`() throws {
         let searcher = try Searcher((0..<20).map { "\($0)" }, capacityBytes: 4_000)
         _ = try searcher.page(searcher.query())

@@ -84,7 +84,7 @@ struct SearchIndex: Sendable {
         }
         // Renaming and deleting leave the former names in `names`. Once they outnumber the current
         // ones, rebuilding the index frees their memory.
-        if !self.canFollow(root, row) || self.nameCount > 2 * count + 1_000 {
+        if try !self.canFollow(root, row, in: drive) || self.nameCount > 2 * count + 1_000 {
             self = SearchIndex()
             let change = max(root.change, row.changeHorizon)
             self.origin = DriveMoment(time: root.created, change: change)
@@ -118,10 +118,16 @@ struct SearchIndex: Sendable {
     }
 
     /// Returns whether the drive has the history that leads from the index to its current state.
-    private func canFollow(_ root: Item, _ row: Drive) -> Bool {
-        guard let origin, let indexed = self.entries.first?.content else { return false }
-        return origin.time == root.created && origin.change >= row.changeHorizon
-            && indexed <= root.change
+    private func canFollow(_ root: Item, _ row: Drive, in drive: DriveView) throws(StoreError)
+        -> Bool
+    {
+        guard let origin, let indexed = self.entries.first?.content, origin.time == root.created,
+            origin.change >= row.changeHorizon, indexed <= root.change
+        else { return false }
+        // The index outlives a replica that is set aside. The majority has used the same positions
+        // for other changes, and nothing would ever undo those that the index has seen.
+        if indexed.firstOfEntry == root.change.firstOfEntry { return true }
+        return try drive.view.contains(Tables.historyIDs[drive.name, indexed.firstOfEntry])
     }
 
     /// Adds or updates an item's entry, and plans the scans that a changed folder needs.
