@@ -132,6 +132,17 @@ extension DriveWorld {
         try expectEqual(self.cluster().current.files, 15)
     }
 
+    @Test func `a clock that is a day behind deletes no day, and a year ahead leaves none`() throws
+    {
+        try self.pass(days: 3)
+        try self.world.send(RecordTraffic([.user(ada, Self.bytes, isActive: true)]))
+        let days = try self.space().history.days
+        for jump in [-1, 1, 365] { try self.world.jump(days: jump) }
+        try self.world.send(RecordTraffic([.user(ada, Self.bytes, isActive: true)]))
+        try self.world.jump(days: -365)
+        try expectEqual(self.space().history.days, days)
+    }
+
     @Test func `a late or repeated delivery changes nothing`() throws {
         try self.put("a", 10)
         let first = try self.world.sampleUsage()

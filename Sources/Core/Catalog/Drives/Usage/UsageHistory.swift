@@ -75,8 +75,12 @@ import Wire
     }
 
     /// A row that a wrong clock has dated in the future is deleted when the clock is corrected.
+    ///
+    /// Tomorrow's row stays. Log time follows a wrong clock back by up to a day, and today's real
+    /// row then looks like that of tomorrow.
     var lifespan: Lifespan {
-        Lifespan(from: Self.start(of: self.number), for: .days(Self.maxDays + 1)).stamped()
+        Lifespan(from: Self.start(of: self.number), for: .days(Self.maxDays + 1))
+            .stamped(Self.start(of: max(self.number, 1) - 1))
     }
 }
 
@@ -116,8 +120,9 @@ import Wire
     func history(
         days: UInt16, endingWith current: StoredBytes, isComplete: Bool, in view: CatalogView
     ) throws(StoreError) -> UsageHistory {
-        let rows = try view.values(
-            Tables.usageDays.prefix(self.slot, self.name), limit: Int(min(days, UsageDay.maxDays)))
+        // The first row may be tomorrow's, which a report skips.
+        let limit = min(Int(days) + 1, Int(UsageDay.maxDays))
+        let rows = try view.values(Tables.usageDays.prefix(self.slot, self.name), limit: limit)
         return UsageHistory(current: current, days: rows, isComplete: isComplete)
     }
 }
