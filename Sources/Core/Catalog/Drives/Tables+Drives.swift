@@ -36,7 +36,7 @@ extension Tables {
 
     static let editing: Table<Key2<InBucket, ItemNumber>, EditingRow> = Table(
         0xe5, section: 74, paidBy: .each(items), restore: .unchanged,
-        lifespan: { $0.lifespan }, expire: EditingRow.expire)
+        lifespan: { $0.lifespan }, expire: EditingRow.expire, restamp: EditingRow.restamp)
     /// The replaced saves of each file by their content hash, with which sync clients ask for them.
     static let replacedSaves = Table<Key3<InBucket, ItemNumber, HashBytes>, ReplacedSave>(
         0xe6, section: 75, paidBy: .changes, restore: .unchanged,

@@ -83,6 +83,18 @@ extension DriveWorld {
         try expectEqual(self.versions(), ["s19", "s9", "t1"])
     }
 
+    @Test func `a run under a wrong clock doesn't resume when its date comes`() throws {
+        try self.world.jump(days: 1)
+        try self.save(1)
+        try self.world.jump(days: -1)
+        try expectEqual(self.stateBytes(), 5)
+        self.world.group.pass(.seconds(86_400))
+        try self.world.expireRows()
+        try self.save(2)
+        try expectEqual(self.world.item(path("a"))?.file?.head.etag.text, "s2")
+        try expectEqual(self.versions(), ["s1", "t1"])
+    }
+
     @Test func `an outside write drops the state, and is never replaced`() throws {
         try self.save(1)
         try self.world.change(self.world.put(path("a"), size: 4))

@@ -41,11 +41,22 @@ import Wire
 
     var lifespan: Lifespan {
         Lifespan(from: self.updated, for: self.isSettled ? Self.lifetime : Self.settlingTime)
+            .stamped(max(self.updated, self.run?.start ?? self.updated))
     }
 
     /// What the state counts against the drive's allowance, including its rows.
     var chargedBytes: Int64 {
         self.state.map { Int64(clamping: $0.size) &+ Int64(ItemWeight.bytesPerItem) } ?? 0
+    }
+
+    /// Corrects a row that was written while the clock was ahead.
+    ///
+    /// Otherwise search would lack the last save until that date. And the run would resume then, so
+    /// that a save would replace text which had been in the file all that time, without a version.
+    static func restamp(_ row: Self, at key: RowKey<Self>, in entry: OpenEntry) throws(StoreError) {
+        var next = row
+        (next.updated, next.run) = (entry.now, nil)
+        try entry.set(key, to: next)
     }
 
     static func expire(_ row: Self, at key: RowKey<Self>, in entry: OpenEntry) throws(StoreError) {
