@@ -62,6 +62,10 @@ package struct RelayTable: Sendable {
     /// What the rate limit charges for a batch, and for each member who may read a message.
     private static let batchOverheadBytes = 4 << 10
     private static let readerOverheadBytes = 64
+    /// How many of a tenant's divisions have buckets of their own. See `payer(for:among:)`.
+    private static let maxDivisions = 100
+    /// How many links have a bucket for the divisions beyond those.
+    private static let maxLinks = 20
 
     private let limits: Limits
     /// What has been sent against the rate limit, by tenant and division. A bucket outlasts
@@ -86,7 +90,8 @@ package struct RelayTable: Sendable {
 
     // MARK: Members
 
-    /// Adds a member, and returns its ID, or `nil` if there are too many. It may be repeated.
+    /// Adds a member, and returns its ID, or `nil` if there are too many or its tenant is far
+    /// beyond the rate limit. It may be repeated.
     package mutating func join(
         _ profile: RelayMember, to file: DriveItem, in group: GroupID, ticket: UInt64,
         of tenant: Tenant, at now: Instant
@@ -108,6 +113,11 @@ package struct RelayTable: Sendable {
                 return nil
             }
             victims.append(victim)
+        }
+        // Joining and leaving make every member's edge call for the list, and those calls wait for
+        // no turn. So a join costs as much as a message.
+        guard self.charge(tenant, for: [RelayMessage.overheadBytes], in: key, at: now) != nil else {
+            return nil
         }
         for victim in victims { self.evict(victim) }
         var (channel, profile) = (self.channels[key] ?? Channel(), profile)
@@ -196,7 +206,7 @@ package struct RelayTable: Sendable {
         guard let key = self.members[ticket]?.key, let author = self.members[ticket]?.profile.id,
             let tenant = self.members[ticket]?.tenant
         else { return RelayAnswer(id: nil) }
-        guard let pause = self.charge(tenant, for: batch, in: key, at: now) else {
+        guard let pause = self.charge(tenant, for: batch.map(\.costBytes), in: key, at: now) else {
             self.evict(ticket)
             return RelayAnswer(id: nil)
         }
@@ -220,19 +230,32 @@ package struct RelayTable: Sendable {
 
     /// Returns how long a sender must wait after a batch, or `nil` if it would expire meanwhile.
     private mutating func charge(
-        _ tenant: Tenant, for batch: [RelayMessage], in key: Key, at now: Instant
+        _ tenant: Tenant, for costsBytes: [Int], in key: Key, at now: Instant
     ) -> Duration? {
         let fanOut = Self.readerOverheadBytes * (self.channels[key]?.tickets.count ?? 0)
-        let cost = batch.reduce(Self.batchOverheadBytes) { $0 + $1.costBytes + fanOut }
+        let cost = costsBytes.reduce(Self.batchOverheadBytes) { $0 + $1 + fanOut }
         var sending = self.buckets[tenant.name, default: [:]].filter { !$0.value.isFull(at: now) }
-        var bucket = sending.removeValue(forKey: tenant) ?? TokenBucket(capacity: Self.maxBurst)
+        let payer = Self.payer(for: tenant, among: sending)
+        var bucket = sending.removeValue(forKey: payer) ?? TokenBucket(capacity: Self.maxBurst)
         // The divisions that are sending split the tenant's rate.
-        let shares = min(sending.count + 1, self.limits.tenantMembers)
+        let shares = min(sending.count + 1, Self.maxDivisions)
         let wait = bucket.take(cost * shares, perSecond: Self.bytesPerSecond, at: now)
         guard wait < Self.gracePeriod else { return nil }
-        sending[tenant] = bucket
+        sending[payer] = bucket
         self.buckets[tenant.name] = sending
         return wait
+    }
+
+    /// Returns whose bucket a division uses: its own, or if there are too many, that of its link,
+    /// and then that of its tenant.
+    ///
+    /// A new bucket is full. Without a bound, a visitor who sends each burst from another address
+    /// would never be limited, and every batch would take longer to filter the buckets.
+    private static func payer(for tenant: Tenant, among sending: [Tenant: TokenBucket]) -> Tenant {
+        if sending[tenant] != nil || sending.count < Self.maxDivisions { return tenant }
+        let link = Tenant(path: Array(tenant.path.prefix(2)))
+        if sending[link] != nil || sending.count < Self.maxDivisions + Self.maxLinks { return link }
+        return Tenant(path: [tenant.name])
     }
 
     private mutating func queue(_ message: RelayMessage, for readers: [UInt64], in key: Key) {

@@ -132,13 +132,41 @@ import Testing
             answers.append(relay.send(64, from: ticket))
             relay.table.remove(ticket)
         }
-        // A batch costs 104,960 bytes. Pauses begin after 20 MB, and resets after 30 MB.
-        expectEqual(answers.firstIndex { $0.pause > .zero }, 190)
-        expectEqual(answers.firstIndex { $0.id == nil }, 285)
+        // A round costs 109,568 bytes. Pauses begin after 20 MB, and resets after 30 MB.
+        expectEqual(answers.firstIndex { $0.pause > .zero }, 182)
+        expectEqual(answers.firstIndex { $0.id == nil }, 273)
         for (ticket, name) in [(UInt64(500), "ada"), (501, "visitors/link/ben")] {
             let id = try relay.join(ticket, name)
             expectEqual(relay.send(1, from: ticket), RelayAnswer(id: id))
         }
+    }
+
+    @Test(arguments: [false, true])
+    func `new addresses or links don't renew the rate limit`(hasManyLinks: Bool) throws {
+        var relay = Fixture()
+        var sentCount = 0
+        for ticket in UInt64(1)...600 {
+            try relay.join(ticket, "visitors/\(hasManyLinks ? ticket : 0)/\(ticket)")
+            if relay.send(64, from: ticket).id != nil { sentCount += 1 }
+            relay.table.remove(ticket)
+        }
+        // One visitor alone gets 273 batches through.
+        expectTrue(sentCount < 273)
+        let id = try relay.join(1_000, hasManyLinks ? "ada" : "visitors/other/ben")
+        expectEqual(id, 1)
+        expectEqual(relay.send(1, from: 1_000), RelayAnswer(id: id))
+    }
+
+    @Test func `joining again and again is limited like sending`() throws {
+        var relay = Fixture()
+        var joinedCount = 0
+        for ticket in UInt64(1)...7_000 {
+            if try relay.join(ticket, "eve") != nil { joinedCount += 1 }
+            relay.table.remove(ticket)
+        }
+        // Joining an empty channel costs 4,608 bytes, and is refused after 30 MB.
+        expectEqual(joinedCount, 6_510)
+        expectEqual(try relay.join(0, "ada"), 1)
     }
 
     @Test func `a member whose edge stops asking expires with its queue`() throws {
