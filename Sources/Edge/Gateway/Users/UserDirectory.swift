@@ -51,6 +51,8 @@ import Primitives
     /// Each new grantee of a policy is a notice for the global index. This rate keeps them well
     /// below what a group delivers, so that they delay no other user's.
     private static let timePerGrantee: Duration = .milliseconds(1)
+    /// A policy can have thousands of grantees, so a turn for all of them would take seconds.
+    private static let granteesPerTurn = 20
 
     private let environment: any Environment
     private let cluster: ClusterClient
@@ -135,11 +137,11 @@ import Primitives
         _ grantees: [OwnerID], to bucket: BucketName, on loop: any EventLoop, deadline: Instant
     ) async throws -> OwnerID? {
         guard !grantees.isEmpty else { return nil }
-        guard let turn = await self.admissions.take(1, cost: grantees.count, on: loop, by: deadline)
-        else { throw OverloadError(.commands) }
-        do {
+        for count in grantees.batches(of: Self.granteesPerTurn).map(\.count) {
+            guard let turn = await self.admissions.take(1, cost: count, on: loop, by: deadline)
+            else { throw OverloadError(.commands) }
             defer { self.admissions.release(turn) }
-            try await loop.sleep(for: Self.timePerGrantee * grantees.count)
+            try await loop.sleep(for: Self.timePerGrantee * count)
         }
         let names = grantees.compactMap { UserName($0.text) }.filter {
             !UserName.reserved.contains($0.text)

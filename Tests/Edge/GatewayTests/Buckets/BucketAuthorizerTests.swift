@@ -1,6 +1,8 @@
 import Formats
 import HTTPSyntax
+import Primitives
 import SimulatedAPI
+import SimulatedRuntime
 import Simulation
 import TestSupport
 import Testing
@@ -140,6 +142,23 @@ import Testing
             try await site.ada.expect(
                 400, "PUT /site?policy", ["Statement": Self.statement(to: ["ben", "zoe"])])
             try await site.setPolicy(Self.statement(to: "ben"), Self.statement("Deny", to: "zoe"))
+        }
+    }
+
+    @Test func `a policy with hundreds of names delays no other user's`() throws {
+        try Self.run { site in
+            try await site.ada.expect(204, "PATCH users/ben", ["may_create_buckets": true])
+            try await site.ada.wait(.seconds(1))
+            try await site.ben.expect(200, "PUT /flood")
+            let names = JSONValue.array((0..<800).map { JSONValue.text("N\($0)") })
+            let policy: JSONValue = ["Statement": Self.statement(on: "flood/*", to: names)]
+            async let flood = site.ben.expect(400, "PUT /flood?policy", policy)
+            try await site.ada.wait(.milliseconds(100))
+            let began = site.ada.testbed.simulator.now
+            try await site.ada.expect(
+                204, "PUT /site?policy", ["Statement": Self.statement(to: "ben")])
+            expectTrue(site.ada.testbed.simulator.now - began < .milliseconds(200))
+            _ = try await flood
         }
     }
 
