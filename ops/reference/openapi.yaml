@@ -2274,7 +2274,8 @@ paths:
         A WebSocket that needs the editor role on the file. It lists the file's open editors, and relays binary messages
         between them, which the server neither interprets nor stores. `ops/design/editing.md` has the protocol. Visitors
         of an edit link use `/s/SECRET/PATH?relay`. A file can have 50 open editors. The socket is closed when access
-        ends. After any other close, messages may have been lost, so reconnect and synchronize.
+        ends, or a lock keeps you from saving. After any other close, messages may have been lost, so reconnect and
+        synchronize.
       parameters:
         - {$ref: "#/components/parameters/id"}
       responses:

@@ -387,21 +387,30 @@ package final class DriveAccess: Sendable {
     }
 
     /// Requires that the subject may write a file that is neither in the trash nor infected, now
-    /// and for as long as the request runs.
+    /// and for as long as the request runs. Returns the file.
     package func requireEditing(_ file: DriveItem, by subject: Subject, deadline: Instant)
-        async throws
+        async throws -> Item
     {
-        let check: @Sendable (DriveAccess, Subject, Instant) async throws -> Void = {
+        let check: @Sendable (DriveAccess, Subject, Instant) async throws -> Item = {
             drives, subject, deadline in
+            let path = ItemPath(from: file.number)
             let found = try await drives.find(
-                ItemPath(from: file.number), in: file.drive, for: subject, deadline: deadline)
+                path, in: file.drive, for: subject, deadline: deadline)
             guard found.located.isPresent else { throw DriveRefusal.noSuchItem }
             guard found.role >= .editor else { throw DriveRefusal.forbidden }
             guard !found.item.isFolder else { throw DriveRefusal.wrongKind }
             try found.scan?.requireUninfected()
+            // A lock doesn't stop its holder's browser, which saves whatever others have typed.
+            var preflight = UploadPreflightQuery(for: 0, at: path, in: file.drive, by: subject)
+            preflight.now = drives.clusterTime
+            if try await drives.query(preflight, deadline: deadline).refusal == .locked {
+                throw DriveRefusal.locked
+            }
+            return found.item
         }
-        try await check(self, subject, deadline)
-        self.require(of: subject, check)
+        let item = try await check(self, subject, deadline)
+        self.require(of: subject) { _ = try await check($0, $1, $2) }
+        return item
     }
 
     /// Requires that the subject may store files at a path.

@@ -60,12 +60,12 @@ package final class RelaySocket {
     ) async throws {
         let (exchange, drives) = (request.exchange, request.drives)
         try await gateway.admitListener(exchange)
-        try await drives.requireEditing(file, by: request.subject, deadline: request.deadline)
+        let subject = try request.subject
+        let item = try await drives.requireEditing(file, by: subject, deadline: request.deadline)
         try await drives.objects.metadata.require(.thirdRelease, deadline: request.deadline)
         if member.user == nil {
             // The drive must know before any user's browser can get, and save, the visitor's text.
-            let visit = AdmitVisitor(
-                to: ItemPath(from: file.number), in: file.drive, by: try request.subject)
+            let visit = AdmitVisitor(to: ItemPath(from: file.number), in: file.drive, by: subject)
             _ = try await drives.change(visit, deadline: request.deadline)
         }
         let watch = drives.watchers.makeWatch()
@@ -74,6 +74,9 @@ package final class RelaySocket {
         defer { if !isPushing { watch.end() } }
         guard let socket = try await exchange.switchToWebSocket() else { return }
         isPushing = true
+        // A member can get the text from its peers, and have them save its changes in their names.
+        // This may therefore be its only trace.
+        drives.reads.note(item, in: file.drive, by: subject, on: exchange.loop)
         socket.binaryBatchLimit = (
             sizeBytes: RelayMessage.batchBytes, count: RelayMessage.maxBatchCount
         )

@@ -171,6 +171,43 @@ extension APIClient {
         }
     }
 
+    @Test(arguments: [false, true])
+    func `nobody types into the editor of a user who has locked the file`(isVisitor: Bool) throws {
+        try APIClient.run { ada, ben in
+            let (file, folder) = try await ada.shareNotes(with: ben)
+            let link = try await ada.link(folder, ["role": "editor"]).string("path") + "/notes.md"
+            let client = isVisitor ? ben.anonymous : ben
+            let holder = try await RelayEditor(ada, file)
+            let other = try await RelayEditor(client, isVisitor ? link : file)
+            let (path, lock) = ("/remote.php/dav/files/ada/docs/notes.md", ["X-User-Lock": "1"])
+            try await ada.expect(200, "LOCK \(path)", headers: lock)
+            try await ada.wait(.seconds(1))
+
+            try await other.send("late")
+            for editor in [other, holder] { try await editor.read(for: .seconds(1)) }
+            expectEqual(other.closeCode, 1008)
+            expectTrue(holder.texts.isEmpty && !holder.isClosed)
+            let again = try await OpenRequest(
+                client, isVisitor ? "GET \(link)?relay" : "GET files/\(file)/relay",
+                headers: OpenRequest.upgrade)
+            expectEqual(try await again.read(for: .seconds(1)).status, isVisitor ? 404 : 423)
+
+            try await ada.expect(200, "UNLOCK \(path)", headers: lock)
+            let back = try await RelayEditor(client, isVisitor ? link : file)
+            try await back.send("unlocked")
+            try await holder.read { $0.texts.last == "unlocked" }
+        }
+    }
+
+    @Test func `an editor who only uses the relay is in the audit log`() throws {
+        try APIClient.run { ada, ben in
+            let editor = try await RelayEditor(ben, try await ada.shareNotes(with: ben).file)
+            defer { withExtendedLifetime(editor) {} }
+            try await ada.wait(.seconds(11))
+            expectTrue(try await ada.auditLog("ada").contains("read ben notes.md"))
+        }
+    }
+
     enum Ending: CaseIterable, Sendable {
         case unshared, downgraded, leftTeam, signedOut, disabled, linkDeleted
         case movedOut, movedOutOfLink, trashed, linkLimited, linkProtected
