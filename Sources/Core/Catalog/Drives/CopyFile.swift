@@ -29,10 +29,12 @@ import Wire
         let file = try tree.view.requireFile(of: source, version: self.version)
         let isWithheld = try tree.view.isWithheld(file)
         // A client that copies instead of uploading expects the content that the hash describes. If
-        // the source may differ from its hash, or virus scanning withholds it, the refusal makes
-        // the client upload its own bytes.
-        guard (file.hasTrustedHashes && !isWithheld) || !self.standsInForUpload else {
-            throw DriveRefusal.changed
+        // the source may differ from its hash, lacks copies, or is withheld by virus scanning, the
+        // refusal makes the client upload its own bytes.
+        if self.standsInForUpload {
+            guard file.hasTrustedHashes, !isWithheld,
+                try entry.chunks.mayReuse(file.head, in: self.drive)
+            else { throw DriveRefusal.changed }
         }
         let target = try self.destination(in: tree)
         try tree.requireSpace(for: file.head.size, at: target)

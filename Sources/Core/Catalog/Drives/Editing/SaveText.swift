@@ -72,7 +72,9 @@ import Wire
         }
         let hash = old.hasTrustedHashes ? old.details.contentHash : nil
         let outcome: DriveOutcome
-        if hash != nil, hash == self.file.details.contentHash {
+        if hash != nil, hash == self.file.details.contentHash,
+            try entry.chunks.mayReuse(old.head, in: self.drive)
+        {
             outcome = try self.touch(target, old, &row, in: tree)
         } else {
             outcome = try self.overwrite(target, old, &row, in: tree)

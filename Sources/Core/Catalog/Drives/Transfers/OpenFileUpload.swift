@@ -211,7 +211,7 @@ import Wire
             try !tree.view.isWithheld(file), content == nil || content == file.details.contentHash
         else { return nil }
         // The file may be a damaged one, which this upload is meant to replace.
-        return try tree.entry.repairLedger().count.chunksWithoutCopy == 0 ? file : nil
+        return try tree.entry.chunks.mayReuse(file.head, in: self.drive) ? file : nil
     }
 
     /// Returns whether the plan divides the content as a file was divided, but has other hashes.

@@ -8,8 +8,8 @@ struct Chunks {
     let entry: OpenEntry
 
     /// Returns the first chunk that a command must not reference, if any: one that is no longer
-    /// live, a shared one without a row, one so old that its tombstone may have been purged, or a
-    /// new one that breaks the `HolderRule`. Call it before writing anything.
+    /// live, a shared one that lacks a row or copies, one so old that its tombstone may have been
+    /// purged, or a new one that breaks the `HolderRule`. Call it before writing anything.
     func markedChunk(in content: ObjectContent, of slot: Slot) throws(StoreError) -> ChunkName? {
         guard case .chunks(let chunks) = content.manifest else { return nil }
         let mayBeNew = self.isRecent(content.oldestSealed)
@@ -27,7 +27,7 @@ struct Chunks {
             case .referenced, .unreferenced:
                 // A difference means that this isn't the chunk that the edge found.
                 if isShared, row.sealedLength != chunk.sealedLength { return chunk.name }
-                if isShared, row.isLost { return chunk.name }
+                if isShared, try self.lacksCopies(row) { return chunk.name }
                 if row.checksum != chunk.checksum { return chunk.name }
             case .markedForDeletion, .authorized, .deleted: return chunk.name
             }
