@@ -51,18 +51,19 @@ extension DriveHandle {
     ) async throws -> LocatedItem {
         let (bucket, bodies) = (try await self.open(), self.access.objects.bodies)
         let sender = LiveSubject(self.subject, self.access)
-        var stateContent: ObjectContent?
-        if !state.isEmpty {
-            stateContent = try await self.writeRow(state, in: bucket, on: loop).row.content(
-                in: bucket)
-        }
+        let stateRows =
+            state.isEmpty ? [] : [try await self.writeRow(state, in: bucket, on: loop).row]
         let (body, row) = try await self.writeRow(bytes, in: bucket, on: loop)
+        // `submit` tests only the text's chunks, and the state's are older.
+        let stateContent = try await bodies.secured(stateRows, in: bucket, on: loop).first?
+            .content(in: bucket)
+        let deadline = max(body.commitDeadline, self.access.objects.callDeadline)
         var details = FileDetails()
         details.encoding = save.encoding
         let file = try self.access.describe(body, attributes: ObjectAttributes(), details: details)
-        let subject = try await sender.current(deadline: body.commitDeadline)
+        let subject = try await sender.current(deadline: deadline)
         let outcome: DriveOutcome = try await bodies.submit(
-            referencing: row, in: bucket, on: loop, deadline: body.commitDeadline
+            referencing: row, in: bucket, on: loop, deadline: deadline
         ) { content in
             SaveText(
                 file, content, to: save.path, in: self.name, by: subject, base: save.base,

@@ -14,7 +14,8 @@ extension BodyWriter {
     /// Like `write` for each body, but the small ones share one call per store. Together they must
     /// fit into a `PutChunksRequest`.
     ///
-    /// - Throws: If the sender may not upload, or gets no memory. Other errors fail only one body.
+    /// - Throws: If the sender may not upload or gets no memory, or if lost copies can't be
+    ///   replaced. Other errors fail only one body.
     package func write(
         all bodies: [BufferedBody], for destination: BodyDestination, on loop: any EventLoop,
         deadline: Instant
@@ -32,6 +33,17 @@ extension BodyWriter {
                     deadline: deadline)
                 results.insert(.success(written), at: index)
             } catch { results.insert(.failure(error), at: index) }
+        }
+        // On a slow network, the first chunks were stored minutes ago.
+        var rows: [(index: Int, body: WrittenBody, row: BodyRow)] = []
+        for case (let index, .success(let body)) in results.enumerated() {
+            if case .row(let row) = body.content { rows.append((index, body, row)) }
+        }
+        let secured = try await self.secured(rows.map(\.row), in: destination.bucket, on: loop)
+        for (old, row) in zip(rows, secured) {
+            var body = old.body
+            body.content = .row(row)
+            results[old.index] = .success(body)
         }
         return results
     }

@@ -53,8 +53,14 @@ extension BodyWriter {
             // An empty range of frames asks only whether the store has the chunk.
             let reads = names.map { ReadChunkRequest(name: $0, frames: 0..<0) }
             do {
-                let reply = try await self.chunkReader.send(reads, to: node, on: loop, by: deadline)
-                return zip(names, reply.heads).compactMap { name, head -> ChunkName? in
+                var heads: [ReadChunkResponse] = []
+                for batch in reads.batches(of: ReadChunksRequest.maxChunks) {
+                    heads += try await self.chunkReader.send(
+                        batch, to: node, on: loop, by: deadline
+                    )
+                    .heads
+                }
+                return zip(names, heads).compactMap { name, head -> ChunkName? in
                     if case .found = head { name } else { nil }
                 }
             } catch { return nil }

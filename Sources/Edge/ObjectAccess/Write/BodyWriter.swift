@@ -191,20 +191,9 @@ package struct BodyWriter: Sendable {
             let bytes = chunks.reduce(0) { $0 + UInt64($1.reference.plainLength) }
             if !isStored { self.discard(bytes, sentTo: bucket.bucket) }
         }
-        // The group can't know that a holder has lost its disk since it acknowledged a chunk.
-        let degraded = try await self.degraded(chunks, in: bucket.bucket.name.slot, on: loop)
-        // The edge applies the rule too. That saves a refused command.
-        var (refused, deadline) = (Set(self.misplaced(chunks) + degraded).sorted(), deadline)
+        var deadline = deadline
         for _ in 0...Self.maxLayoutChanges {
-            for place in refused {
-                let old = chunks[place]
-                // The content is the same, so the hashes of the block that it ends carry over.
-                chunks[place] = try await self.storeAgain(
-                    old, of: bucket, on: loop, deadline: deadline
-                ).ending(old.reference.block)
-                // A whole row takes longer to copy than one call may.
-                deadline = max(deadline, self.callDeadline)
-            }
+            try await self.secure(&chunks, in: bucket, on: loop, extending: &deadline)
             let content = ObjectContent(chunks, sealedFor: bucket.bucket.version)
             let outcome = try await self.metadata.submit(command(content), deadline: deadline)
             // If this stays false, the meter counts the bytes as the sender's discarded uploads.
@@ -214,7 +203,48 @@ package struct BodyWriter: Sendable {
             // just the first such chunk, so all are tested again with the new layout.
             guard outcome.markedChunk != nil else { return outcome }
             try await self.agreeOnLayout(for: bucket.bucket.name, on: loop, by: deadline)
-            refused = self.misplaced(chunks)
+        }
+        throw self.lateCommit()
+    }
+
+    /// Returns rows whose chunks have passed the tests of `submit`, for a command that references
+    /// several bodies. Call it after the last of them is written.
+    package func secured(
+        _ rows: [BodyRow], in bucket: OpenBucket, on loop: any EventLoop
+    ) async throws -> [BodyRow] {
+        var (all, deadline) = ([StoredChunk](), self.callDeadline)
+        for case .chunks(let chunks) in rows { all += chunks }
+        try await self.secure(&all, in: bucket, on: loop, extending: &deadline)
+        var rest = all[...]
+        return rows.map { row -> BodyRow in
+            guard case .chunks(let old) = row else { return row }
+            return .chunks(old.map { _ in rest.removeFirst() })
+        }
+    }
+
+    /// Replaces the chunks that have lost a copy or break the `HolderRule`.
+    private func secure(
+        _ chunks: inout [StoredChunk], in bucket: OpenBucket, on loop: any EventLoop,
+        extending deadline: inout Instant
+    ) async throws {
+        // The edge applies the rule too. That saves a refused command.
+        var misplaced = self.misplaced(chunks)
+        // On a slow network the new copies take minutes, in which other holders can fail. So the
+        // last step is always a test that finds nothing.
+        for _ in 0...Self.maxLayoutChanges {
+            // The group can't know that a holder has lost its disk since it acknowledged a chunk.
+            let degraded = try await self.degraded(chunks, in: bucket.bucket.name.slot, on: loop)
+            let places = Set(exchange(&misplaced, with: []) + degraded).sorted()
+            if places.isEmpty { return }
+            for place in places {
+                let old = chunks[place]
+                // The content is the same, so the hashes of the block that it ends carry over.
+                chunks[place] = try await self.storeAgain(
+                    old, of: bucket, on: loop, deadline: deadline
+                ).ending(old.reference.block)
+                // A whole row takes longer to copy than one call may.
+                deadline = max(deadline, self.callDeadline)
+            }
         }
         throw self.lateCommit()
     }

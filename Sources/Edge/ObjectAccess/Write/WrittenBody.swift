@@ -26,7 +26,7 @@ package struct WrittenBody: Sendable {
         case upload(ImplicitUpload)
     }
 
-    package let content: Content
+    package internal(set) var content: Content
     package let sizeBytes: UInt64
     /// `nil` unless it was declared or wanted, or the body is a single block of a drive.
     package let sha256: [UInt8]?
@@ -48,7 +48,8 @@ package enum BodyRow: Sendable {
     /// At most `CatalogLimits.chunksPerRow` chunks.
     case chunks([StoredChunk])
 
-    /// Returns the content for a command that references several bodies.
+    /// Returns the content for a command that references several bodies. The row must come from
+    /// `BodyWriter.secured` or `BodyWriter.write(all:)`, or its copies may be gone.
     package func content(in bucket: OpenBucket) -> ObjectContent {
         switch self {
         case .inline(let content): content

@@ -118,6 +118,27 @@ struct ChunkBatchTests {
         }
     }
 
+    @Test func `a slow batch replaces the copies that it has lost meanwhile`() throws {
+        let world = try AccessWorld()
+        let cluster = world.cluster
+        for node in FakeCluster.nodes {
+            cluster.behaviors[node] = .throttled(bytesPerSecond: 50_000)
+        }
+        world.run {
+            world.loop.spawn {
+                do { try await world.loop.sleep(for: .seconds(1)) } catch { Issue.record(error) }
+                cluster.wipe([NodeID(1), NodeID(3)])
+            }
+            let large = (0..<3).map { someBytes(300_000, seed: UInt64($0)) }
+            let written = try await Self.write(Self.bodies.prefix(4) + large, in: world)
+            for chunks in written {
+                for chunk in try #require(chunks) {
+                    #expect(Set(chunk.holders).isSubset(of: cluster.holders(of: chunk.name)))
+                }
+            }
+        }
+    }
+
     @Test func `a lost chunk fails alone`() throws {
         let world = try AccessWorld()
         world.run {

@@ -96,6 +96,33 @@ import Testing
         }
     }
 
+    @Test func `a store that is wiped while other chunks get new copies is noticed`() throws {
+        let world = try AccessWorld()
+        world.run {
+            let cluster = world.cluster
+            try await Self.putSlowly(in: world) {
+                let counts = cluster.copies.map { ($0.value.count, $0.key) }.sorted { $0 < $1 }
+                let (first, last) = (try #require(counts.first), try #require(counts.last))
+                #expect(first.0 < last.0)
+                cluster.wipe([first.1])
+                world.loop.spawn {
+                    do {
+                        while cluster.frameReads.allSatisfy(\.isEmpty) {
+                            try await world.loop.sleep(for: .microseconds(100))
+                        }
+                    } catch { Issue.record(error) }
+                    cluster.wipe([last.1])
+                    for node in FakeCluster.nodes {
+                        cluster.behaviors[node] = .throttled(bytesPerSecond: 25_000)
+                    }
+                }
+            }
+            #expect(cluster.holdersAtCommit.joined().allSatisfy { $0 >= 3 })
+            #expect(cluster.frameReads.contains { !$0.isEmpty })
+            try await expectEqual(world.get("a"), Self.body)
+        }
+    }
+
     @Test(arguments: [NodeState.active, .silent])
     func `an unreachable holder counts until it has lost its share`(state: NodeState) throws {
         let world = try AccessWorld()
