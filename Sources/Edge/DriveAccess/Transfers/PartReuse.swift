@@ -78,7 +78,7 @@ struct PartReuse {
             next = page.next?.next
             for part in page where base.hasTrustedHashes || !part.mayHaveUnboundHash {
                 // Of equal parts, only the one at the same position has a digest that holds here.
-                try await self.keep(part, from: source) { $0 == part.number }
+                try await self.keep(part, from: source, onlyInPlace: true)
                 guard let hash = part.sha256, self.wanted[hash] != nil else { continue }
                 if moved[hash] == nil { moved[hash] = part }
             }
@@ -113,13 +113,22 @@ struct PartReuse {
     }
 
     /// Adds a part of the source to the batch, wherever the upload has announced its hash.
+    ///
+    /// - Parameter onlyInPlace: Whether to add it only under its own number.
     private mutating func keep(
-        _ part: ManifestPart, from source: Source, at isChosen: (PartNumber) -> Bool = { _ in true }
+        _ part: ManifestPart, from source: Source, onlyInPlace: Bool = false
     ) async throws {
-        guard let hash = part.sha256, let all = self.wanted[hash], all.contains(where: isChosen)
-        else { return }
-        let (numbers, rest) = (all.filter(isChosen), all.filter { !isChosen($0) })
-        self.wanted[hash] = rest.isEmpty ? nil : rest
+        guard let hash = part.sha256, var numbers = self.wanted.removeValue(forKey: hash) else {
+            return
+        }
+        if onlyInPlace {
+            // A sparse disk image has thousands of equal parts, so don't copy their list for each.
+            let place = numbers.firstIndex(of: part.number)
+            if let place { numbers.remove(at: place) }
+            if !numbers.isEmpty { self.wanted[hash] = numbers }
+            guard place != nil else { return }
+            numbers = [part.number]
+        }
         let chunks = try await self.chunks(of: part)
         // Some are missing if the part has more than fit into a row.
         guard chunks.reduce(0, { $0 + UInt64($1.plainLength) }) == part.size else { return }
