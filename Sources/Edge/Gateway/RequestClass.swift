@@ -22,7 +22,7 @@ package struct RequestClass: Sendable {
 
     package let api: any EdgeAPI.Type
     package let credential: Credential
-    /// Whether every cache node may pass the request on. No such request writes.
+    /// Whether every cache node may pass the request on. It has no credential but its URL or link.
     package var isPublic: Bool
     /// See `EdgeAPI.bucketNameOffset`. It is `nil` if the request isn't for a bucket.
     package var bucketNameOffset: Int?

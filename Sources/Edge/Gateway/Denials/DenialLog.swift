@@ -165,6 +165,8 @@ package final class DenialLog: Sendable {
     package func adopt(_ list: DenialList, of node: NodeID) {
         for var record in list.records {
             record.node = node
+            // Reports keep the newest records, so future ones would push out all others.
+            record.time = min(record.time, self.environment.wallClock)
             let part = self.hash(ofClient: record) % Self.sharesPerCacheNode
             self.keep(record, in: "(node \(node), \(part))")
         }

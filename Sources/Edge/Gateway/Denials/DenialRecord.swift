@@ -6,7 +6,7 @@ import Wire
     static let maxTextBytes = 128
     static let maxLongTextBytes = 1_000
 
-    package let time: Timestamp
+    package var time: Timestamp
     /// The edge or cache node that has refused the request.
     package var node: NodeID
     /// The response's `x-amz-request-id`, or the `LeaseID.recordName` of a revoked lease.
