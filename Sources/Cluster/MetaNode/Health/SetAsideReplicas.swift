@@ -121,7 +121,9 @@ package final class SetAsideReplicas: Sendable {
             let run = copy.apply(entries.filter { $0.index > applied }, after: applied)
             if let error = run.error { throw error }
             try store.flush()
-        } catch StoreError.corrupt {
+        } catch StoreError.corrupt, RaftLogTables.Failure.store(.corrupt),
+            RaftLogTables.Failure.damaged
+        {
             // No retry would help, and the replica must be rebuilt. The copy keeps what is
             // readable.
         }
