@@ -1,4 +1,5 @@
 import Catalog
+import Formats
 import IORuntime
 import MetaNode
 import Node
@@ -17,9 +18,12 @@ struct SlowNetworkScenarioTests {
     private static let twoMegabits = 250_000
 
     /// Returns a cluster with the real sizes of chunks, and the real grace periods.
-    private static func testbed(nodeCount: Int, seed: UInt64 = 1) throws -> Testbed {
+    private static func testbed(
+        nodeCount: Int, seed: UInt64 = 1, users: [String] = []
+    ) throws -> Testbed {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = nodeCount
+        settings.buckets += users.compactMap { BucketName($0) }
         settings.segmentBytes = 32 << 20
         (settings.access, settings.maintenance) = (ObjectAccessSettings(), MaintenanceSettings())
         settings.sweep = SweepSettings()
@@ -54,6 +58,28 @@ struct SlowNetworkScenarioTests {
             try await Self.put(bytes(2_000_000), as: "large", in: testbed, through: testbed[0])
             expectEqual(testbed.total { $0.access.counters.stores.handoffWrites.value }, 0)
             expectEqual(Self.elections(in: testbed), elections)
+        }
+    }
+
+    @Test(.ci) func `the changes of a batch have time left after its slow puts`() throws {
+        try Self.testbed(nodeCount: 3, users: ["ada"]).run(within: .seconds(900)) { testbed in
+            var ada = try await APIClient(testbed, "ada")
+            ada.timeout = .seconds(200)
+            try await ada.put("ada/first", "a")
+            let (count, size) = (20, 250_000)
+            var changes: [JSONValue] = (0..<count).map { number -> JSONValue in
+                ["action": "put", "path": "ada/\(number)", "size": .integer(size)]
+            }
+            changes.append(["action": "create-folder", "path": "ada/folder"])
+            let document: JSONValue = ["changes": .array(changes)]
+            // The two copies of the files take 40 s to leave the edge.
+            testbed.simulator.network.setLine(of: testbed[ada.edge], up: Self.twoMegabits)
+            let response = try await ada.send(
+                "POST", "/v1/batch", [("Content-Type", "application/octet-stream")],
+                body: document.line + bytes(count * size))
+            let results = try #require(response.document).list("results")
+            expectEqual(results.count, count + 1)
+            expectEqual(results.compactMap { $0["problem"] }, [])
         }
     }
 

@@ -12,15 +12,15 @@ import Primitives
 struct BatchOperations: Sendable {
     /// More changes are parsed on a compute thread, since folding their names can take seconds.
     private static let maxChangesOnLoop = 4
-    /// The timeout for all changes once the body has arrived.
+    /// The timeout for all changes once the body has arrived. Puts on a slow network add to it.
     private static let timeout: Duration = .seconds(30)
 
     private typealias Outcome = Result<BatchDocument.Change, any Error>
 
     private let drives: DriveAccess
-    private let subject: Subject
+    private var subject: Subject
     private let loop: any EventLoop
-    private let deadline: Instant
+    private var deadline: Instant
 
     /// Applies the changes, each of which succeeds or fails independently. If one is malformed,
     /// none is applied.
@@ -35,7 +35,7 @@ struct BatchOperations: Sendable {
         let changes = parsed.compactMap {
             if case .success(let change) = $0 { change } else { nil }
         }
-        var outcomes = await batch.perform(changes)[...]
+        var outcomes = await batch.perform(changes, by: sender)[...]
         let results = parsed.map { change -> EntryResult<BatchDocument.Change> in
             switch change.flatMap({ _ in outcomes.removeFirst() }) {
             case .success(let outcome): .success(outcome)
@@ -100,7 +100,7 @@ struct BatchOperations: Sendable {
 
     /// Runs consecutive changes with the same action concurrently, and these groups in order. All
     /// restores run with the first one, so that no file is restored before its folder.
-    private func perform(_ changes: [BatchChange]) async -> [Outcome] {
+    private func perform(_ changes: [BatchChange], by sender: LiveSubject) async -> [Outcome] {
         var runs: [[Int]] = []
         for (index, change) in changes.enumerated() {
             let first = change.verb == .restore ? 0 : max(0, runs.count - 1)
@@ -112,9 +112,23 @@ struct BatchOperations: Sendable {
             if let run { runs[run].append(index) } else { runs.append([index]) }
         }
         var outcomes = [Outcome](repeating: .success(.init()), count: changes.count)
+        var batch = self
         for run in runs {
-            let results = await self.perform(run: run.map { changes[$0] })
-            for (index, result) in zip(run, results) { outcomes[index] = result }
+            let began = self.loop.now
+            do {
+                // The user may have left a team during the earlier runs.
+                let subject = try await sender.current(deadline: batch.deadline)
+                batch.subject = subject
+                let results = await batch.perform(run: run.map { changes[$0] })
+                for (index, result) in zip(run, results) { outcomes[index] = result }
+            } catch {
+                for index in run { outcomes[index] = .failure(error) }
+            }
+            // Copies can take minutes to cross a slow network. If that used up the timeout, all
+            // later changes would fail, and again whenever the batch is repeated.
+            if changes[run[0]].verb == .put, self.drives.objects.bodies.hasSlowNetwork {
+                batch.deadline = batch.deadline + (self.loop.now - began)
+            }
         }
         return outcomes
     }

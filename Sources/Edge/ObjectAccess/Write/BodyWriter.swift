@@ -74,9 +74,12 @@ package struct BodyWriter: Sendable {
     /// The deadline for a call that starts now.
     var callDeadline: Instant { self.environment.now + self.cluster.settings.callTimeout }
 
+    /// Whether writes are waiting for a network that is slow but works.
+    package var hasSlowNetwork: Bool { self.chunkWriter.hasSlowNetwork }
+
     /// Returns a request's deadline, or a later one if a slow network may have used up its time.
     package func allowingForSlowNetwork(_ deadline: Instant) -> Instant {
-        self.chunkWriter.hasSlowNetwork ? max(deadline, self.callDeadline) : deadline
+        self.hasSlowNetwork ? max(deadline, self.callDeadline) : deadline
     }
 
     /// The maximum size of a body that is stored inline.
@@ -97,7 +100,7 @@ package struct BodyWriter: Sendable {
         while true {
             if let ticket = await self.budget.take(size, on: loop, by: end) { return ticket }
             // On a slow network, the uploads that hold the memory need minutes to release it.
-            guard loop.now >= end, loop.now < limit, self.chunkWriter.hasSlowNetwork else { break }
+            guard loop.now >= end, loop.now < limit, self.hasSlowNetwork else { break }
             end = loop.now + self.settings.intakeTimeout
         }
         self.counters.uploadsRefusedForMemory.add()
