@@ -8,7 +8,7 @@ import Wire
 /// should have. If it grows, the affected kinds of work start over from the first change.
 @Wire public struct CoverDrive: Command {
     public static let rules = CommandRules(
-        tag: 248, scope: .dataGroups, proposer: .leader, isIdempotent: true, grows: true)
+        tag: 248, scope: .dataGroups, proposer: .leader, isIdempotent: true)
     public typealias Outcome = AdvanceWork.Outcome
     private static let maxDrivesRead = 2_000
     private static let maxCommands = 64
@@ -19,6 +19,10 @@ import Wire
     @Label("with") public let coverage: Coverage
 
     public var slot: Slot? { self.drive.slot }
+
+    /// A `ScanPolicy` decides which files may be read, so it must reach drives on full disks too.
+    /// That adds a bounded number of rows to each drive. The work that it starts waits for space.
+    public var grows: Bool { self.coverage.scan == nil }
 
     /// Reads some of the group's drives, and returns commands for those that lack `coverage`.
     ///

@@ -1,9 +1,11 @@
 import Catalog
 import ClusterClient
 import Formats
+import HTTPSyntax
 import Health
 import Node
 import SimulatedAPI
+import SimulatedRuntime
 import Simulation
 import Synchronization
 import TestSupport
@@ -169,6 +171,34 @@ import Testing
             try await ada.create("ada/b.bin", "VIRUS")
             try await ada.wait(.seconds(9))
             expectEqual(try await ada.get("scanning/findings").list("findings").count, 1)
+        }
+    }
+
+    /// Promise P8.
+    @Test func `the setting releases and blocks files on a full cluster`() throws {
+        try APIClient.run { ada, ben in
+            func awaitRead(withStatus status: Int) async throws {
+                try await ben.eventually {
+                    try await ben.send("GET", "/v1/content/ben/a.bin").status.rawValue == status
+                }
+            }
+            _ = try await Self.start(ada)
+            try await ada.testbed.configure(.scanning, ["strict": "on"])
+            try await ben.create("ben/a.bin", "HANG")
+            try await awaitRead(withStatus: 403)
+
+            // Below the low-space mark, and above the floor once the ballast is released.
+            for machine in ada.testbed.cluster.machines {
+                machine.disk.capacityBytes = machine.disk.usedBytes + 480 << 10
+            }
+            try await ada.wait(.seconds(5))
+            try await ben.expect(507, "PUT content/ben/b.bin", text: "b")
+
+            try await ada.testbed.configure(.scanning, ["strict": "off"])
+            try await awaitRead(withStatus: 200)
+            try await ada.testbed.configure(.scanning, ["strict": "on"])
+            try await awaitRead(withStatus: 403)
+            try await ben.expect(507, "PUT content/ben/b.bin", text: "b")
         }
     }
 
