@@ -129,6 +129,14 @@ extension DriveWorld {
         try expectEqual(self.versions(), ["s1", "t1"])
     }
 
+    @Test func `a session whose first save has no new bytes keeps the last one's text`() throws {
+        try self.save(1)
+        try self.save(1, keeps: true)
+        try self.save(2)
+        try self.save(3)
+        try expectEqual(self.versions(), ["s1", "t1"])
+    }
+
     @Test func `of two saves over one version, the second is refused`() throws {
         let late = try self.world.textSave("a", 2)
         try self.world.change(self.world.put(path("a"), size: 4))

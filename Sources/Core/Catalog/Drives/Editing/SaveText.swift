@@ -107,6 +107,9 @@ import Wire
         item.content = .file(file)
         item.recordChange(tree.entry.version)
         try tree.editing.releaseState(of: &row)
+        // Only a session's first save asks for a version. If its run went on, the second save would
+        // replace the text from before the session.
+        if self.keepsVersion { row.run = nil }
         // `quietly` wakes neither webhooks nor the indexing of text. An unsettled row wakes them
         // once the file has gone a minute without a save.
         row.isSettled = false
