@@ -138,6 +138,11 @@ extension DriveAccess {
         subject.isHarmless = source.drive == subject.user.drive
         try await self.drive(source.drive, for: subject)
             .delete(ItemPath(from: source.number), precondition: .change(change))
+        try await self.revokeLinks(belowMoved: source, by: subject)
+    }
+
+    /// Revokes the links into a move's source. It does nothing unless the subject has deleted that.
+    func revokeLinks(belowMoved source: DriveItem, by subject: Subject) async throws {
         // Links would work again if the source were restored from the trash, and give access that
         // its owner believes has ended. One command revokes a page of them.
         var start: [UInt8] = []

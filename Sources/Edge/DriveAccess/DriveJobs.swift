@@ -289,6 +289,10 @@ package struct DriveJobs: Sendable {
         _ job: inout DriveJob, _ record: JobRecord, _ skipped: inout SkippedFiles
     ) async throws -> ItemNumber {
         let place = ItemPath(from: job.target.number, [job.name])
+        // The previous edge may have died between deleting the source and revoking its links.
+        if record.isResumed, job.isMove {
+            try await self.drives.revokeLinks(belowMoved: job.source, by: try await self.current())
+        }
         let source = try await self.drives.drive(job.source.drive, for: self.current())
             .find(ItemPath(from: job.source.number))
         // A repeated request may have finished the move, so its folders must not be created again.

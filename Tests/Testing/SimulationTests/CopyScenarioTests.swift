@@ -88,6 +88,17 @@ import Testing
         }
     }
 
+    @Test func `a move revokes the links to its source even if its edge dies after deleting it`()
+        throws
+    {
+        try self.run(quotaBytes: nil) { fixture in
+            let source = try await fixture.abandonMoveOfLinkedFolder()
+            try await expectEqual(fixture.linkCount(of: source), 1)
+            try await fixture.resumeJobs()
+            try await expectEqual(fixture.linkCount(of: source), 0)
+        }
+    }
+
     private func run(
         quotaBytes: UInt64?, _ fixture: @escaping @Sendable (CopyFixture) async throws -> Void
     ) throws {
@@ -208,6 +219,44 @@ private struct CopyFixture: Sendable {
                 target: DriveItem(.root, in: self.bob.drive), name: source.name, isMove: false,
                 totalItems: 11, totalBytes: 100_000)
             return try await FailedCopy(job, drives, by: self.bob.subject).remove().description
+        }
+    }
+
+    /// Gives the folder a link, and leaves Bob's move as an edge does that dies just after it has
+    /// deleted the source. Returns the source.
+    func abandonMoveOfLinkedFolder() async throws -> ItemNumber {
+        try await self.createCopy(properties: [])
+        return try await self.withDrives { (drives, _, deadline) throws -> ItemNumber in
+            let own = drives.drive(self.ada.drive, for: self.ada.subject, deadline: deadline)
+            _ = try await own.createLink(DriveAccess.NewShareLink(), to: self.plans)
+            let source = try await own.find(self.plans).item
+            let job = DriveJob(
+                1, of: self.bob, started: source.created,
+                source: DriveItem(source.number, in: self.ada.drive), sourceChange: source.change,
+                target: DriveItem(.root, in: self.bob.drive), name: source.name, isMove: true,
+                totalItems: 11, totalBytes: 100_000)
+            _ = try await drives.submit(RecordJob(job, known: job.updated), deadline: deadline)
+            let shared = drives.drive(self.ada.drive, for: self.bob.subject, deadline: deadline)
+            try await shared.delete(self.plans)
+            return source.number
+        }
+    }
+
+    /// Waits until Bob's jobs count as stalled, and lets an edge resume them.
+    func resumeJobs() async throws {
+        try await self.testbed.simulator.loop.sleep(for: .seconds(16))
+        _ = try await self.withDrives { (drives, loop, _) throws -> Int in
+            try await DriveJobs(drives, for: self.bob.subject, on: loop).jobs().count
+        }
+        try await self.testbed.simulator.loop.sleep(for: .seconds(2))
+    }
+
+    /// Counts the links to an item of Ada's, which may be in the trash.
+    func linkCount(of item: ItemNumber) async throws -> Int {
+        try await self.withDrives { (drives, _, deadline) throws -> Int in
+            let query = ShareLinksQuery(
+                to: ItemPath(from: item), in: self.ada.drive, for: self.ada.subject)
+            return try await drives.query(query, deadline: deadline).count
         }
     }
 
