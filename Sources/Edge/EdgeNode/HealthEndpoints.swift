@@ -22,24 +22,14 @@ package final class HealthEndpoints: Sendable {
     /// How often checks refresh the node records, which otherwise show a removal only after 5 s.
     private static let refreshPeriod: Duration = .milliseconds(500)
 
-    private struct Store {
-        var canStore: @Sendable () -> Bool = { true }
-    }
-
     private let cluster: ClusterClient
     let drain = DrainSignal()
     private let lastRefresh = Mutex<Instant?>(nil)
     private let isBootstrapped = Atomic<Bool>(false)
-    private let store = Mutex(Store())
     /// Why the process needs a restart, if it does. All checks then fail.
     package let notAliveReason = Mutex<String?>(nil)
 
     package init(_ cluster: ClusterClient) { self.cluster = cluster }
-
-    /// Makes readiness depend on the node's store.
-    package func requireStore(_ canStore: @escaping @Sendable () -> Bool) {
-        self.store.withLock { $0.canStore = canStore }
-    }
 
     /// Returns whether a request is a health check. The paths are also valid bucket names, but a
     /// request for a bucket has a signature in its query or its headers.
@@ -97,8 +87,7 @@ package final class HealthEndpoints: Sendable {
         if verdict.exceedsEdgeLimit {
             return "clock offset is \(offset); rejecting signed requests and URLs"
         }
-        if self.store.withLock({ $0 }).canStore() { return nil }
-        return "cannot store: no chunk disk takes writes; see holdfast disk list"
+        return nil
     }
 
     /// Returns whether the data groups in which this node votes have their first entry, which

@@ -62,7 +62,6 @@ final class MemberStatus: AdminSource {
         self.process = ProcessMetrics(startup)
         self.growth = GrowthWatch(startup)
         self.replacements = ReplacementWatch(startup: startup, cluster: cluster)
-        if let store { readiness.requireStore { store.hasWritableDisk } }
     }
 
     // MARK: - Monitoring
@@ -291,7 +290,13 @@ final class MemberStatus: AdminSource {
 
     var notAliveReason: String? { self.readiness.notAliveReason.withLock { $0 } }
 
-    func notReadyReason() async -> String? { await self.readiness.notReadyReason() }
+    /// Only the admin port asks for a writable disk. An edge serves without one, and a load
+    /// balancer that dropped it might have no other.
+    func notReadyReason() async -> String? {
+        if let reason = await self.readiness.notReadyReason() { return reason }
+        guard self.store?.hasWritableDisk == false else { return nil }
+        return "cannot store: no chunk disk takes writes; see holdfast disk list"
+    }
 
     func startingReason() async -> String? {
         if self.hasCaughtUp.load(ordering: .relaxed) { return nil }

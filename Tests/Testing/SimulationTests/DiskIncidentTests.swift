@@ -1,6 +1,7 @@
 import Catalog
 import ChunkStore
 import ClusterClient
+import HTTPSyntax
 import Health
 import IORuntime
 import MetaNode
@@ -132,6 +133,25 @@ struct DiskIncidentTests {
             let counts = try await testbed.inventories().map(\.count)
             expectEqual(Array(counts.prefix(3)), [30, 30, 30])
             try await testbed.expect(objects)
+        }
+    }
+
+    @Test(.ci) func `a node whose only chunk disk is read-only stays in the load balancer`() throws
+    {
+        try Self.testbed(nodeCount: 1, diskCount: 1).run { testbed in
+            var objects = Objects()
+            try await Self.work(testbed, rounds: 3, &objects)
+            let node = try #require(testbed.cluster.node(on: testbed[0]))
+            let configuration = node.identity.configuration
+
+            testbed[0].chunkDisks[0].state = .readOnly
+
+            try await testbed.simulator.loop.sleep(for: .seconds(30))
+            try await testbed.expect(objects)
+            let edge = await testbed.cluster.fetch("/readyz", from: configuration.edge)
+            #expect(edge?.status.rawValue == 200)
+            let admin = await testbed.cluster.fetch("/readyz", from: configuration.admin)
+            #expect(admin?.status.rawValue == 503)
         }
     }
 
