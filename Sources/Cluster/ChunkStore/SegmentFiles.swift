@@ -66,6 +66,17 @@ final class SegmentFiles: Sendable {
     /// Whether `erase` frees space, which is assumed until it has found otherwise.
     var hasHoles: Bool { !self.lacksHoles.load(ordering: .relaxed) }
 
+    /// Updates `hasHoles` by punching a hole beyond the end of a segment, which changes no byte.
+    func checkHoles(in number: UInt64) {
+        do throws(FileError) {
+            let file = try self.file(number)
+            let end = SegmentFormat.alignedUp(try file.sizeBytes())
+            try file.punchHole(end..<end + UInt64(SegmentFormat.alignment))
+        } catch {
+            if error.isUnsupported { self.lacksHoles.store(true, ordering: .relaxed) }
+        }
+    }
+
     /// Makes a dead record unreadable, without syncing.
     ///
     /// Where holes can't be punched, it overwrites the header, and only compaction frees the space.

@@ -91,6 +91,11 @@ struct SegmentScan {
             _ = try self.index.flush()
         }
         findings.sparse = try self.index.usages().filter(\.mayBeSparse)
+        // Without holes, these still take all their space. Only the next delete would show that,
+        // and until then a full disk would stay full.
+        if let usage = findings.sparse.first, !self.files.isReadOnly {
+            self.files.checkHoles(in: usage.segment)
+        }
         return findings
     }
 

@@ -86,6 +86,28 @@ struct FreeSpaceTests {
         }
     }
 
+    @Test func `without fallocate, compaction continues after a restart`() {
+        let machine = StoreMachine(segmentBytes: 64 << 10)
+        machine.node.disk.conditions.hasFallocate = false
+        let chunks = (1...12).map { TestChunk($0, plainBytes: 15_000) }
+        machine.run { store in
+            for chunk in chunks { #expect(await store.put(chunk) == .stored) }
+        }
+        let halfDeleted = Set(machine.segments)
+        var slow = machine
+        slow.settings.compactionBytesPerSecond = 2000
+        slow.run { store in
+            try await store.delete(stride(from: 0, to: 12, by: 2).map { chunks[$0].name })
+            try await machine.node.environment.loops[0].sleep(for: .seconds(2))
+        }
+        #expect(!halfDeleted.isDisjoint(with: machine.segments))
+        machine.run { store in
+            await store.maintenanceFinished()
+            #expect(await store.status().chunks == 6)
+        }
+        #expect(halfDeleted.isDisjoint(with: machine.segments))
+    }
+
     @Test func `without fallocate, a disk that another writer has filled allows deletes`() {
         let machine = StoreMachine(segmentBytes: 64 << 10)
         machine.node.disk.conditions.hasFallocate = false
