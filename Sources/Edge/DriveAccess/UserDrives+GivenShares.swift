@@ -33,7 +33,8 @@ extension UserDrives {
     ) async throws -> Page<ItemShare, ItemShare.Cursor> {
         let drives = drives.inPageOrder(own: self.subject.user.drive, from: cursor?.drive)
         // Ask as the owner, because the manager of a folder can't list the grants below it. So
-        // nothing may be returned without a check of the subject's role on its item.
+        // nothing may be returned without a check of the subject's role on its item. That includes
+        // the cursor, which names an item and a recipient or link, and whether there is one.
         let opened = await drives.concurrentResults(limit: DriveAccess.maxCalls) {
             try await self.access.open($0, deadline: self.deadline).bucket.owner
         }
@@ -44,14 +45,28 @@ extension UserDrives {
             }
             sources.append(Source(drive: drive, subject: Subject(owner), hasGrants: true))
         }
-        var page = try await self.page(of: sources, after: cursor, limit: limit, where: isWanted)
-        let own = try await self.ownLinks(among: page.items.filter { $0.located.role != .manager })
-        page.items = page.items.compactMap { share -> ItemShare? in
+        // One more than the limit shows that another page follows.
+        var read = try await self.page(
+            of: sources, after: cursor, limit: limit + 1, where: isWanted)
+        var shares = try await self.changeable(among: read.items)
+        while shares.count <= limit, let after = read.next {
+            read = try await self.page(
+                of: Array(sources.drop { $0.drive != after.drive }), after: after,
+                limit: CatalogLimits.listPage, where: isWanted)
+            shares += try await self.changeable(among: read.items)
+        }
+        var page = Page<ItemShare, ItemShare.Cursor>(Array(shares.prefix(limit)))
+        if shares.count > limit { page.next = ItemShare.Cursor(after: shares[limit - 1].access) }
+        return page
+    }
+
+    private func changeable(among shares: [ItemShare]) async throws -> [ItemShare] {
+        let own = try await self.ownLinks(among: shares.filter { $0.located.role != .manager })
+        return shares.compactMap { share -> ItemShare? in
             if share.located.role == .manager { return share }
             guard case .link(let link) = share.access else { return nil }
             return own[link.token]
         }
-        return page
     }
 
     /// Returns the links that the subject has created and still controls, with their states. The

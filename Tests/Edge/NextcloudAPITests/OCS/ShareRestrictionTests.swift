@@ -1,4 +1,5 @@
 import Formats
+import HTTPSyntax
 import SimulatedAPI
 import TestSupport
 import Testing
@@ -65,6 +66,38 @@ import Testing
                         "PUT \(Self.shares)/\(link.string("id"))", wrong, status: 403)
                 }
             }
+        }
+    }
+
+    @Test func `the pages of a folder's manager don't depend on the drive's other shares`() throws {
+        try DAVClient.run(.nextcloud, withSlotsFor: ["ada", "crew", "band"]) { dora, _ in
+            let place = try await SharingPlace.create(for: dora)[1]
+            let ada = place.owner
+            try await dora.ocs(Self.post, "path=\(place.path)&shareType=0&shareWith=carl")
+            try await dora.ocs(Self.post, "path=\(place.path)&shareType=3")
+            func cursors() async throws -> [String] {
+                let first = "GET /ocs/v2.php/\(Self.shares)?format=json&reshares=true&limit=1"
+                var (line, cursors) = (first, [String]())
+                while true {
+                    let page = try await dora.expect(200, line)
+                    expectEqual(page.rows("ocs.data", "id").count, 1)
+                    guard let link = page.headers.text("link"),
+                        let start = link.firstRange(of: "cursor=")
+                    else { return cursors }
+                    let cursor = String(link[start.lowerBound...].prefix { $0 != ">" })
+                    cursors.append(cursor)
+                    line = "\(first)&\(cursor)"
+                }
+            }
+            let before = try await cursors()
+            expectEqual(before.count, 2)
+            for name in ["a", "b", "c"] {
+                let id = try await ada.create("ada/private/\(name)")
+                // The last one is visible to `dora`, but its shares aren't.
+                try await ada.grant("viewer", on: id, to: name == "c" ? "dora" : "carl")
+                _ = try await ada.link(id)
+            }
+            expectEqual(try await cursors(), before)
         }
     }
 }
