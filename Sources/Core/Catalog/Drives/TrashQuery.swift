@@ -15,6 +15,7 @@ import Wire
     public func answer(in drive: DriveView, from view: CatalogView) throws -> TrashPage {
         let after = self.after.map { (self.drive, $0.deleted, $0.item) }
         let cursor = view.scan(Tables.trash.prefix(self.drive).after(after))
+        // Known bug: ops/reference/known-bugs.md#cursor-in-a-large-trash
         return try PageBudget(self.limit, in: view).page(of: cursor) {
             (row) throws(StoreError) in
             let (_, deleted, number) = try row.fields()
