@@ -267,6 +267,24 @@ import Testing
         }
     }
 
+    @Test func `a search's cursor doesn't show that blocked content has a word`() throws {
+        try APIClient.run { ada, _ in
+            try await Self.turnOn(ada)
+            let search = "search?content=true&limit=1&q=\(Self.secret)"
+            let readable = try await ada.create("ada/a.txt", "\(Self.secret) a")
+            for name in ["b", "c"] {
+                let id = try await ada.create("ada/\(name).txt", "\(Self.secret) \(name)")
+                try await Self.record(Self.virus, of: id, ada)
+            }
+            try await ada.eventually {
+                try await ada.get(search).value("content.unindexed") == .integer(0)
+            }
+            let page = try await ada.get(search)
+            expectEqual(page.rows("files", "id"), [readable])
+            expectEqual(page.document?["next_cursor"] ?? .null, JSONValue.null)
+        }
+    }
+
     @Test func `a verdict changes the ETag of a zip archive, so that it isn't resumed`() throws {
         try APIClient.run { ada, _ in
             try await Self.turnOn(ada)

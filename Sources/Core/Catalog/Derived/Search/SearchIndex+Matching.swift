@@ -1,3 +1,4 @@
+import OrderedStorage
 import Primitives
 
 /// Matching a search against a drive's entries.
@@ -27,6 +28,23 @@ extension SearchIndex {
             if self.best.count > 2 * limit { self.trim(to: limit) }
         }
 
+        /// Adds a match or a candidate, unless it is a candidate that virus scanning withholds.
+        ///
+        /// Dropping that later would be too late: the page's cursor and its length would still show
+        /// that the content has the words.
+        fileprivate mutating func add(
+            _ key: SearchPosition.Key, limit: Int, scanned drive: DriveView?,
+            _ budget: inout ScanBudget
+        ) throws(StoreError) {
+            if let cutoff, cutoff < key { return }
+            if key.rank == 0, let drive {
+                budget.spend(SearchIndex.stepsPerVerdict)
+                guard let file = try drive.item(key.number)?.file, try !drive.isWithheld(file)
+                else { return }
+            }
+            self.add(key, limit: limit)
+        }
+
         mutating func trim(to limit: Int) {
             self.best.sort()
             guard self.best.count > limit else { return }
@@ -40,21 +58,24 @@ extension SearchIndex {
     static let stepsPerEntry = 16
     private static let stepsPerMatch = 32
     private static let stepsPerToken = 64
+    /// The steps for looking up a file and its verdict.
+    private static let stepsPerVerdict = 8_192
 
     /// Scans the entries, latest first, until the budget is spent. The index must be up to date.
     ///
     /// - Parameters:
     ///   - tops: The items that the user may read with everything below them.
     ///   - withTexts: Whether to find candidates too, which get rank 0.
+    ///   - scanned: The drive, if `withTexts` is set and virus scanning may withhold its files.
     func matches(
-        of query: SearchQuery, below tops: [ItemNumber], withTexts: Bool, _ budget: inout ScanBudget
-    ) -> Matches {
+        of query: SearchQuery, below tops: [ItemNumber], withTexts: Bool, scanned: DriveView?,
+        _ budget: inout ScanBudget
+    ) throws(StoreError) -> Matches {
         let (options, limit) = (query.options, query.limit)
         let matcher = NameMatcher(options.text)
         let types = options.types.reduce(options.types.isEmpty ? ~0 : 0) { $0 | 1 << $1.rawValue }
-        let (from, until) = (
-            options.from?.milliseconds ?? .min, options.until?.milliseconds ?? .max
-        )
+        let from = options.from?.milliseconds ?? .min
+        let until = options.until?.milliseconds ?? .max
         let after = query.after?.key
         // The cursor may come from another drive, where the same key can occur. Drives break such
         // ties by name, so an equal key is still to come if this drive sorts later.
@@ -67,7 +88,7 @@ extension SearchIndex {
         var matches = Matches()
         // Siblings are mostly adjacent.
         var folder = (position: Entry.detached, words: NameMatcher.Words?.none)
-        self.names.withUnsafeBufferPointer { names in
+        try self.names.withUnsafeBufferPointer { (names) throws(StoreError) in
             // Later entries tend to be newer, and then few matches pass the cutoff. The root is
             // first.
             for position in self.entries.indices.dropFirst().reversed() {
@@ -101,7 +122,7 @@ extension SearchIndex {
                     rank: options.order == .relevance ? rank : 0, milliseconds: date,
                     number: entry.number)
                 if let after, includesAfter ? key < after : key <= after { continue }
-                matches.add(key, limit: limit)
+                try matches.add(key, limit: limit, scanned: scanned, &budget)
             }
         }
         matches.trim(to: limit)

@@ -86,10 +86,12 @@ import Wire
 
         let tops = self.tops.filter { readable[$0] != nil }
         var budget = ScanBudget(rows: loan.limits.rowsPerScan, in: view, isOverdue: isOverdue)
+        var scanned: DriveView?
+        if withTexts, try drive.scanPolicy() != nil { scanned = drive }
         let matches =
-            isTimeline
+            try isTimeline
             ? index.timeline(of: self, below: tops, &budget)
-            : index.matches(of: self, below: tops, withTexts: withTexts, &budget)
+            : index.matches(of: self, below: tops, withTexts: withTexts, scanned: scanned, &budget)
         budget.settle()
         if budget.isSpent { page.status = .tooLarge }
         (page.total, page.months) = (matches.total, matches.months)
