@@ -285,6 +285,35 @@ import Testing
         }
     }
 
+    @Test func `the timeline has no details of a blocked photo`() throws {
+        try APIClient.run { ada, _ in
+            try await Self.turnOn(ada)
+            let id = try await ada.create("ada/a.jpg", Self.secret)
+            let (testbed, file) = (ada.testbed, try #require(DriveItem(id: id)))
+            _ = try await testbed.retry {
+                await $0.withAccess(on: testbed[0]) { access, _, deadline -> Bool in
+                    let due = try await access.metadata.query(
+                        DueContentQuery(of: file), deadline: deadline)
+                    guard let content = due.found?.target?.content else { return false }
+                    var details = MediaDetails()
+                    (details.width, details.height, details.camera) = (1, 1, Self.secret)
+                    let store = StoreThumbnail(
+                        nil, details: details, of: content, in: file.drive,
+                        derivation: Derivation(revision: .max, failure: nil, isProvisional: false))
+                    _ = try await access.metadata.submit(store, deadline: deadline)
+                    return true
+                }
+            }
+            func showsCamera() async throws -> Bool {
+                let page = try await ada.get("photos").has(["total": 1])
+                return page.body.firstRange(of: Array(Self.secret.utf8)) != nil
+            }
+            expectEqual(try await showsCamera(), true)
+            try await Self.record(Self.virus, of: id, ada)
+            expectEqual(try await showsCamera(), false)
+        }
+    }
+
     @Test func `a verdict changes the ETag of a zip archive, so that it isn't resumed`() throws {
         try APIClient.run { ada, _ in
             try await Self.turnOn(ada)

@@ -125,8 +125,9 @@ import Wire
             else { continue }
             var result = SearchResult(
                 located: LocatedItem(item, in: folders, for: access), position: position)
-            if self.options.order == .taken, let manifest = item.file?.head.manifest {
-                result.details = try view.thumbnails(of: manifest, in: self.drive)?.details
+            if self.options.order == .taken, let file = item.file, try !drive.isWithheld(file) {
+                let row = try view.thumbnails(of: file.head.manifest, in: self.drive)
+                result.details = row?.details
                 if matches.withLocation.contains(key.number) { result.details?.hasLocation = true }
             }
             for number in matches.companions[key.number] ?? [] {
