@@ -252,12 +252,20 @@ private final class LargestAnswers {
         let world = try DriveWorld()
         try world.change(world.put(path("a/b/c"), createsParents: true))
         try world.change(world.delete(path("a/b/c")))
-        // Only with the lookups for each of them do these exceed the limit.
-        let view = CatalogView(
-            RepeatingReader(world.group.store, copies: CatalogLimits.rowsPerPage / 5))
-        let answer = try view.answer(AnyQuery(TrashQuery(of: world.drive, for: user("eve"))))
-        let page = try #require(answer.found(by: TrashQuery.self))
-        #expect(page.isEmpty && page.hasMore)
+        func page() throws -> TrashPage {
+            // Only with the lookups for each of them do these exceed the limit.
+            let view = CatalogView(
+                RepeatingReader(world.group.store, copies: CatalogLimits.rowsPerPage / 5))
+            let answer = try view.answer(AnyQuery(TrashQuery(of: world.drive, for: user("eve"))))
+            return try #require(answer.found(by: TrashQuery.self))
+        }
+        // A stranger has nothing to go on to.
+        expectEqual(try page(), TrashPage())
+        try world.change(world.put(path("d")))
+        try world.change(
+            SetGrant(.viewer, to: user("eve"), on: path("d"), in: world.drive, by: ada))
+        let hidden = try page()
+        #expect(hidden.isEmpty && hidden.hasMore)
     }
 
     @Test func `an S3 listing of a drive skips a folder whose path is too long for a key`() throws {

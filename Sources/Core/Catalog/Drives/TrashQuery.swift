@@ -2,7 +2,8 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Returns one page of a drive's trash, most recently deleted first.
+/// Returns one page of a drive's trash, most recently deleted first. Its cursor may name an item
+/// that the subject may not see.
 @Wire public struct TrashQuery: SubjectQuery {
     public static let rules = QueryRules(tag: 66, mayAnswerFromMemory: false)
 
@@ -15,19 +16,44 @@ import Wire
     public func answer(in drive: DriveView, from view: CatalogView) throws -> TrashPage {
         let after = self.after.map { (self.drive, $0.deleted, $0.item) }
         let cursor = view.scan(Tables.trash.prefix(self.drive).after(after))
-        // Known bug: ops/reference/known-bugs.md#cursor-in-a-large-trash
-        return try PageBudget(self.limit, in: view).page(of: cursor) {
-            (row) throws(StoreError) in
+        var (budget, page) = (PageBudget(self.limit, in: view), TrashPage())
+        while let row = try cursor.next() {
+            // A row takes lookups for each ancestor, so time can run out long before the budget.
+            if budget.isSpent || (page.hasMore && view.shouldFinish) {
+                // A stranger's long scan would show that the drive exists.
+                return try page.isEmpty && self.isStranger(to: drive) ? TrashPage() : page
+            }
             let (_, deleted, number) = try row.fields()
-            let position = TrashPosition(deleted: deleted, item: number)
-            // The ancestors are unavailable if one is permanently deleted or the path is too deep.
-            guard let item = try drive.item(position.item),
-                let folders = try drive.folders(above: item),
-                let access = try drive.access(of: self.subject, to: folders + [item]),
-                access.seesHistory(at: item.placedChange)
-            else { return (nil, position) }
-            return (LocatedItem(item, in: folders, for: access), position)
+            budget.step(adding: try self.visibleItem(number, in: drive), to: &page.items)
+            page.next = TrashPosition(deleted: deleted, item: number)
         }
+        return Page(page.items)
+    }
+
+    private func visibleItem(
+        _ number: ItemNumber, in drive: DriveView
+    ) throws(StoreError) -> LocatedItem? {
+        // The ancestors are unavailable if one is permanently deleted or the path is too deep.
+        guard let item = try drive.item(number), let folders = try drive.folders(above: item),
+            let access = try drive.access(of: self.subject, to: folders + [item]),
+            access.seesHistory(at: item.placedChange)
+        else { return nil }
+        return LocatedItem(item, in: folders, for: access)
+    }
+
+    /// Returns whether the subject is known to have no role anywhere in the drive. Grants have no
+    /// index by recipient, so this gives up if there are many.
+    private func isStranger(to drive: DriveView) throws(StoreError) -> Bool {
+        if let owner = try drive.owner(), self.subject.role(inDriveOf: owner) != nil {
+            return false
+        }
+        let recipients = Set(self.subject.recipients)
+        let grants = drive.view.scan(Tables.grants.prefix(self.drive))
+        for _ in 0...CatalogLimits.listPage {
+            guard let row = try grants.next() else { return true }
+            if recipients.contains(try row.fields().2) { return false }
+        }
+        return false
     }
 }
 

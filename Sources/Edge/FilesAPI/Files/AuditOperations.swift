@@ -9,9 +9,6 @@ import Primitives
 /// The audit log. Managers see a drive's log, and administrators also see the entries about any
 /// account.
 enum AuditOperations {
-    /// The maximum number of pages scanned for account entries, since most entries are about files.
-    private static let maxPages = 20
-
     static func list(_ request: FilesRequest) async throws {
         let drive = try DriveOperations.drive(request)
         let isAboutAccount = try self.isAboutAccount(request)
@@ -33,19 +30,43 @@ enum AuditOperations {
             }
         }
         let limit = try request.number("limit", in: 1...CatalogLimits.listPage, default: 100)
-        var entries: [AuditEntry] = []
-        for _ in 0..<(isAboutAccount ? Self.maxPages : 1) {
-            let query = AuditQuery(
-                of: drive, for: subject, after: place, limit: limit - entries.count)
-            let page = try await request.query(query)
-            entries += page.filter { !isAboutAccount || $0.item == nil }
-            place = page.next
-            if place == nil || entries.count >= limit { break }
+        let page: AuditPage
+        if isAboutAccount {
+            page = try await request.visiblePage(after: place, limit: limit) {
+                (after: KeySuffix?, limit: Int, deadline: Instant) -> AuditPage in
+                try await self.accountEntries(limit: limit) { count in
+                    try await request.drives.query(
+                        AuditQuery(of: drive, for: subject, after: after, limit: count),
+                        deadline: deadline)
+                }
+            }
+        } else {
+            page = try await request.query(
+                AuditQuery(of: drive, for: subject, after: place, limit: limit))
         }
-        let page = AuditDocument(
-            entries: entries.map { self.describe($0, in: drive) },
-            nextCursor: place.map { Base64.encodeForURL($0.bytes) })
-        await request.respond(.ok, page)
+        let document = AuditDocument(
+            entries: page.items.map { self.describe($0, in: drive) },
+            nextCursor: page.next.map { Base64.encodeForURL($0.bytes) })
+        await request.respond(.ok, document)
+    }
+
+    /// Returns up to `limit` entries without an item. With that many, the page ends at the last.
+    ///
+    /// - Parameter read: Returns up to a number of entries, always from the same position.
+    private static func accountEntries(
+        limit: Int, read: (Int) async throws -> AuditPage
+    ) async throws -> AuditPage {
+        // Most entries are about files.
+        var count = CatalogLimits.listPage
+        while true {
+            let page = try await read(count)
+            let found = page.items.indices.filter { page.items[$0].item == nil }
+            guard found.count >= limit, found[limit - 1] < page.count - 1 else {
+                return AuditPage(found.map { page.items[$0] }, next: page.next)
+            }
+            // An entry doesn't have its position, so only a shorter read gives that.
+            count = found[limit - 1] + 1
+        }
     }
 
     /// Lists who changed an item and when. Addresses and former locations are for managers only.

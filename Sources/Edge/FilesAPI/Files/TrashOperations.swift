@@ -12,12 +12,15 @@ enum TrashOperations {
         let subject = try request.subject
         let drive = try DriveOperations.drive(request)
         let after = try request.parameter("cursor").map(TrashCursor.read)
-        let query = TrashQuery(
-            of: drive, for: subject, after: after,
-            limit: try request.number("limit", in: 1...CatalogLimits.listPage, default: 100))
+        let limit = try request.number("limit", in: 1...CatalogLimits.listPage, default: 100)
         var page = TrashPage()
         do {
-            page = try await request.query(query)
+            page = try await request.visiblePage(after: after, limit: limit) {
+                (after: TrashPosition?, limit: Int, deadline: Instant) -> TrashPage in
+                try await request.drives.query(
+                    TrashQuery(of: drive, for: subject, after: after, limit: limit),
+                    deadline: deadline)
+            }
         } catch DriveRefusal.noSuchDrive {
             // A missing drive must look like one that the user can't see, whose trash appears
             // empty.

@@ -53,8 +53,14 @@ enum UsageOperations {
             kind, columns, request, as: { LargestItemsDocument(items: $0, nextCursor: $1) }
         ) {
             (after, limit) -> Page<LargestItemsDocument.Entry, KeySuffix> in
-            let page = try await request.query(
-                LargestItemsQuery(list, of: drive, for: subject, after: after, limit: limit))
+            // Even a manager may not see all old versions.
+            let page = try await request.visiblePage(after: after, limit: limit) {
+                (after: KeySuffix?, limit: Int, deadline: Instant)
+                    -> Page<LargestItemsQuery.Entry, KeySuffix> in
+                try await request.drives.query(
+                    LargestItemsQuery(list, of: drive, for: subject, after: after, limit: limit),
+                    deadline: deadline)
+            }
             let entries = page.items.sorted { $0.bytes > $1.bytes }.map { entry in
                 let (item, head) = (entry.located.item, entry.version?.file.head)
                 return LargestItemsDocument.Entry(

@@ -15,9 +15,13 @@ enum VersionOperations {
             request.parameter("restore_generation"), of: file.drive)
         let subject = try request.subject
         let page = try await RequestedPage<FileVersion, KeySuffix>(request) { after, limit in
-            try await request.query(
-                FileVersionsQuery(
-                    of: file.path, in: file.drive, for: subject, limit: limit, after: after))
+            try await request.visiblePage(after: after, limit: limit) {
+                (after: KeySuffix?, limit: Int, deadline: Instant) -> Page<FileVersion, KeySuffix>
+                in
+                let query = FileVersionsQuery(
+                    of: file.path, in: file.drive, for: subject, limit: limit, after: after)
+                return try await request.drives.query(query, deadline: deadline)
+            }
         }
         let documents = page.items.map(Self.describe)
         await request.respond(.ok, DocumentPage(documents, nextCursor: page.nextCursor))
