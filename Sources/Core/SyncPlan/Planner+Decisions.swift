@@ -20,7 +20,8 @@ import Primitives
 //   both sides changed   outcome
 //   ------------------   -------------------------------------------------------------
 //   deleted, edited      the edit stays; so does a move, and a folder with new contents
-//   moved, moved         the remote place stands, unless that is only a new name
+//   moved, moved         the remote place stands, unless that is only a new name, or would show
+//                        new content to others (SyncTrees+CrossedMoves.swift)
 //   created, created     one entry if both are files or both folders; else the local one is renamed
 //   edited, edited       the later edit keeps the name, and the other becomes a conflict copy
 //

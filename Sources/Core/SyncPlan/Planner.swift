@@ -99,6 +99,7 @@ public struct Planner {
     /// It takes time proportional to the number of entries that differ.
     @_spi(Testing) public func plan() -> Plan {
         self.trees.moved = self.trees.moved.reviewed(in: self.trees)
+        self.trees.overruleCrossedMoves()
         for _ in 0..<Self.maxPasses {
             if let plan = self.pass() { return plan }
         }

@@ -52,6 +52,9 @@ public final class SyncTrees {
     /// The contents that were uploaded while a move was unsent, and the folders that had them on
     /// the disk. Forgetting one only costs another upload.
     var uploadsBeforeMoves: [EntryID: (content: Content, ancestry: Set<EntryID>)] = [:]
+    /// The folders whose move by the user was recorded since the last plan. The feed that shows
+    /// such a move may also show an earlier one by another user; see `overruleCrossedMoves`.
+    var sentFolderMoves: Set<EntryID> = []
     private var guards = (current: DeletionGuard(), stored: DeletionGuard())
     /// The number of remote items that are excluded, once it has been needed.
     private var excludedCount: Int?
@@ -253,6 +256,11 @@ public final class SyncTrees {
         var new = old
         change(&new)
         self.moved.note(new, replacing: old)
+        if old.isFolder, new.sent.count < old.sent.count, let parent = old.synced?.place.parent,
+            new.synced?.place.parent != parent
+        {
+            self.sentFolderMoves.insert(id)
+        }
         if self.changed[id] == nil { self.changed[id] = old }
         self.header.totals.add(old.remote, sign: -1)
         self.header.totals.add(new.remote, sign: 1)

@@ -92,6 +92,21 @@ struct SyncSafetyTests {
         }
     }
 
+    @Test(arguments: [("shared/trip", "shared/old/trip"), ("shared/trip/plan", "shared/plan")])
+    func `an edit after a move out of a share stays out, although the item was moved within it`(
+        from: String, to: String
+    ) throws {
+        try SyncStory.run { story in
+            for path in ["shared/trip/plan", "own/notes"] { try await story.put(path, "old") }
+            await story.sync()
+            try story.rename("shared/trip", to: "own/trip")
+            try story.write("own/trip/plan", "secret")
+            try await story.move(from, to: to)
+            #expect(await story.sync() == [])
+            #expect(await story.remoteText("own/trip/plan") == "secret")
+        }
+    }
+
     enum Attack: CaseIterable {
         case rename, moveTwice, editRules, deleteRules, renameRules, changeCase,
             renameAndDeleteRules

@@ -51,6 +51,9 @@ struct PlannerTests {
             "but a rename doesn't undo a move", ann: "mv a/x a/y", bob: "mv a/x b/x",
             gives: "a/ b/ b/x=2 f=1"),
         Example(
+            "an edit follows a move within a moved folder", ann: "mkdir a/c; mv a/x a/c/x",
+            bob: "mv a b/a; write b/a/x 3", gives: "b/ b/a/ b/a/c/ b/a/c/x=3 f=1"),
+        Example(
             "the first move stands if folders are moved into each other", ann: "mv a b/a",
             bob: "mv b a/b",
             gives: "b/ b/a/ b/a/x=2 f=1"),
@@ -113,6 +116,45 @@ struct PlannerTests {
         world.edit(world.devices[0], script)
         let expected = world.devices[0].disk.listing().joined(separator: " ")
         #expect(try self.result(world) == expected)
+    }
+
+    /// Ann takes something out of the share `a`, while another user moves it within the share.
+    @Test(
+        arguments: [
+            ("mv a/d/y b/y; write b/y 9", "mv a/d/y a/e/y"),
+            ("mv a/d b/d; write b/d/y 9", "mv a/d a/e/d"),
+            ("mv a/d b/d; write b/d/new 9", "mv a/d a/e/d"),
+            ("mv a/d b/d; mv b/secret b/d/secret", "mv a/d a/e/d"),
+            ("mv a/d b/d; write b/d/y 9", "mv a/d/y a/y"),
+            ("mv a/d b/d; write b/d/y 9", "mv a/d/y a/y; rm a/d"),
+        ], 0..<4)
+    func `another user's move doesn't take new content back into a share`(
+        scripts: (ann: String, other: String), turnsBefore: Int
+    ) throws {
+        let world = try self.world()
+        let ann = world.devices[0]
+        world.edit(nil, "mkdir a/d; mkdir a/e; write a/d/y 3; write b/secret 9")
+        try world.settle()
+        world.edit(ann, scripts.ann)
+        for _ in 0..<turnsBefore where world.server.listing().contains("a/d/y=3") {
+            let before = world.server
+            try world.turn(ann)
+            guard !world.server.listing().contains("a/d/y=3") else { continue }
+            // The other user's move arrives just before the first of Ann's.
+            world.server = before
+            world.edit(nil, scripts.other)
+            for step in world.performed where step.changedSide == .remote {
+                _ = step.perform(disk: &ann.disk, server: &world.server)
+            }
+            try ann.restart()
+        }
+        if world.server.listing().contains("a/d/y=3") { world.edit(nil, scripts.other) }
+        for _ in 0..<12 {
+            try world.turn(ann)
+            let shown = world.server.listing().filter { $0.hasPrefix("a/") && $0.hasSuffix("=9") }
+            try #require(shown == [])
+        }
+        _ = try self.result(world)
     }
 
     @Test func `a file that is moved and edited keeps its identity and its versions`() throws {
