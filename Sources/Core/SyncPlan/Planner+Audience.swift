@@ -189,9 +189,11 @@ extension Planner {
 
 extension SyncEntry {
     /// The folder in which the entry will be once both sides agree. If both have moved it, the move
-    /// on the server stands.
+    /// on the server stands. A rename there doesn't, even while `merge` skips the entry as busy.
     var intendedParent: EntryID? {
-        (self.isMoved(on: .remote) ? self.remote : self.local ?? self.remote)?.place.parent
+        let theirs = self.remote?.place.parent
+        if let theirs, let synced, theirs != synced.place.parent { return theirs }
+        return self.local?.place.parent ?? theirs
     }
 }
 

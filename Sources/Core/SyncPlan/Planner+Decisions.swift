@@ -267,6 +267,7 @@ extension Planner {
         guard local.place != remote.place else { return .nothing }
         let side: Side = entry.isMoved(on: .remote) || !self.context.isWritable ? .local : .remote
         if side == .local, entry.isExcluded { return .nothing }
+        if side == .local, self.trees.crossedMoves.undecided.contains(entry.id) { return .nothing }
         let place = side == .local ? remote.place : local.place
         if let obstacle = self.obstacle(for: entry, at: place, on: side) { return obstacle }
         guard local.place.parent != remote.place.parent else {

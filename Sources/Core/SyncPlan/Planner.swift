@@ -99,7 +99,7 @@ public struct Planner {
     /// It takes time proportional to the number of entries that differ.
     @_spi(Testing) public func plan() -> Plan {
         self.trees.moved = self.trees.moved.reviewed(in: self.trees)
-        self.trees.overruleCrossedMoves()
+        self.trees.overruleCrossedMoves(hasScannedAll: self.context.hasScannedAll)
         for _ in 0..<Self.maxPasses {
             if let plan = self.pass() { return plan }
         }
@@ -117,7 +117,10 @@ public struct Planner {
         let sent = Set(trees.openIDs.filter { trees[$0]?.sent.isEmpty == false })
         let context = Context(
             isWritable: true, now: Timestamp(milliseconds: 0), user: "", busy: sent)
+        // The moves that cross those of these folders may be yet to come from the feed.
+        let folders = trees.crossedMoves.folders
         _ = Planner(trees, context).plan()
+        trees.crossedMoves.folders.formUnion(folders)
     }
 
     /// Returns whether a step from an earlier plan is still the right one.

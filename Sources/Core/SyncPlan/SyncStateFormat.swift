@@ -84,6 +84,8 @@ enum SyncStateFormat {
         case moved = 9
         /// The `DeletionGuard`. Release 0.2.0 ignores this row.
         case deletionGuard = 10
+        /// The ID of one of `CrossedMoves.folders`, without a value. Release 0.2.0 ignores these.
+        case movedFolder = 11
     }
 
     /// Smaller files are cheaper to send again than to index.

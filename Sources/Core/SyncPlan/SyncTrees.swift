@@ -52,9 +52,7 @@ public final class SyncTrees {
     /// The contents that were uploaded while a move was unsent, and the folders that had them on
     /// the disk. Forgetting one only costs another upload.
     var uploadsBeforeMoves: [EntryID: (content: Content, ancestry: Set<EntryID>)] = [:]
-    /// The folders whose move by the user was recorded since the last plan. The feed that shows
-    /// such a move may also show an earlier one by another user; see `overruleCrossedMoves`.
-    var sentFolderMoves: Set<EntryID> = []
+    var crossedMoves = CrossedMoves()
     private var guards = (current: DeletionGuard(), stored: DeletionGuard())
     /// The number of remote items that are excluded, once it has been needed.
     private var excludedCount: Int?
@@ -110,6 +108,7 @@ public final class SyncTrees {
             }
         }
         self.moved.stored = self.moved.moves
+        self.scan(Format.key(.movedFolder)) { self.crossedMoves.load(id($0.key)) }
         self.scan(Format.key(.deletionGuard)) { row in
             do { self.deletionGuard = try DeletionGuard(.init(decoding: row.value)) } catch {
                 self.failure = .corrupt("\(error)")
@@ -256,11 +255,7 @@ public final class SyncTrees {
         var new = old
         change(&new)
         self.moved.note(new, replacing: old)
-        if old.isFolder, new.sent.count < old.sent.count, let parent = old.synced?.place.parent,
-            new.synced?.place.parent != parent
-        {
-            self.sentFolderMoves.insert(id)
-        }
+        self.crossedMoves.note(new, replacing: old)
         if self.changed[id] == nil { self.changed[id] = old }
         self.header.totals.add(old.remote, sign: -1)
         self.header.totals.add(new.remote, sign: 1)
@@ -300,7 +295,7 @@ public final class SyncTrees {
         try self.check()
         guard
             !self.changed.isEmpty || !self.newDisplaced.isEmpty || self.header != self.storedHeader
-                || self.moved.moves != self.moved.stored
+                || self.moved.moves != self.moved.stored || self.crossedMoves.hasChanged
                 || self.guards.current != self.guards.stored
         else { return }
         // All deletions come first, since one entry may have taken over another's keys.
@@ -329,6 +324,7 @@ public final class SyncTrees {
         }
         batch.append(puts)
         self.recordMoves(in: &batch)
+        self.crossedMoves.record(in: &batch)
         if self.guards.stored != self.guards.current {
             self.guards.stored = self.guards.current
             batch.put(Format.family, Format.key(.deletionGuard), self.deletionGuard.row.encoded)

@@ -107,6 +107,23 @@ struct SyncSafetyTests {
         }
     }
 
+    @Test func `so does an edit that keeps the size and the time`() throws {
+        try SyncStory.run { story in
+            for path in ["shared/plan", "shared/old/notes", "own/notes"] {
+                try await story.put(path, "old")
+            }
+            await story.sync()
+            try story.rename("shared/plan", to: "own/plan")
+            let path = Array("own/plan".utf8)
+            let time = try #require(try story.tree.status(path)).modifiedNanoseconds
+            try story.write("own/plan", "new")
+            try story.tree.setModified(path, nanoseconds: time)
+            try await story.move("shared/plan", to: "shared/old/plan")
+            await story.sync()
+            #expect(await story.remoteText("own/plan") == "new")
+        }
+    }
+
     enum Attack: CaseIterable {
         case rename, moveTwice, editRules, deleteRules, renameRules, changeCase,
             renameAndDeleteRules

@@ -95,9 +95,10 @@ final class ModelWorld {
 
     /// Lets a device look at both sides, plan, and run the steps in a random order.
     @discardableResult
-    func turn(_ device: ModelDevice, holding isHeld: (EntryID) -> Bool = { _ in false }) throws
-        -> Plan
-    {
+    func turn(
+        _ device: ModelDevice, busy: Set<EntryID> = [], hasScannedAll: Bool = true,
+        holding isHeld: (EntryID) -> Bool = { _ in false }
+    ) throws -> Plan {
         let trees = device.trees
         if !self.fault(50) {
             for (id, change, stamp) in device.responses { trees.didSend(id, change, stamp: stamp) }
@@ -108,7 +109,7 @@ final class ModelWorld {
             Planner.recordAgreements(in: trees)
         }
         try device.follow(self.server, isComplete: self.fault(5))
-        let isFresh = !self.fault(15)
+        let isFresh = !self.fault(15) && hasScannedAll
         if isFresh { device.scan() }
         for id in trees.openIDs where trees[id]?.awaitsApproval == true && !self.fault(20) {
             trees.approveDeletion(id)
@@ -118,8 +119,8 @@ final class ModelWorld {
             trees,
             Planner.Context(
                 isWritable: device.isWritable, now: self.now, user: device.name,
-                busy: Set(device.responses.map(\.id)), isHeld: held.contains,
-                isConfirmed: { _ in true }))
+                busy: busy.union(device.responses.map(\.id)), isHeld: held.contains,
+                hasScannedAll: hasScannedAll, isConfirmed: { _ in true }))
         let plan = planner.plan()
         self.audience?.noteFolders(of: device, on: self.server)
         guard plan.steps.allSatisfy(planner.isCurrent) else { throw Violation("a step is stale") }

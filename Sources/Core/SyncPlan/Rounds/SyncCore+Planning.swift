@@ -193,7 +193,9 @@ extension SyncCore {
         // After a crash, the stored trees must explain what was done to the folder.
         let changesFolder = self.schedule.queues[.local]?.isEmpty == false
         // A local move from an older plan may cross one that the user has made since.
-        if changesFolder, !self.progress.isPlanFresh { self.trees.overruleCrossedMoves() }
+        if changesFolder, !self.progress.isPlanFresh {
+            self.trees.overruleCrossedMoves(hasScannedAll: !self.folder.isDirty)
+        }
         effects.append(.checkStore)
         // If an excluded item were removed before its exclusion is stored, a crash would make that
         // look like the user's deletion.

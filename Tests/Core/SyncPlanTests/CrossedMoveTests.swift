@@ -1,0 +1,168 @@
+import Primitives
+@_spi(Testing) import SyncPlan
+import TestSupport
+import Testing
+
+/// Ann takes items out of the share `s`, while another user changes them within it.
+struct CrossedMoveTests {
+    private func world(seed: Int = 1) throws -> (ModelWorld, ann: ModelDevice) {
+        let world = try ModelWorld(seed: seed, devices: 1)
+        world.edit(nil, "mkdir s; mkdir s/d; mkdir s/e; write s/d/y 3; mkdir b; write b/x 4")
+        try world.settle()
+        world.performed = []
+        return (world, world.devices[0])
+    }
+
+    private func shared(in tree: ModelTree) -> Set<Int> {
+        let numbers = tree.find("s", in: ModelTree.root).map { tree.below($0) } ?? []
+        return Set(numbers.compactMap { tree.items[$0]?.value })
+    }
+
+    private func id(_ name: String, on device: ModelDevice) throws -> EntryID {
+        let inode = try #require(device.disk.items.first { $1.name == name }?.key)
+        return try #require(device.trees.entry(withInode: inode)?.id)
+    }
+
+    /// Syncs, and checks that the content 9 never gets into the share.
+    private func finish(_ world: ModelWorld, at path: String = "b/d/y") throws {
+        for _ in 0..<12 {
+            try #require(!self.shared(in: world.server).contains(9))
+            try world.turn(world.devices[0])
+        }
+        try world.checkConvergence()
+        #expect(world.server.listing().contains("\(path)=9"))
+    }
+
+    /// Has the other user take `y` out of `d` just before Ann's move of `d` arrives.
+    private func race(_ world: ModelWorld, _ ann: ModelDevice) throws {
+        world.edit(ann, "mv s/d b/d")
+        let before = world.server
+        try world.turn(ann)
+        world.server = before
+        world.edit(nil, "mv s/d/y s/y; mv s/d b/d")
+    }
+
+    @Test(arguments: [false, true])
+    func `a crash before the next plan doesn't forget the folder's move`(hasReadFeed: Bool) throws {
+        let (world, ann) = try self.world()
+        try self.race(world, ann)
+        world.edit(ann, "write b/d/y 9")
+        if hasReadFeed { try ann.follow(world.server) }
+        try ann.trees.commit()
+        try ann.restart()
+        try self.finish(world)
+    }
+
+    @Test func `an edit stays out if it is made before the file has been moved back`() throws {
+        let (world, ann) = try self.world()
+        try self.race(world, ann)
+        for _ in 0..<2 { try world.turn(ann, holding: { _ in true }) }
+        world.edit(ann, "write b/d/y 9")
+        try self.finish(world)
+    }
+
+    @Test(arguments: ["mv s/d s/e/d", "mv s/d/y s/y", "mv s/d/y s/y; rm s/d"])
+    func `an edit stays out if the scan has yet to reach it`(other: String) throws {
+        let (world, ann) = try self.world()
+        world.edit(ann, "mv s/d b/d")
+        ann.scan()
+        world.edit(ann, "write b/d/y 9")
+        world.edit(nil, other)
+        for _ in 0..<2 { try world.turn(ann, hasScannedAll: false) }
+        try self.finish(world)
+    }
+
+    @Test func `an edit stays out if its folder is renamed while it is busy`() throws {
+        let (world, ann) = try self.world()
+        world.edit(ann, "mv s/d b/d; write b/d/y 9")
+        world.edit(nil, "mv s/d s/renamed")
+        for _ in 0..<3 { try world.turn(ann, busy: [self.id("d", on: ann)]) }
+        try self.finish(world)
+    }
+
+    @Test func `an edit stays out if its folder is moved to where it was staged`() throws {
+        let (world, ann) = try self.world()
+        world.edit(ann, "mv s/d b/d; write b/d/y 9")
+        let before = world.server
+        for _ in 0..<2 { try world.turn(ann) }
+        let staging = try #require(world.performed.last { $0.changedSide == .remote })
+        world.server = before
+        world.edit(nil, "mv s/d/y s/y")
+        try #require(staging.perform(disk: &ann.disk, server: &world.server) != nil)
+        world.edit(ann, "mv b/d d")
+        try self.finish(world, at: "d/y")
+    }
+
+    @Test func `an edit doesn't pass through the share on the disk`() throws {
+        let (world, ann) = try self.world()
+        world.edit(ann, "mv s/d b/d; write b/d/y 9")
+        world.edit(nil, "mv s/e s/d/e; mv s/d/y s/d/e/y")
+        try world.turn(ann)
+        #expect(!self.shared(in: ann.disk).contains(9))
+        try self.finish(world)
+    }
+
+    /// Returns a random change that stays within the share.
+    private func otherScript(in world: ModelWorld) -> String {
+        let tree = world.server
+        let numbers = tree.find("s", in: ModelTree.root).map { [$0] + tree.below($0) } ?? []
+        func pick(_ numbers: [UInt64]) -> String {
+            let path = numbers.randomElement(using: &world.random).map(tree.path) ?? "s/d"
+            return String(path.map { $0 == " " ? "_" : $0 })
+        }
+        let item = pick(Array(numbers.dropFirst()))
+        let folder = pick(numbers.filter { tree.items[$0]?.isFolder == true })
+        let new = "\(folder)/\(["a", "d", "e", "y"].randomElement(using: &world.random) ?? "")"
+        let others = ["rm \(item)", "mkdir \(new)", "write \(new) 5", "write \(item) 6"]
+        return world.chance(75)
+            ? "mv \(item) \(new)" : others.randomElement(using: &world.random) ?? ""
+    }
+
+    @Test(.ci) func `whatever another user does in a share, it gets only what Ann put there`()
+        throws
+    {
+        for seed in 0..<Tier.pick(60, long: 3_000) {
+            let (world, ann) = try self.world(seed: seed)
+            try world.explaining { try self.editAtRandom(world, ann) }
+        }
+    }
+
+    private func editAtRandom(_ world: ModelWorld, _ ann: ModelDevice) throws {
+        world.edit(nil, "mkdir s/d/c; write s/d/c/z 7; write s/e/w 8")
+        try world.settle()
+        let share = ann.disk.find("s", in: ModelTree.root)
+        var (allowed, lastValue) = (Set<Int>(), 1_000)
+        func edit() {
+            var (script, disk) = (world.randomScript(for: ann.disk), ann.disk)
+            if world.chance(50) {
+                let path = ["s/d", "s/e", "s/d/c", "s/d/y"].randomElement(using: &world.random)
+                let part = ["", "/y", "/z", "/c/z", "/w"].randomElement(using: &world.random)
+                let folder = world.chance(50) ? "b/d" : "b/e"
+                lastValue += 1
+                script = "mv \(path ?? "") \(folder); write \(folder)\(part ?? "") \(lastValue)"
+            }
+            disk.run(script, at: Timestamp(milliseconds: 0))
+            guard disk.items[share ?? 0]?.name == "s", disk.find("s", in: ModelTree.root) == share
+            else { return }
+            // What the agent has moved into the share on the disk doesn't count.
+            allowed.formUnion(self.shared(in: disk).subtracting(self.shared(in: ann.disk)))
+            world.edit(ann, script)
+            if ann.hasScanned { ann.scan() }
+        }
+        world.interference = { [unowned world] in world.edit(nil, self.otherScript(in: world)) }
+        for turn in 0..<24 {
+            world.hasFaults = turn < 8
+            for _ in 0..<(turn == 0 ? 5 : turn < 8 && world.chance(50) ? 1 : 0) {
+                edit()
+                if world.chance(50) { world.interference() }
+            }
+            try world.turn(ann)
+            let shown = self.shared(in: world.server).subtracting(allowed)
+            if let value = shown.first(where: { $0.magnitude >= 100 }) {
+                throw Violation("the share has \(value)")
+            }
+        }
+        try world.settle()
+        try world.checkConvergence()
+    }
+}
