@@ -72,6 +72,32 @@ extension DeviceUser {
         }
     }
 
+    /// Creates a file in a new folder, and another folder, in the first of the viewer's shares.
+    func prepareToTakeOut(_ file: String, besides folder: String) {
+        let (file, folder) = (Self.inFirstShare(file), Self.inFirstShare(folder))
+        self.change { tree throws(FileError) in
+            try tree.createFolder(folder)
+            try tree.createFolder(Array(Self.split(file).parent.dropLast()))
+            try self.write(self.model.nextHeader, to: file, in: tree)
+        }
+    }
+
+    /// Moves an item from the first of the viewer's shares to the second or to the top, and then
+    /// edits `file`, which is that item or is in it.
+    func takeOut(_ item: String, editing file: String) {
+        let folder = self.random.chance(0.5) ? "" : ShareViewer.folders[1] + "/"
+        let target = Array(folder.utf8) + self.uniqueName()
+        self.change { tree throws(FileError) in
+            try self.move(Self.inFirstShare(item), to: target, in: tree)
+            let path = target + file.utf8.dropFirst(item.utf8.count)
+            try self.write(self.model.nextHeader, to: path, in: tree)
+        }
+    }
+
+    private static func inFirstShare(_ path: String) -> [UInt8] {
+        Array("\(ShareViewer.folders[0])/\(path)".utf8)
+    }
+
     /// Returns whether an entry is a shared folder, which ordinary actions leave where it is.
     static func isFixed(_ entry: Entry) -> Bool {
         Self.isShare(entry) || ShareViewer.folders.contains(Self.text(entry.path))

@@ -298,7 +298,7 @@ extension DeviceUser {
         return header + old.dropFirst(self.random.chance(0.7) ? header.count : 0)
     }
 
-    private func write(
+    func write(
         _ content: [UInt8], to path: [UInt8], in tree: SimulatedFolderTree
     ) throws(FileError) {
         let file = try tree.open(path, .openOrCreate)
@@ -351,8 +351,7 @@ extension DeviceUser {
         self.record(try file.read(Int(try file.sizeBytes()), at: 0), in: entry, isSynced: false)
     }
 
-    private func move(_ from: [UInt8], to: [UInt8], in tree: SimulatedFolderTree) throws(FileError)
-    {
+    func move(_ from: [UInt8], to: [UInt8], in tree: SimulatedFolderTree) throws(FileError) {
         var replaced: Int?
         if let status = try tree.status(to), try status != tree.status(from) {
             replaced = try self.edit((to, status), in: tree)

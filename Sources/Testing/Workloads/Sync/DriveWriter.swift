@@ -57,6 +57,18 @@ final class DriveWriter: @unchecked Sendable {
         }
     }
 
+    /// Moves an item of `listing` into another of its folders, unless the server refuses that.
+    func move(_ path: String, into folder: String, in listing: Listing) async {
+        guard let remote = listing.first(where: { $0.item.path == path })?.remote,
+            let parent = listing.first(where: { $0.item.path == folder })?.remote
+        else { return self.model.fail("the drive lacks \(path) or \(folder)") }
+        let place = RemotePlace(parent: parent.number, name: remote.place.name)
+        do throws(FileClientError) {
+            try await self.apply(
+                .move(remote.number, from: remote.place, to: place), "moves \(path) to \(folder)")
+        } catch { self.simulator.note("writer", "\(error)") }
+    }
+
     /// Makes one change. Its condition guarantees that it destroys only what was listed.
     private func act() async throws(FileClientError) {
         let listing = try await self.list()

@@ -9,7 +9,8 @@ import Simulation
 ///
 /// Comparing the final states can't show that a file was readable for a moment on the way there.
 /// So this checks that a share only ever has edits which the user has had below its folder. It is
-/// exact only if one user writes, since an edit may be carried along by another user's move.
+/// exact only if one user writes, since an edit may be carried along by another user's move. So
+/// another member makes only moves that must not do that; see `SyncWorkload.crossMoves`.
 final class ShareViewer: DiskObserver {
     /// The shared folders. Users never move or delete them.
     static let folders = ["club", "team"]

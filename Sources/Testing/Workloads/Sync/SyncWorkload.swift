@@ -20,7 +20,8 @@ import Telemetry
 /// 6. The local trashes have only synced content, and know where it came from.
 /// 7. A device that only receives never creates a conflict copy, however often it crashes.
 /// 8. With a share inside the folder, no edit gets into a drive in which no user has put it.
-/// 9. A share never has, even for one commit, an edit that its only writer hasn't put there.
+/// 9. A share never has, even for one commit, an edit that its only writer hasn't put there, also
+///    if another member moves items within it.
 ///
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
@@ -38,6 +39,8 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
     private var writer: DriveWriter?
     /// Lists the drive with the share that is inside the folder.
     private var sharer: DriveWriter?
+    /// The first of the `ShareViewer`'s folders, as a member who may also move items sees it.
+    private var editedShare: RemoteFolder?
     private var owner: APIClient?
 
     private var simulator: Simulator { self.cluster.simulator }
@@ -93,12 +96,19 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
 
     /// Shares the folders that the first device has uploaded with a `ShareViewer`.
     private func addViewer(_ drives: DriveClient) async throws {
-        _ = try await self.signUp(Self.guest)
+        let process = self.cluster.clientMachine.environment
+        let guest = FileClient(
+            process, loop: process.loops[0], options: try await self.signUp(Self.guest))
         var shares: [(name: String, number: ItemNumber)] = []
         for (remote, item) in try await self.writer?.list() ?? []
         where ShareViewer.folders.contains(item.path) {
             let folder = try await drives.existing("\(Self.owner)/\(item.path)")
-            try await drives.share(folder, with: Self.guest, as: .viewer)
+            let isEdited = item.path == ShareViewer.folders[0]
+            try await drives.share(folder, with: Self.guest, as: isEdited ? .editor : .viewer)
+            if isEdited {
+                self.editedShare = try await RemoteFolder.open(
+                    folder.id, createsMissing: false, client: guest)
+            }
             shares.append((item.path, ItemNumber(rawValue: remote.number)))
         }
         guard shares.count == ShareViewer.folders.count, let viewer = UserName(Self.guest),
@@ -163,6 +173,7 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
         try await self.simulator.loop.sleep(for: .seconds(1))
         for device in self.devices { await device.recover() }
 
+        if let editedShare { try await self.crossMoves(in: editedShare, writer) }
         guard let items = try await self.converge(writer) else { return }
         for device in self.devices { device.agent?.verify() }
         try await self.simulator.loop.sleep(for: .seconds(5))
@@ -173,6 +184,30 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
         }
         self.model.check(verified)
         for device in self.devices { try device.checkTrash() }
+    }
+
+    /// Has the only writer take items out of a share and edit them, while a member moves them
+    /// within it, before or while the agent sends that.
+    ///
+    /// This comes after the faults. If the edit were lost, deleted or not noticed, the member's
+    /// move would rightly stand, and the checks of the only writer would no longer be exact.
+    private func crossMoves(in share: RemoteFolder, _ writer: DriveWriter) async throws {
+        let (user, conditions) = (self.devices[0].user, self.scenario.devices[0])
+        // Without birth times, an item that was moved and changed is a new one.
+        guard conditions.maxWatches == .max, conditions.hasBirthTimes else { return }
+        let member = DriveWriter(share, in: self.simulator, self.scenario, self.model)
+        for round in 0..<3 {
+            guard try await self.converge(writer) != nil else { return }
+            let (folder, file) = ("from-\(round)", "from-\(round)/file")
+            user.prepareToTakeOut(file, besides: "to-\(round)")
+            guard try await self.converge(writer) != nil else { return }
+            let listing = try await member.list()
+            let takesFolder = user.random.chance(0.7)
+            user.takeOut(takesFolder ? folder : file, editing: file)
+            try await self.simulator.loop.sleep(for: SyncScenario.pause(&user.random))
+            let moved = takesFolder && user.random.chance(0.5) ? folder : file
+            await member.move(moved, into: "to-\(round)", in: listing)
+        }
     }
 
     /// Waits until all agents are up to date and their folders equal the drive's. Returns all items
