@@ -138,6 +138,7 @@ extension DriveAccess {
         subject.isHarmless = source.drive == subject.user.drive
         try await self.drive(source.drive, for: subject)
             .delete(ItemPath(from: source.number), precondition: .change(change))
+        // Known bug: ops/reference/known-bugs.md#links-of-a-moved-item
         try await self.revokeLinks(belowMoved: source, by: subject)
     }
 

@@ -79,6 +79,7 @@ import Wire
     /// Tomorrow's row stays. Log time follows a wrong clock back by up to a day, and today's real
     /// row then looks like that of tomorrow.
     var lifespan: Lifespan {
+        // Known bug: ops/reference/known-bugs.md#usage-after-a-wrong-clock
         Lifespan(from: Self.start(of: self.number), for: .days(Self.maxDays + 1))
             .stamped(Self.start(of: max(self.number, 1) - 1))
     }
