@@ -20,7 +20,7 @@ extension TestClient<SimulatedCluster> {
         at address: SocketAddress, from source: SimulatedNode? = nil
     ) async -> APIResponse? {
         let response: APIResponse?? = await self.cluster.run(
-            on: source ?? self.cluster.clientMachine
+            on: source ?? self.cluster.clientMachine, timeout: max(self.timeout, .seconds(40))
         ) {
             do {
                 return try await self.exchange(
