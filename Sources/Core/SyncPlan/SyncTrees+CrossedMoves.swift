@@ -53,11 +53,14 @@ struct CrossedMoves {
 }
 
 extension SyncTrees {
+    /// The entries whose move on the server crosses one by the user.
+    var crossedIDs: [EntryID] { self.openIDs.filter(self.isCrossed) }
+
     /// Records crossed moves on the server as seen, so that the local place counts as a later move.
     ///
     /// It covers busy entries too. While a file is hashed, its folder's move may be sent.
     func overruleCrossedMoves(hasScannedAll: Bool) {
-        let crossed = self.openIDs.filter(self.isCrossed)
+        let crossed = self.crossedIDs
         self.crossedMoves.undecided = []
         guard !crossed.isEmpty else {
             // Until an item has been moved back on the disk, the user may still edit it.

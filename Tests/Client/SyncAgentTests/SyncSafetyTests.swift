@@ -124,6 +124,26 @@ struct SyncSafetyTests {
         }
     }
 
+    @Test func `so does an edit without an event, after the scan has seen the move`() throws {
+        try SyncStory.run { story in
+            story.laptop.disk.folderConditions.maxWatches = 0
+            for path in ["shared/trip/plan", "shared/trip/junk", "shared/old/notes", "own/notes"] {
+                try await story.put(path, "old")
+            }
+            let agent = story.startAgent()
+            try await story.wait { agent.status.state == .upToDate }
+            try await story.pause(.seconds(10))
+            // The move waits for the deletion, which is sent after two seconds.
+            try story.remove("shared/trip/junk")
+            try story.rename("shared/trip", to: "own/trip")
+            try await story.wait { agent.status.state != .upToDate }
+            try story.write("own/trip/plan", "secret")
+            try await story.move("shared/trip", to: "shared/old/trip")
+            try await story.pause(.seconds(70))
+            #expect(await story.remoteText("own/trip/plan") == "secret")
+        }
+    }
+
     enum Attack: CaseIterable {
         case rename, moveTwice, editRules, deleteRules, renameRules, changeCase,
             renameAndDeleteRules

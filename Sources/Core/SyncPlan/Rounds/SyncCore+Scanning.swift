@@ -58,7 +58,21 @@ extension SyncCore {
         {
             effects.append(.mark(.subtree(.root)))
         }
+        self.markCrossedMoves(into: &effects)
         effects.append(.scan)
+    }
+
+    /// Has the scan look at the items that this round may move back into a share. An edit without
+    /// an event would otherwise be noticed only there, and be uploaded to it.
+    private func markCrossedMoves(into effects: inout [SyncEffect]) {
+        guard self.progress.isPlanFresh || self.schedule.queues[.local]?.isEmpty == false else {
+            return
+        }
+        // Known bug: ops/reference/known-bugs.md#edit-during-a-crossed-move
+        for id in self.trees.crossedIDs {
+            guard let entry = self.trees[id], let place = entry.local?.place else { continue }
+            effects.append(.mark(entry.isFolder ? .subtree(id) : .name(place)))
+        }
     }
 
     /// Holds what has changed until it is quiet, and schedules the next full scan.
