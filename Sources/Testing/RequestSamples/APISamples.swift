@@ -123,6 +123,12 @@ package struct APISamples {
         return found.map { ($0.name, $0.route) }
     }
 
+    /// Returns the routes of the files API and the presigned API that none of `requests` reaches.
+    package static func filesRoutes(missingIn requests: [SampleRequest]) -> [String] {
+        let reached = Set(requests.compactMap { Self.filesRoute(of: $0)?.name })
+        return Self.filesRoutes.map(\.name).filter { !reached.contains($0) }
+    }
+
     /// Returns the entries of the APIs' route tables that none of `requests` reaches.
     ///
     /// - Parameter options: The reply to `OPTIONS /dav/`, which lists the WebDAV methods.
@@ -131,7 +137,6 @@ package struct APISamples {
     {
         var reached: Set<String> = []
         for request in requests {
-            if let found = Self.filesRoute(of: request) { reached.insert(found.name) }
             if request.path.starts(with: "/dav/".utf8) { reached.insert(request.method) }
             guard !request.usesSession, let query = try? S3Query(request.query[...]),
                 let call = try? S3Call(
@@ -140,10 +145,8 @@ package struct APISamples {
             reached.insert(call.route.name)
         }
         let methods = (options.value(of: "Allow") ?? Array("Allow".utf8)).pieces(between: ", ")
-        let all =
-            Self.filesRoutes.map(\.name) + S3Route.all.map(\.name)
-            + methods.map { String(decoding: $0, as: UTF8.self) }
-        return all.filter { !reached.contains($0) }
+        let others = S3Route.all.map(\.name) + methods.map { String(decoding: $0, as: UTF8.self) }
+        return Self.filesRoutes(missingIn: requests) + others.filter { !reached.contains($0) }
     }
 
     /// The variables that don't come from responses.

@@ -15,6 +15,7 @@ struct MessageCodec {
     private static let validSamples = [
         "wire.Backup.BackupRecord": "08" + Self.zeros(16) + Self.prefixed(FuzzTarget.ring.text)
             + Self.zeros(25),
+        "wire.Catalog.NamedShareLinkQuery": "0122000000" + Self.zeros(34),
         "wire.PeerTransport.Hello": "010001" + Self.zeros(24),
         "wire.Signing.SignedURLPolicy": "07" + Self.zeros(12) + "010001" + Self.prefixed("a/b")
             + Self.zeros(16) + "02" + Self.zeros(16),

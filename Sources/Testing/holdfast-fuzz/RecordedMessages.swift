@@ -29,6 +29,10 @@ struct RecordedMessages {
                     let words = codec.findSamples(3).compactMap(codec.recoded).map {
                         Hex.encode($0)
                     }
+                    // A line without samples would hold nothing fixed.
+                    guard !words.isEmpty else {
+                        return "no sample: \(codec.name); add one to MessageCodec.validSamples"
+                    }
                     return "new: \(ClusterVersion.supported.upperBound) \(codec.name) "
                         + Set(words).sorted().joined(separator: " ")
                 }

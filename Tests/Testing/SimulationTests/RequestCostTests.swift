@@ -58,6 +58,18 @@ import Testing
             "a route needs a request that succeeds, in Tests/Fuzzing/requests or CostSamples")
     }
 
+    /// The fuzzer fails without them, but it runs only in the full tier.
+    @Test func `the fuzzer has a sample for every route of the files API`() throws {
+        let requests = try APISamples.files.flatMap { file in
+            let text = try Checkout.text("Tests/Fuzzing/requests/\(file).txt")
+            return APISamples.lines(in: Array(text.utf8), of: file).compactMap {
+                SampleRequest($0.request(with: APISamples.constants))
+            }
+        }
+        // That route's sample takes its whole path from a response.
+        expectEqual(APISamples.filesRoutes(missingIn: requests), ["PUT /api/parts/{}/{}"])
+    }
+
     /// Describes each kind of work of which there is more, such as `BucketsQuery 2 with 30 rows →
     /// 10 with 190 rows`.
     ///
