@@ -105,10 +105,19 @@ struct PlannerPropertyTests {
 
     @Test(.ci) func `no step puts content below a folder where the disk hasn't had it`() throws {
         try self.forRandomTrees(40, devices: 1, hasHiddenItems: false) { world in
-            world.audience = ModelAudience(world.devices[0], world.server)
-            for _ in 0..<Int.random(in: 0...6, using: &world.random) {
-                world.editRandomly(world.devices[0])
+            let device = world.devices[0]
+            world.edit(device, "mkdir p; mkdir p/d; write p/d/x 91; write p/d/y 92; mkdir q")
+            try world.settle()
+            world.audience = ModelAudience(device, world.server)
+            // Random edits rarely both change a file and move it, which is the dangerous case.
+            let scripts = [
+                "rm p/d/x; mv p/d q/d", "write p/d/x 93; mv p/d q/d", "mv p/d q/d; write q/d/x 93",
+                "mv p/d/x p/x; mv p/d q/d", "mv p/d/x q/x; write q/x 93",
+            ]
+            for line in scripts.randomElement(using: &world.random)?.split(separator: "; ") ?? [] {
+                world.edit(device, String(line))
             }
+            for _ in 0..<Int.random(in: 0...6, using: &world.random) { world.editRandomly(device) }
             try self.race(world, editors: world.devices)
         }
     }
