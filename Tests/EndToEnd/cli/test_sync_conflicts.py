@@ -57,7 +57,8 @@ def test_a_machine_and_its_disk_image_become_two_devices(laptop, desktop, tmp_pa
 def test_killing_a_device_that_only_receives_changes_nothing(laptop, desktop):
     desktop.start()
     for turn in range(8):
-        files = {f"{number}": f"{number} in turn {turn}" for number in range(10 * turn, 10 * turn + 100)}
+        # Deleting most of the first hundred files would need a confirmation.
+        files = {f"{number}": f"{number} in turn {turn}" for number in range(5 * turn, 5 * turn + 100)}
         for path in laptop.files.keys() - files.keys():
             (laptop / path).unlink()
         desktop.kill()
