@@ -291,7 +291,12 @@ extension Planner {
         var next = folder
         for _ in 0..<SyncTrees.maxDepth {
             guard let ancestor = self.trees[next] else { return nil }
-            guard let final = ancestor.local?.place, final == ancestor.remote?.place else {
+            // An excluded folder doesn't follow a move on the server. It is removed from the disk
+            // once it is empty, which may need this move, so waiting for it would never end.
+            let stays =
+                ancestor.local?.place == ancestor.remote?.place
+                || (ancestor.isExcluded && ancestor.isMoved(on: .remote))
+            guard stays, let final = ancestor[side]?.place else {
                 return .wait(for: ancestor.id, .ancestor(side))
             }
             next = final.parent

@@ -395,6 +395,21 @@ struct PlannerTests {
         #expect(try self.result(world) == "a/ a/x=2 b/ f(conflict)=3 f=4")
     }
 
+    @Test func `a staged folder arrives although its parent is excluded and renamed`() throws {
+        let world = try ModelWorld(seed: 1, devices: 1)
+        let ann = world.devices[0]
+        world.edit(nil, "mkdir a; mkdir a/d")
+        try world.settle()
+        world.edit(ann, "mv a/d swap; mkdir a/d; mv swap a/d/c")
+        for _ in 0..<2 { try world.turn(ann) }
+        try #require(world.server.listing().contains { $0.contains("(moving") })
+        world.exclude(["a"], on: ann)
+        world.edit(nil, "mv a A")
+        try world.settle()
+        try world.checkConvergence()
+        #expect(world.server.listing() == ["A/", "A/d/", "A/d/c/"])
+    }
+
     @Test func `an excluded copy that was removed just before a crash is not a deletion`() throws {
         let world = try self.world()
         world.exclude(["f"], on: world.devices[0])
