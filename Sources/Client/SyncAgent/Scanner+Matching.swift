@@ -186,8 +186,10 @@ extension Scanner {
             entry.isFolder == (status.kind == .directory),
             entry.localStamp?.isSameFile(as: stamp) == true
         else { return nil }
+        let content = (entry.local ?? entry.synced)?.content
         if !self.trustsInode(of: status),
-            (entry.local ?? entry.synced)?.content?.sizeBytes != status.sizeBytes
+            content?.sizeBytes != status.sizeBytes
+                || content?.isLink != (status.kind == .symbolicLink)
         {
             return nil
         }

@@ -39,6 +39,23 @@ struct SyncDiskTests {
         }
     }
 
+    @Test func `a link that has got a deleted file's inode isn't taken for it`() throws {
+        try SyncStory.run { story in
+            story.laptop.disk.folderConditions.hasBirthTimes = false
+            story.laptop.disk.folderConditions.reusesInodes = true
+            for path in ["a/file", "b/other"] { try await story.put(path, "text") }
+            await story.sync()
+            let (file, link) = (Array("a/file".utf8), Array("b/link".utf8))
+            let old = try #require(try story.tree.status(file))
+            try story.remove("a/file")
+            try story.tree.createLink(link, to: Array("else".utf8))
+            try story.tree.setModified(link, nanoseconds: old.modifiedNanoseconds)
+            try #require(try story.tree.status(link)?.identity == old.identity)
+            await story.sync()
+            #expect(try story.listing("a") == [])
+        }
+    }
+
     @Test(arguments: [false, true])
     func `an edit that keeps the size and time survives a remote change`(isDeleted: Bool) throws {
         try SyncStory.run { story in
