@@ -12,13 +12,23 @@ extension PutOptions {
         self.init()
         self.attributes = try ObjectAttributes(head.headers)
         self.precondition = try ObjectPrecondition(head.headers)
-        self.declared.sizeBytes = head.contentLength
-        self.declared.wantsSHA256 = head.headers.contains("x-holdfast-want-sha256")
+        self.declared = try DeclaredBody(head)
+    }
+}
+
+extension DeclaredBody {
+    /// Parses the declared size and MD5 of a request's body.
+    ///
+    /// - Throws: 400 if `Content-MD5` is malformed.
+    package init(_ head: RequestHead) throws {
+        self.init()
+        self.sizeBytes = head.contentLength
+        self.wantsSHA256 = head.headers.contains("x-holdfast-want-sha256")
         if let text = head.headers.text("content-md5") {
             guard let digest = Base64.decode(text), digest.count == 16 else {
                 throw Refusal(.invalidDigest)
             }
-            self.declared.md5 = digest
+            self.md5 = digest
         }
     }
 }

@@ -99,6 +99,8 @@ import Testing
                 ("POST sso/sign-ins", ["username": "ben"], "username"),
                 ("POST access-keys", ["bucket": .null], "bucket"),
                 ("GET files?path=ada&fields=id", nil, "fields"),
+                ("GET notifications?account=odd", nil, "account"),
+                ("GET changes?placeholders=odd", nil, "placeholders"),
                 ("GET files/\(id)/sums?length=4194304", nil, "length"),
             ]
             for (line, body, field) in requests {
@@ -118,6 +120,8 @@ import Testing
             let absent = ["If-None-Match": "*"]
             let part: JSONValue = ["id": .text(String(repeating: "0", count: 64)), "size": "1"]
             try await ada.expect(412, "POST /files?name=a", text: "new", headers: absent)
+            try await ada.expect(
+                400, "POST /files?name=a", text: "new", headers: ["If-None-Match": #""a", "b""#])
             try await ada.expect(
                 412, "POST /files/upload", ["metadata": ["name": "a", "size": "1"]], headers: absent
             )

@@ -28,6 +28,7 @@ enum ChangeOperations {
         let (restoreGeneration, ancestors) = (
             request.parameter("restore_generation"), try request.flag("ancestors")
         )
+        let acceptsPlaceholders = try request.flag("placeholders")
         try await request.checkRestoreGeneration(restoreGeneration, of: folder.drive)
         let text = request.parameter("since")
         if let text {
@@ -45,7 +46,7 @@ enum ChangeOperations {
                 below: folder.path, since: cursor.since, seen: [cursor.since, cursor.seen] + seen,
                 in: folder.drive, for: subject, start: cursor.places, limit: limit,
                 includesAncestors: ancestors, snapshot: try self.snapshot(request),
-                acceptsPlaceholders: try request.flag("placeholders"))
+                acceptsPlaceholders: acceptsPlaceholders)
             // After a restore from a backup, the cursor may refer to changes that the drive has
             // lost. Such a cursor fails one of these checks. The client then gets 409 if it has
             // sent `restore_generation`, and otherwise a new cursor with `reset`.

@@ -16,8 +16,9 @@ enum NotificationOperations {
     private static let maxWaitSeconds = 60
 
     static func wait(_ request: FilesRequest) async throws {
+        let followsAccount = try request.flag("account")
         if request.exchange.head.headers.contains("upgrade") {
-            return try await self.stream(request)
+            return try await self.stream(request, followsAccount: followsAccount)
         }
         let seconds = try request.number("wait", in: 0...Self.maxWaitSeconds, default: 30)
         let since = request.parameter("since")
@@ -29,10 +30,10 @@ enum NotificationOperations {
         await request.respond(.ok, FolderChangesDocument(state: view.state, folders: view.folders))
     }
 
-    private static func stream(_ request: FilesRequest) async throws {
+    private static func stream(_ request: FilesRequest, followsAccount: Bool) async throws {
         let (exchange, watch) = (request.exchange, request.drives.watchers.makeWatch())
         try await request.gateway.admitListener(exchange)
-        let view = try await ChangeView(request, followsAccount: request.flag("account"))
+        let view = try await ChangeView(request, followsAccount: followsAccount)
         try await request.follow(view.topics, with: watch, since: exchange.began)
         // Once `push` has the watch, it ends it with the socket. Until then, this function must.
         var isPushing = false

@@ -260,7 +260,7 @@ enum UploadOperations {
     private static func declaredBody(isPatch: Bool, _ request: FilesRequest) throws -> DeclaredBody
     {
         // The headers of a patch describe the patch, not the part.
-        var declared = isPatch ? DeclaredBody() : try PutOptions(request.exchange.head).declared
+        var declared = isPatch ? DeclaredBody() : try DeclaredBody(request.exchange.head)
         if let hash = request.parameter("sha256") {
             guard let bytes = Hex.decode(hash), bytes.count == 32 else {
                 throw Refusal.invalid("sha256", "sha256 must be a SHA-256 in hexadecimal")

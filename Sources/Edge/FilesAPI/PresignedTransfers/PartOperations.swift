@@ -61,7 +61,7 @@ enum PartOperations {
             let label = request.parameter("fileName")
         else { throw DriveRefusal.noSuchUpload }
         let name = UploadName(bucket: drive, id: UploadID(rawValue: id))
-        let declared = try PutOptions(request.exchange.head).declared
+        let declared = try DeclaredBody(request.exchange.head)
         let body = ExchangeBody(request.exchange)
         let etag = try await request.uploads.store(
             number, of: name, label: label, body, declared: declared, by: request.subject,

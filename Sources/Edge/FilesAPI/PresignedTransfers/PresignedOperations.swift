@@ -197,7 +197,7 @@ enum PresignedOperations {
         } else {
             let disposition = head.headers.text("content-disposition")
             names.append(disposition.flatMap { HeaderParameters($0)["filename"] })
-            (body, declared) = (ExchangeBody(request.exchange), try PutOptions(head).declared)
+            (body, declared) = (ExchangeBody(request.exchange), try DeclaredBody(head))
         }
         let name = names.compactMap(\.self).first { !$0.isEmpty }
         // JSON without a name most likely describes a file, and its sender expects a URL.
