@@ -180,14 +180,16 @@ class PlainScan:
 
 
 def manuals(count):
-    """Returns documents in Latin script from this machine's packages."""
+    """Returns plain documents in Latin script from this machine's packages."""
     roots = "/usr/share/doc", "/usr/share/perl", "/usr/include"
     paths = sorted(path for root in roots for path in pathlib.Path(root).rglob("*"))
     random.Random(1).shuffle(paths)
     texts = {}
     for path in filter(pathlib.Path.is_file, paths):
         text = (gzip.decompress if path.suffix == ".gz" else bytes)(path.read_bytes()).decode(errors="replace")
-        if len(text) > 200 and not re.search("[^\x01-\u024f\u2010-\u2027]", text):
+        # The index leaves out the markup of pages, JSON and mail.
+        is_plain = not re.match(r"\s*[<{\[]|[\w-]+: |From ", text)
+        if len(text) > 200 and is_plain and not re.search("[^\x01-\u024f\u2010-\u2027]", text):
             texts[text] = None
         if len(texts) == count:
             return [text.encode() for text in texts]
