@@ -12,7 +12,7 @@ import time
 
 import pytest
 
-from support.cluster import PROGRAM, Cluster, wait_for
+from support.cluster import PROGRAM, WEAK_HASHES, Cluster, wait_for
 
 pytestmark = pytest.mark.long
 
@@ -67,8 +67,10 @@ def test_a_blocked_node_exits_although_nobody_reads_its_log(tmp_path):
         reader, writer = os.pipe()
         os.write(writer, bytes(fcntl.fcntl(writer, fcntl.F_GETPIPE_SZ)))
         node = cluster.directory / "node-1"
+        # The warning about weak hashes is written before the log starts, and would block.
+        environment = {name: value for name, value in os.environ.items() if name != WEAK_HASHES}
         process = subprocess.Popen([PROGRAM, "server", "--identity", node / "identity", "--data", node / "data"],
-                                   stderr=writer)
+                                   env=environment, stderr=writer)
         cluster.processes[1] = process
         wait_for("the node is ready", lambda: cluster.is_ready(1))
         with open(reader), open(writer, "w"), blocked_raft(process) as has_exited:

@@ -107,6 +107,8 @@ def restart(cluster, *nodes):
 
 def corrupt_chunk(cluster, *nodes):
     upload(cluster)
+    # The last copy may be stored after the upload has been acknowledged.
+    wait_for("all copies", lambda: " 0 chunks" not in cluster.admin("scrub"))
     for node in nodes:
         flip_chunk(cluster, node)
     cluster.admin("scrub", fails=True)
@@ -148,12 +150,15 @@ class Outages:
         self.cluster.kill(3)
 
     def node_cloned(self):
-        clone, port = self.cluster.directory / "node-4", free_base_port()
+        clone = self.cluster.directory / "node-4"
         self.cluster.kill(3, signal.SIGSTOP)
         subprocess.run(["cp", "-a", self.cluster.directory / "node-3", clone], check=True, timeout=60)
         self.cluster.kill(3, signal.SIGCONT)
-        (clone / "options").write_text(" ".join(
-            f"--{name}-listen 127.0.0.1:{port + offset}" for offset, name in enumerate(("http", "admin", "peer", "https"))))
+        # The copy keeps the node's name. Under another one, it would stay out by itself.
+        listeners = {"http": "edge", "admin": "admin", "peer": "peer", "https": "https"}
+        (clone / "options").write_text("--host 127.0.0.1 " + " ".join(
+            f"--{name}-listen {self.cluster.setting(3, key).replace('127.0.0.1', '127.0.0.2')}"
+            for name, key in listeners.items()))
         self.cluster.start(4, wait=False)
 
     def link_broken(self):
