@@ -164,7 +164,8 @@ extension FuzzTarget {
             _ = try await rewind.preview(to: "t")
             return try await rewind.rewind(to: "t") { _ in }
         },
-        ScriptedEdge.target("get", Self.folder, Self.page, Self.fetched) {
+        // The first request is for the folder's ignore file.
+        ScriptedEdge.target("get", "404 " + Self.problem, Self.folder, Self.page, Self.fetched) {
             try await $0.client.get(
                 Self.path.with(key: ""), into: "/local", progress: TransferProgress()
             ) { _ in }

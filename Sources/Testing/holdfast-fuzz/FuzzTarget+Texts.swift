@@ -56,7 +56,9 @@ extension FuzzTarget {
                 + "Content-Transfer-Encoding: base64\n\nYQ==\n--b--\n",
             "<html><!-- a --><style>b</style><p c='>'>&auml;&#x41;&#150;<pre> d</pre>",
             "BEGIN:VCARD\nN;CHARSET=UTF-8;QUOTED-PRINTABLE:=C3=\n=A4\nNOTE:a\\n\n b",
-            #"{"a":"\ud83d\ude00\n"}"#
+            #"{"a":"\ud83d\ude00\n"}"#,
+            // iconv takes 32 KB for each conversion, and the first page fills a table with 32.
+            fixedBytes: 4 << 20
         ) {
             let text = ReadableText.utf8(of: $0, isComplete: true)
             if let text, String(validating: text, as: UTF8.self) == nil {

@@ -42,9 +42,10 @@ extension FuzzTarget {
     }
 
     init<Value>(
-        _ name: String, _ samples: String..., parse: @escaping @Sendable ([UInt8]) throws -> Value?
+        _ name: String, _ samples: String..., fixedBytes: Int = 1 << 20,
+        parse: @escaping @Sendable ([UInt8]) throws -> Value?
     ) {
-        self.init(name, bytes: samples.map { Array($0.utf8) }, parse)
+        self.init(name, bytes: samples.map { Array($0.utf8) }, fixedBytes: fixedBytes, parse)
     }
 
     static func text<Value>(
