@@ -281,6 +281,7 @@ extension SyncTrees {
             guard self.path(of: place.parent, on: .remote) != nil else { return false }
             // A temporary place says nothing about what is synced. Judging by it, every device that
             // excludes `Videos` would begin to download a folder that is moved within it.
+            // Known bug: ops/reference/known-bugs.md#excluded-folder-with-a-temporary-name
             if old.remote != nil, Planner.isTemporary(name: place.name) { continue }
             let hasChanged = self.review(entry)
             let mayAffectContents = old.remote.map {
