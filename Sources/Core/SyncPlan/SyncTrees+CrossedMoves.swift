@@ -31,7 +31,7 @@ struct CrossedMoves {
         self.stored.insert(folder)
     }
 
-    /// Notes a folder that has been moved or staged on the server, or is to be created there anew.
+    /// Notes a folder that has been moved or staged on the server, or is to be recreated there.
     mutating func note(_ new: SyncEntry, replacing old: SyncEntry) {
         guard old.isFolder, old.hasUnsentMove, new.local?.place.parent == old.local?.place.parent,
             !new.hasUnsentMove || new.synced?.place.parent != old.synced?.place.parent
