@@ -292,9 +292,10 @@ extension Planner {
         for _ in 0..<SyncTrees.maxDepth {
             guard let ancestor = self.trees[next] else { return nil }
             // An excluded folder doesn't follow a move on the server. It is removed from the disk
-            // once it is empty, which may need this move, so waiting for it would never end.
+            // once it is empty, which may need this move, so waiting for it would never end. Nor
+            // would waiting for the folders above its new place, which the disk may never get.
             let stays =
-                ancestor.local?.place == ancestor.remote?.place
+                ancestor.local?.place == ancestor.remote?.place || ancestor[side.other] == nil
                 || (ancestor.isExcluded && ancestor.isMoved(on: .remote))
             guard stays, let final = ancestor[side]?.place else {
                 return .wait(for: ancestor.id, .ancestor(side))

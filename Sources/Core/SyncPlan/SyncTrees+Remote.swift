@@ -199,7 +199,28 @@ extension SyncTrees {
     /// Replaces the rules, and works out again which remote items they exclude.
     @_spi(Testing) public func setRules(_ rules: SyncRules) {
         self.header.rules = rules
+        self.reviewContents(of: .root)
+    }
+
+    /// Applies the rules to the items that have had a temporary name since before `time`.
+    ///
+    /// Such a name can stay for good: a user may choose it, or delete the item in the middle of its
+    /// move while another user edits it. Nothing announces that, so only its age can tell.
+    @_spi(Testing) public func reviewTemporaryNames(olderThan time: Timestamp) {
         self.walk(.root, on: .remote) { entry in
+            guard let name = entry.remote?.place.name, Planner.isTemporary(name: name) else {
+                return true
+            }
+            if let updated = entry.remoteStamp?.updated, updated < time {
+                self.review(entry)
+                self.reviewContents(of: entry.id)
+            }
+            return false
+        }
+    }
+
+    private func reviewContents(of folder: EntryID) {
+        self.walk(folder, on: .remote) { entry in
             self.review(entry)
             return true
         }
@@ -281,17 +302,14 @@ extension SyncTrees {
             guard self.path(of: place.parent, on: .remote) != nil else { return false }
             // A temporary place says nothing about what is synced. Judging by it, every device that
             // excludes `Videos` would begin to download a folder that is moved within it.
-            // Known bug: ops/reference/known-bugs.md#excluded-folder-with-a-temporary-name
+            // If the name stays, `reviewTemporaryNames` applies the rules to it.
             if old.remote != nil, Planner.isTemporary(name: place.name) { continue }
             let hasChanged = self.review(entry)
             let mayAffectContents = old.remote.map {
                 self.rules.dependOnFolders || Planner.isTemporary(name: $0.place.name)
             }
             guard entry.isFolder, hasChanged || mayAffectContents == true else { continue }
-            self.walk(entry.id, on: .remote) { child in
-                self.review(child)
-                return true
-            }
+            self.reviewContents(of: entry.id)
         }
         return true
     }
@@ -299,10 +317,7 @@ extension SyncTrees {
     /// Applies the rules to an item and its contents, which a new release may have begun to ignore.
     func reviewExclusion(of id: EntryID) {
         guard let entry = self[id], self.review(entry), entry.isFolder else { return }
-        self.walk(id, on: .remote) { child in
-            self.review(child)
-            return true
-        }
+        self.reviewContents(of: id)
     }
 
     /// Returns whether an item or a folder above it has a temporary place only on the server.
@@ -323,12 +338,20 @@ extension SyncTrees {
         guard let place = entry.remote?.place, let path = self.path(to: place, on: .remote) else {
             return false
         }
+        let isInherited = self[place.parent]?.isExcluded == true
         let isExcluded =
-            self[place.parent]?.isExcluded == true || self.rules.deselects(path)
+            isInherited || self.rules.deselects(path)
             || self.rules.ignores(path, isFolder: entry.isFolder)
         guard isExcluded != entry.isExcluded else { return false }
         // A staged path says nothing about what is synced, so it only keeps new items off the disk.
-        if self.isStaged(entry.id, at: path), entry.local != nil || !isExcluded { return false }
+        // It is ignored only where it could matter: not in an excluded folder, nor for a pattern
+        // that looks at an ordinary name alone.
+        if !isInherited, entry.local != nil || !isExcluded,
+            self.rules.dependOnFolders || Planner.isTemporary(name: place.name),
+            self.isStaged(entry.id, at: path)
+        {
+            return false
+        }
         if isExcluded, entry.local != nil { self.hasNewExclusions = true }
         self.update(entry.id) { entry in
             entry.isExcluded = isExcluded

@@ -93,6 +93,16 @@ final class ModelWorld {
         throw Violation("syncing doesn't terminate")
     }
 
+    /// Lets the agents' daily review pass, if a temporary name has stayed on the server.
+    func outlastTemporaryNames() throws {
+        guard self.server.items.values.contains(where: { Planner.isTemporary(name: $0.name) })
+        else { return }
+        self.trace.append("a day passes")
+        self.now = self.now + .seconds(24 * 3_600)
+        for device in self.devices { device.trees.reviewTemporaryNames(olderThan: self.now) }
+        try self.settle()
+    }
+
     /// Lets a device look at both sides, plan, and run the steps in a random order.
     @discardableResult
     func turn(

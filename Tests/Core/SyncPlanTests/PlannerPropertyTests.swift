@@ -182,6 +182,8 @@ struct PlannerPropertyTests {
                 let paths = ["a", "b", "a/c", "b/a"].filter { _ in world.chance(30) }
                 world.exclude(paths, on: world.devices[0])
             }
+            try world.settle()
+            try world.outlastTemporaryNames()
         }
     }
 }

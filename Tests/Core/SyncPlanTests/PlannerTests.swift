@@ -410,6 +410,40 @@ struct PlannerTests {
         #expect(world.server.listing() == ["A/", "A/d/", "A/d/c/"])
     }
 
+    @Test func `an item that keeps a temporary name outside its excluded folder is synced later`()
+        throws
+    {
+        let world = try self.world()
+        world.exclude(["a"], on: world.devices[0])
+        try world.settle()
+        world.edit(nil, "mv a/x x_(moving_9-1)")
+        try world.settle()
+        #expect(world.devices[0].disk.listing() == ["b/", "f=1"])
+        try world.outlastTemporaryNames()
+        #expect(world.devices[0].disk.listing() == ["b/", "f=1", "x (moving 9-1)=2"])
+    }
+
+    @Test func `an excluded folder leaves the disk although it has a temporary name`() throws {
+        let world = try self.world()
+        let ann = world.devices[0]
+        world.edit(ann, "write a/new 3")
+        world.exclude(["a"], on: ann)
+        world.edit(nil, "mv a a_(moving_9-1)")
+        #expect(try self.result(world).contains("a (moving 9-1)/new=3"))
+        #expect(ann.disk.listing() == ["b/", "f=1"])
+    }
+
+    @Test func `a move ends although its excluded folder has moved to one that the disk lacks`()
+        throws
+    {
+        let world = try self.world()
+        let ann = world.devices[0]
+        world.exclude(["c"], on: ann)
+        world.edit(ann, "mv b a/b")
+        world.edit(nil, "mkdir c; mv a c/a")
+        #expect(try self.result(world) == "c/ c/a/ c/a/b/ c/a/x=2 f=1")
+    }
+
     @Test func `an excluded copy that was removed just before a crash is not a deletion`() throws {
         let world = try self.world()
         world.exclude(["f"], on: world.devices[0])

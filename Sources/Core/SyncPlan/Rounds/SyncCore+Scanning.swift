@@ -14,6 +14,8 @@ extension SyncCore {
     private static let hardLinkScanDelay = Duration.seconds(1)
     /// Periodic scans take at most one part in this many of the time.
     private static let scanShare = 20
+    /// After this time, a temporary name on the server no longer counts as a step of a move.
+    private static let maxTemporaryAge = Duration.seconds(6 * 3_600)
 
     /// Decides what to scan, and whether this round plans.
     mutating func scan(into effects: inout [SyncEffect]) {
@@ -58,8 +60,18 @@ extension SyncCore {
         {
             effects.append(.mark(.subtree(.root)))
         }
+        self.reviewTemporaryNames()
         self.markCrossedMoves(into: &effects)
         effects.append(.scan)
+    }
+
+    /// Applies the rules to temporary names that have stayed. It reads the whole remote tree, so
+    /// only the first round of each day does it.
+    private mutating func reviewTemporaryNames() {
+        let (last, now) = (self.namesReviewed, self.author.time)
+        guard CalendarTime(last).dayNumber != CalendarTime(now).dayNumber else { return }
+        self.namesReviewed = now
+        self.trees.reviewTemporaryNames(olderThan: now + (.zero - Self.maxTemporaryAge))
     }
 
     /// Has the scan look at the items that this round may move back into a share. An edit without

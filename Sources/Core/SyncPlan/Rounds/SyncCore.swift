@@ -62,6 +62,8 @@ public struct SyncCore {
     var serverTime: (time: Timestamp, at: Instant)
     var nextFullScan: Instant
     var nextExpiry = Instant(nanoseconds: 0)
+    /// When the temporary names on the server were last reviewed.
+    var namesReviewed: Timestamp
     var fullScanDuration = Duration.zero
     /// Whether a file with hard links has changed since the last full scan.
     var hasMissedLinks = false
@@ -86,6 +88,8 @@ public struct SyncCore {
         self.trees = trees
         self.options = options
         self.author = author
+        // A round comes before each digest, so an earlier run has reviewed them on that day.
+        self.namesReviewed = trees.position.digestChecked
         self.shares = ShareWaits(lastDeletion: now)
         self.serverTime = (author.time, now)
         self.nextFullScan = now

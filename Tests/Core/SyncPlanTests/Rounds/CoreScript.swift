@@ -33,8 +33,8 @@ final class CoreScript {
         self.core = SyncCore(self.trees, self.options, author: Self.author, now: self.now)
     }
 
-    /// Returns a listing of a drive whose only file is `a`, or that is empty.
-    func feed(_ version: UInt8?) -> FeedPass {
+    /// Returns a listing of a drive with only one file, or that is empty.
+    func feed(_ version: UInt8?, name: String = "a") -> FeedPass {
         var update = RemoteUpdate(isComplete: true)
         if let version {
             let stamp = RemoteStamp(
@@ -42,7 +42,7 @@ final class CoreScript {
                 updated: Self.author.time, updatedBy: "ben")
             update.change(
                 RemoteNode(
-                    parent: 1, name: "a", content: Self.content(version), isExecutable: false,
+                    parent: 1, name: name, content: Self.content(version), isExecutable: false,
                     stamp: stamp))
         }
         var position = self.trees.position

@@ -116,6 +116,19 @@ struct SyncCoreTests {
         #expect(!script.core.isCopy)
     }
 
+    @Test func `an excluded file that keeps a temporary name is downloaded the next day`() throws {
+        let script = try CoreScript()
+        for (version, name) in [(1 as UInt8, "a"), (2, "a (moving 9-1)")] {
+            var feed = script.feed(version, name: name)
+            feed.excludedPaths = ["a"]
+            try script.round(SyncRound(feed: feed))
+        }
+        try script.round(after: .seconds(23 * 3_600))
+        #expect(script.started.isEmpty)
+        try script.round(after: .seconds(3_600))
+        #expect(script.started.count == 1)
+    }
+
     @Test func `a revocation is committed before any file is removed`() throws {
         #expect(try CoreScript().synced().run(.revoked) == "scan commitRevocation clearFolder")
     }
