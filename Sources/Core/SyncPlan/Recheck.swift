@@ -39,17 +39,26 @@ extension SyncEntry {
     /// Returns why a file whose stamp or place has changed is hashed again, or `nil` if it may well
     /// have been written.
     ///
-    /// - Parameter isCopy: Whether the whole folder has been copied, as to a new disk.
-    func recheck(finding item: LocalItem, at place: Place, isCopy: Bool) -> Recheck? {
+    /// - Parameters:
+    ///   - isCopy: Whether the whole folder has been copied, as to a new disk.
+    ///   - isKnownInode: Whether any entry has the item's inode.
+    func recheck(
+        finding item: LocalItem, at place: Place, isCopy: Bool, isKnownInode: () -> Bool
+    ) -> Recheck? {
         guard !item.wasWritten, self.wasUnedited, let old = self.localStamp,
             let known = self.local ?? self.synced, old.modified == item.stamp.modified,
-            known.content?.sizeBytes == item.content?.sizeBytes
+            known.content?.sizeBytes == item.content?.sizeBytes,
+            known.content?.isLink == item.content?.isLink
         else { return nil }
         if isCopy { return .suspicious }
         let hasChangeTimeMoved = old.changed != item.stamp.changed
-        // Another inode is another file, unless a remount has only renumbered it.
+        // Another inode is another file, unless a remount has only renumbered it, which changes
+        // no time. But where times are coarse, two files may have the same ones. So another entry's
+        // inode is taken for a move from there, and no longer suggests corruption.
         guard old.inode == item.stamp.inode else {
-            return hasChangeTimeMoved ? nil : self.recheck ?? .routine
+            guard !hasChangeTimeMoved, old.created == item.stamp.created else { return nil }
+            return self.recheck == .suspicious && isKnownInode()
+                ? .routine : self.recheck ?? .routine
         }
         // A rename and a chmod set the change time too, so it shows no write then. The agent's own
         // have made the entry suspicious already.

@@ -79,7 +79,9 @@ extension SyncCore {
             self.trees.update(entry.id) { $0.synced?.content?.hash = nil }
         }
         guard node != entry.local || item.stamp != entry.localStamp else { return }
-        let recheck = entry.recheck(finding: item, at: place, isCopy: self.isCopy)
+        let recheck = entry.recheck(finding: item, at: place, isCopy: self.isCopy) {
+            self.trees.entry(withInode: item.stamp.inode) != nil
+        }
         self.trees.update(entry.id) {
             ($0.local, $0.localStamp) = (node, item.stamp)
             $0.recheck = node.content?.hash == nil ? recheck : nil
