@@ -21,8 +21,8 @@ RECORD_ARRIVALS = """node => {
     node.CodeMirror.on("change", (_, {text}) => [...text.join("")].forEach(char => arrivals[char] ??= Date.now()));
 }"""
 # Inserts five characters a second, without the delays of the test's connection to the browser.
-TYPE = """(node, chars) => [...chars].forEach((char, index) =>
-    setTimeout(() => node.CodeMirror.replaceSelection(char), 200 * (index + Math.random() / 2)))"""
+TYPE = """(node, {chars, start}) => [...chars].forEach((char, index) =>
+    setTimeout(() => node.CodeMirror.replaceSelection(char), start - Date.now() + 200 * (index + Math.random() / 2)))"""
 
 
 class Typists:
@@ -100,11 +100,15 @@ def test_ten_editors_at_five_edges_type_for_a_command_a_second(own_cluster, sign
     for line, editor in enumerate(editors):
         go_to_line_end(editor, line)
         fields[line].evaluate(RECORD_ARRIVALS)
+        editor.page.set_default_timeout(120_000)
     # Signing in and sharing cause commands for a while: audit entries, notifications and reports of usage.
     after_setup, idle = command_rate(own_cluster, USAGE_SECONDS), command_rate(own_cluster, USAGE_SECONDS)
-    commands, start = proposed_commands(own_cluster), time.monotonic()
+    # All begin at once. Otherwise the first ones may keep the machine too busy to start the last.
+    begin = time.time() + 10
     for field, chars in zip(fields, lines, strict=True):
-        field.evaluate(TYPE, chars)
+        field.evaluate(TYPE, {"chars": chars, "start": begin * 1000})
+    time.sleep(max(0, begin - time.time()))
+    commands, start = proposed_commands(own_cluster), time.monotonic()
     wait_for("the last key", lambda: time.sleep(1) or len(editors[0].edited_text) == 1009, seconds=120)
     file.expect_everywhere("\n".join(lines), *editors, seconds=60)
     rate = (proposed_commands(own_cluster) - commands) / (time.monotonic() - start)
