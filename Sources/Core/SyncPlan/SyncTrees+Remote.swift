@@ -344,8 +344,8 @@ extension SyncTrees {
             || self.rules.ignores(path, isFolder: entry.isFolder)
         guard isExcluded != entry.isExcluded else { return false }
         // A staged path says nothing about what is synced, so it only keeps new items off the disk.
-        // It is ignored only where it could matter: not in an excluded folder, nor for a pattern
-        // that looks at an ordinary name alone.
+        // Two results don't depend on that path, and apply at once: an excluded parent, and a
+        // pattern that looks only at the item's own, ordinary name.
         if !isInherited, entry.local != nil || !isExcluded,
             self.rules.dependOnFolders || Planner.isTemporary(name: place.name),
             self.isStaged(entry.id, at: path)
