@@ -16,12 +16,13 @@ import Primitives
 /// - It is deleted only if its change number, which also covers everything below a folder, is still
 ///   the one from before the copy. An edit that the copy may have missed keeps it in place.
 /// - It goes to the trash, so whatever the copy lacks can still be restored.
+/// - Its links are revoked before it is deleted, so that restoring it never revives them.
 /// - Each step runs with the mover's own permissions.
 ///
 /// For example, ada moves plan.txt, whose change number is 500, over a file in a team's drive.
 /// While its bytes are copied, ben saves it, which makes that 507. `deleteMoved` asks for 500 and
 /// is refused, so ada gets `DriveRefusal.changed` and ben's edit survives. Without his edit,
-/// plan.txt would go to her trash, and its share links would be revoked.
+/// its share links would be revoked, and plan.txt would go to her trash.
 ///
 /// Folders, and moves that must not replace a file, are run by `DriveJobs`. It walks the tree,
 /// cleans up after a failure, and calls the steps in this file.
@@ -126,7 +127,7 @@ extension DriveAccess {
         }
     }
 
-    /// Finishes a move to another drive: moves the source to the trash, and revokes its links.
+    /// Finishes a move to another drive: revokes the source's links, and moves it to the trash.
     ///
     /// - Throws: `DriveRefusal.changed` if the source has changed since `change`. It then stays in
     ///   place.
@@ -136,22 +137,32 @@ extension DriveAccess {
         var subject = subject
         // Moving many files out of one's own drive isn't reported as a suspicious mass change.
         subject.isHarmless = source.drive == subject.user.drive
-        try await self.drive(source.drive, for: subject)
-            .delete(ItemPath(from: source.number), precondition: .change(change))
-        // Known bug: ops/reference/known-bugs.md#links-of-a-moved-item
+        let (drive, path) = (self.drive(source.drive, for: subject), ItemPath(from: source.number))
+        // The links may take many commands, and the edge may die after any of them. A source that
+        // stays without its links is safer than one in the trash that still has them.
+        if try await self.objects.metadata.hasReached(.thirdRelease, deadline: self.stepDeadline) {
+            try await drive.checkLocks(toRemove: path)
+            try await self.revokeLinks(belowMoved: source, by: subject, beforeDeleting: change)
+        }
+        try await drive.delete(path, precondition: .change(change))
+        // Somebody may have created a link in the meantime.
         try await self.revokeLinks(belowMoved: source, by: subject)
     }
 
-    /// Revokes the links into a move's source. It does nothing unless the subject has deleted that.
-    func revokeLinks(belowMoved source: DriveItem, by subject: Subject) async throws {
+    /// Revokes the links into a move's source. It does nothing unless the subject has deleted that,
+    /// or may delete it and it still has the change number `change`.
+    func revokeLinks(
+        belowMoved source: DriveItem, by subject: Subject, beforeDeleting change: VersionID? = nil
+    ) async throws {
         // Links would work again if the source were restored from the trash, and give access that
         // its owner believes has ended. One command revokes a page of them.
         var start: [UInt8] = []
         repeat {
             let outcome = try await self.submit(
-                RevokeNestedShareLinks(below: source, by: subject, start: start),
+                RevokeNestedShareLinks(
+                    below: source, by: subject, start: start, beforeDeleting: change),
                 deadline: self.stepDeadline)
-            // Any other outcome means that the source has already been restored or purged.
+            // Any other outcome means that the source has changed, or was restored or purged.
             guard case .nestedLinksRevoked(let next) = outcome else { return }
             start = next
         } while !start.isEmpty

@@ -252,6 +252,26 @@ extension DriveWorld {
         }
     }
 
+    @Test func `links are revoked ahead of a deletion only if that would succeed`() throws {
+        let (world, token) = (try DriveWorld(), UsersTests.token(1))
+        try world.save("a", 1)
+        let old = unwrap(try world.item(path("a"))).change
+        try world.save("a", 2)
+        try world.change(CreateShareLink(token, to: path("a"), in: world.drive, by: ada))
+        let item = unwrap(try world.item(path("a")))
+        for (mover, change, isRevoked) in [
+            (ada, old, false), (user("bob"), item.change, false), (ada, item.change, true),
+        ] {
+            _ = try world.send(
+                RevokeNestedShareLinks(
+                    below: DriveItem(item.number, in: world.drive), by: mover,
+                    beforeDeleting: change))
+            let link = try world.query(ShareLinkQuery(token, in: ada.slot)).found
+            #expect((link == nil) == isRevoked)
+        }
+        try expectEqual(world.item(path("a"))?.change, item.change)
+    }
+
     @Test func `links below a moved folder are revoked page by page, and no others`() throws {
         let world = try DriveWorld()
         for number in 0..<250 {

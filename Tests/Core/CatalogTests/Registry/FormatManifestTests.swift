@@ -36,7 +36,7 @@ import Wire
             "row 244", "row 245",
             "query 184 ",
             "query 164 ",
-            "chosen-encoding ",
+            "chosen-encoding ", "early-revocation ",
             "command 34 ", "command 35 ", "command 36 ", "query 28 ", "query 29 ", "row 166",
             "row 167",
         ],
@@ -73,7 +73,10 @@ import Wire
         let ended = AnyAnswer(
             EndedSession(user: ada, end: .passwordChanged), to: EndedSessionQuery.self)
         let encoding = ChosenEncoding("koi8-r", isInherited: true)
+        let early = RevokeNestedShareLinks(
+            below: DriveItem(folder.number, in: ada.drive), by: ada, beforeDeleting: folder.change)
         return audited + [
+            Self.format("early-revocation", AnyCommand(early).encoded),
             Self.format("chosen-encoding", FileDetails(encoding: encoding).encoded),
             Self.format("chosen-encoding", Derivation(encoding: encoding).encoded),
             Self.format("placeholders", AnyQuery(tree).encoded),

@@ -158,6 +158,10 @@ extension APIClient {
                 try await expectEqual(ada.send("POST", restore).status, .notFound)
                 let read = "/v1/content/\(moved)?version_id=\(version)"
                 try await expectEqual(ada.send("GET", read).status, .notFound)
+                // The newest entry comes first: no crash can leave a link to a deleted source.
+                try await expectEqual(
+                    ben.auditLog("ben").filter { !$0.hasPrefix("read") }.prefix(2),
+                    ["deleted ben \(name)", "linkDeleted ben \(name)"])
                 try await ben.call("POST", "/v1/trash/\(top)/restore")
                 try await expectEqual(ben.call("GET", "/v1/files/\(inner)/links")["links"], [])
             }

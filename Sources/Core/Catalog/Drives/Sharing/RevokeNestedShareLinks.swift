@@ -2,10 +2,10 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Revokes one page of the links to a deleted item and its descendants, so that restoring it
-/// doesn't revive them. This is the last step of a move to another drive.
+/// Revokes one page of the links to the source of a move to another drive, and to its descendants,
+/// so that restoring the source from the trash doesn't revive them.
 ///
-/// Only the user who deleted the item may do this.
+/// Only the user who deleted the item may do this, or with `beforeDeleting`, one who may delete it.
 @Wire public struct RevokeNestedShareLinks: DriveCommand {
     public static let rules = CommandRules(tag: 222, scope: .dataGroups, proposer: .edge)
 
@@ -13,6 +13,9 @@ import Wire
     @Label("by") @Convertible public let subject: Subject
     /// `next` of the previous outcome, or empty for the first page.
     @Limit(NestedShareLinks.maxStartBytes) public private(set) var start: [UInt8] = []
+    /// If the item is yet to be deleted, the change number that it must still have. It requires
+    /// `ClusterVersion.thirdRelease`.
+    public private(set) var beforeDeleting: VersionID?
 
     @Wire public enum Outcome: CommandOutcome {
         /// `next` is the start of the next page, or empty if this was the last one.
@@ -26,16 +29,7 @@ import Wire
 
     public func apply(to tree: DriveTree) throws -> Outcome {
         let entry = tree.entry
-        guard let item = try tree.view.item(self.item.number),
-            case .deleted(_, let deleter) = item.state, deleter == self.subject.user
-        else { return .forbidden }
-        // The right user isn't enough for a session with a scope, which may exclude this item.
-        if self.subject.scope != nil {
-            let items = try tree.view.find(ItemPath(from: item.number)).items
-            guard try tree.view.rights(of: self.subject, to: items) != nil else {
-                return .forbidden
-            }
-        }
+        guard let item = try self.authorizedItem(in: tree.view) else { return .forbidden }
         let links = try tree.view.links(below: item, from: self.start)
         try ShareLink.delete(links.items, in: entry)
         if !links.isEmpty {
@@ -45,5 +39,22 @@ import Wire
                 in: self.drive, count: UInt32(links.count))
         }
         return .nestedLinksRevoked(next: links.next?.bytes ?? [])
+    }
+
+    /// Returns the item if the subject may revoke its links.
+    private func authorizedItem(in drive: DriveView) throws -> Item? {
+        guard let item = try drive.item(self.item.number) else { return nil }
+        let path = ItemPath(from: item.number)
+        if let change = self.beforeDeleting {
+            let found = try drive.find(path)
+            try drive.requireRemovable(item, from: found.folders, by: self.subject)
+            return found.isPresent && item.change == change ? item : nil
+        }
+        guard case .deleted(_, let deleter) = item.state, deleter == self.subject.user else {
+            return nil
+        }
+        // The right user isn't enough for a session with a scope, which may exclude this item.
+        guard self.subject.scope != nil else { return item }
+        return try drive.rights(of: self.subject, to: drive.find(path).items) == nil ? nil : item
     }
 }
