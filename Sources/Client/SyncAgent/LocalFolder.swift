@@ -147,8 +147,9 @@ final class LocalFolder {
         // Under another name, an edit that is held would be uploaded.
         try self.checkNotFormerlyIgnored(entry, at: from)
         if entry.isFolder { self.former.rules.move(from, to: to, under: self.trees.rules) }
+        let isConflict = isAside && !self.trees.isReturning(entry.id)
         if place.parent != entry.local?.place.parent,
-            isAside || (Planner.isTemporary(name: place.name) && self.isInPrivateFolder(entry))
+            isConflict || (Planner.isTemporary(name: place.name) && self.isInPrivateFolder(entry))
         {
             self.keepPrivate(Array(from.utf8), isFolder: entry.isFolder)
         }
@@ -162,7 +163,7 @@ final class LocalFolder {
         for path in [from, to] { self.didChange(Array(path.utf8)) }
         self.report(.moved(entry.id, to: place, isAside: isAside))
         self.unscanned.append(place)
-        self.log(isAside ? .conflict(from, copy: to) : .moved(from, to: to, isLocal: true))
+        self.log(isConflict ? .conflict(from, copy: to) : .moved(from, to: to, isLocal: true))
     }
 
     private func isInPrivateFolder(_ entry: SyncEntry) -> Bool {

@@ -4,7 +4,8 @@
 public enum Operation: Equatable, Sendable {
     case createFolder(Side)
     case move(Side, to: Place)
-    /// Renames a local entry, because another one takes precedence for its name.
+    /// Renames a local entry as if the user had: because another one takes precedence for its name,
+    /// or to take back a crossed move.
     case renameAside(to: Place)
     /// Deletes a file, a remote folder with its contents, or an empty local folder.
     case delete(Side)

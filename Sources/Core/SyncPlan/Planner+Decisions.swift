@@ -65,6 +65,8 @@ extension Planner {
         if entry.agrees, !entry.isSettled { return .record(.unsent(entry.id)) }
         // One of the trees may be wrong here: a folder can't be read, or the server has hidden it.
         if self.trees.isUnreadable(entry.id) || self.trees.isWithheld(entry.id) { return .nothing }
+        // It is in a folder that the user didn't put it in, until `returnStep` has run.
+        if self.isWithin(self.trees.crossedMoves.returns.keys, entry) { return .nothing }
         // A download of version B over A was begun, and the agent may have died before recording
         // it. If the file has B, that isn't the user's edit, and if it has A, nothing was
         // installed.
@@ -252,14 +254,18 @@ extension Planner {
         // a remote one does only if the user has moved or deleted it. Otherwise this entry gives
         // way.
         if side == .local || isLeaving { return .wait(for: holder.id, .name(side)) }
+        return .run(.renameAside(to: self.aside(entry, of: place)))
+    }
+
+    /// Returns a free place for a local entry that can't have `place`, with a conflict copy's name.
+    func aside(_ entry: SyncEntry, of place: Place) -> Place {
         let place = self.trees.conflictPlace(for: place, on: .local)
-        let aside = self.freePlace(for: entry.id, in: place.parent) {
+        return self.freePlace(for: entry.id, in: place.parent) {
             ConflictName.make(
                 place.name, isFolder: entry.isFolder,
                 origin: .local(user: self.context.user, device: self.context.device),
                 time: self.context.now, number: $0)
         }
-        return .run(.renameAside(to: aside))
     }
 
     /// Makes the places equal. A move on the server stands, and a viewer's move is undone.
@@ -267,7 +273,9 @@ extension Planner {
         guard local.place != remote.place else { return .nothing }
         let side: Side = entry.isMoved(on: .remote) || !self.context.isWritable ? .local : .remote
         if side == .local, entry.isExcluded { return .nothing }
-        if side == .local, self.trees.crossedMoves.undecided.contains(entry.id) { return .nothing }
+        if side == .local, self.isWithin(self.trees.crossedMoves.undecided, entry) {
+            return .nothing
+        }
         let place = side == .local ? remote.place : local.place
         if let obstacle = self.obstacle(for: entry, at: place, on: side) { return obstacle }
         guard local.place.parent != remote.place.parent else {

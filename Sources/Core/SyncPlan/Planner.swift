@@ -101,7 +101,10 @@ public struct Planner {
         self.trees.moved = self.trees.moved.reviewed(in: self.trees)
         self.trees.overruleCrossedMoves(hasScannedAll: self.context.hasScannedAll)
         for _ in 0..<Self.maxPasses {
-            if let plan = self.pass() { return plan }
+            guard var plan = self.pass() else { continue }
+            // It runs alone, since another step might take its name or delete its folder.
+            if let step = self.returnStep { plan.steps = [step] }
+            return plan
         }
         return Plan()
     }
@@ -118,9 +121,11 @@ public struct Planner {
         let context = Context(
             isWritable: true, now: Timestamp(milliseconds: 0), user: "", busy: sent)
         // The moves that cross those of these folders may be yet to come from the feed.
-        let folders = trees.crossedMoves.folders
+        // Nor has a scan been asked to look at the items that have an origin.
+        let (folders, origins) = (trees.crossedMoves.folders, trees.crossedMoves.origins)
         _ = Planner(trees, context).plan()
         trees.crossedMoves.folders.formUnion(folders)
+        trees.crossedMoves.origins.merge(origins) { new, _ in new }
     }
 
     /// Returns whether a step from an earlier plan is still the right one.
@@ -128,6 +133,7 @@ public struct Planner {
         guard !self.context.busy.contains(step.id), !self.context.isHeld(step.id),
             let entry = self.trees[step.id]
         else { return false }
+        if step == self.returnStep { return true }
         switch self.decide(entry) {
         case .run(let operation): return operation == step.operation
         case .wait:

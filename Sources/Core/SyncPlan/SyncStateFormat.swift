@@ -86,6 +86,8 @@ enum SyncStateFormat {
         case deletionGuard = 10
         /// The ID of one of `CrossedMoves.folders`, without a value. Release 0.2.0 ignores these.
         case movedFolder = 11
+        /// One of `CrossedMoves.origins`, by the item's ID. Release 0.2.0 ignores these rows.
+        case origin = 12
     }
 
     /// Smaller files are cheaper to send again than to index.

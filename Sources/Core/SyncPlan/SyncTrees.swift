@@ -109,6 +109,10 @@ public final class SyncTrees {
         }
         self.moved.stored = self.moved.moves
         self.scan(Format.key(.movedFolder)) { self.crossedMoves.load(id($0.key)) }
+        self.scan(Format.key(.origin)) { row in
+            do { self.crossedMoves.load(id(row.key), origin: try .init(decoding: row.value)) } catch
+            { self.failure = .corrupt("\(error)") }
+        }
         self.scan(Format.key(.deletionGuard)) { row in
             do { self.deletionGuard = try DeletionGuard(.init(decoding: row.value)) } catch {
                 self.failure = .corrupt("\(error)")

@@ -102,6 +102,70 @@ struct CrossedMoveTests {
         try self.finish(world)
     }
 
+    /// Has Ann's agent follow the other user's move, up to the rename on the disk. It can't tell an
+    /// edit that comes next from one that was saved just before that rename.
+    private func follow(_ other: String) throws -> (ModelWorld, ann: ModelDevice) {
+        let (world, ann) = try self.world()
+        world.edit(ann, "mv s/d b/d")
+        world.edit(nil, other)
+        for _ in 0..<4 where !self.shared(in: ann.disk).contains(3) { try world.turn(ann) }
+        try #require(self.shared(in: ann.disk).contains(3))
+        return (world, ann)
+    }
+
+    @Test(arguments: [("mv s/d s/e/d", "s/e/d/y"), ("mv s/d/y s/y", "s/y")], [false, true])
+    func `an edit that races with the move on the disk is taken back out`(
+        other: (script: String, path: String), crashes: Bool
+    ) throws {
+        let (world, ann) = try self.follow(other.script)
+        world.edit(ann, "write \(other.path) 9")
+        if crashes { try ann.restart() }
+        for _ in 0..<2 { try world.turn(ann, hasScannedAll: false) }
+        try self.finish(world)
+    }
+
+    @Test func `an edit returns through all the folders that the agent has moved`() throws {
+        let (world, ann) = try self.world()
+        world.edit(nil, "mkdir s/c; mv s/d s/c/d")
+        try world.settle()
+        world.edit(ann, "mv s/c b/c")
+        world.edit(nil, "mv s/c/d/y s/y; mv s/c/d s/d; mv s/c s/e/c")
+        for _ in 0..<4 where !self.shared(in: ann.disk).contains(3) { try world.turn(ann) }
+        world.edit(ann, "write s/y 9")
+        try self.finish(world, at: "b/c/d/y")
+    }
+
+    @Test func `an edit stays out if its file is moved again before it has returned`() throws {
+        let (world, ann) = try self.follow("mv s/d s/e/d")
+        world.edit(ann, "write s/e/d/y 9")
+        try ann.restart()
+        world.edit(nil, "mv s/e/d s/d")
+        try self.finish(world)
+    }
+
+    @Test func `an item whose origin is gone returns to the top folder`() throws {
+        let (world, ann) = try self.follow("mv s/d s/e/d")
+        world.edit(ann, "write s/e/d/y 9; rm b")
+        try self.finish(world, at: "d/y")
+    }
+
+    @Test func `an item that returns leaves a new one at its origin alone`() throws {
+        let (world, ann) = try self.follow("mv s/d s/e/d")
+        world.edit(ann, "write s/e/d/y 9; write b/d 8")
+        try world.settle()
+        try world.checkConvergence()
+        #expect(world.server.listing().contains("b/d=8"))
+        #expect(world.server.listing().contains { $0.hasPrefix("b/") && $0.hasSuffix("/y=9") })
+    }
+
+    @Test func `an edit after the next scan belongs to the share`() throws {
+        let (world, ann) = try self.follow("mv s/d s/e/d")
+        try world.settle()
+        world.edit(ann, "write s/e/d/y 9")
+        try world.settle()
+        #expect(world.server.listing().contains("s/e/d/y=9"))
+    }
+
     /// Returns a random change that stays within the share.
     private func otherScript(in world: ModelWorld) -> String {
         let tree = world.server

@@ -50,7 +50,7 @@ extension SyncCore {
         var isWorking = !hasPlanned || !self.schedule.busy.isEmpty || !self.schedule.isEmpty
         if hasPlanned {
             let holds = self.holds.review(at: self.schedule.plannedAt) { [trees] in
-                trees[$0].map { !$0.isSettled } ?? false
+                trees[$0]?.isSettled == false || trees.isReturning($0)
             }
             wakeAt = min(wakeAt, holds.next ?? wakeAt)
             isWorking = isWorking || holds.isWorking || self.shares.awaitsMoves
@@ -105,7 +105,10 @@ extension SyncCore {
     public func forEachProblem(
         _ visit: (EntryID, _ path: @escaping () -> String, ItemError) -> Void
     ) {
-        for id in self.trees.openIDs {
+        let returning = self.trees.crossedMoves.returns.keys.filter {
+            self.trees[$0]?.isSettled == true
+        }
+        for id in self.trees.openIDs + returning.sorted() {
             guard let error = self.holds.problem(of: id), self.trees[id]?.isLeftover == false
             else { continue }
             visit(id, { self.path(of: id) }, error)

@@ -74,14 +74,13 @@ extension SyncCore {
         self.trees.reviewTemporaryNames(olderThan: now + (.zero - Self.maxTemporaryAge))
     }
 
-    /// Has the scan look at the items that this round may move back into a share. An edit without
-    /// an event would otherwise be noticed only there, and be uploaded to it.
+    /// Has the scan look at the items that this round may move back into a share, and at those
+    /// that the last one did. An edit without an event would otherwise be uploaded to the share.
     private func markCrossedMoves(into effects: inout [SyncEffect]) {
         guard self.progress.isPlanFresh || self.schedule.queues[.local]?.isEmpty == false else {
             return
         }
-        // Known bug: ops/reference/known-bugs.md#edit-during-a-crossed-move
-        for id in self.trees.crossedIDs {
+        for id in Set(self.trees.crossedIDs).union(self.trees.crossedMoves.origins.keys).sorted() {
             guard let entry = self.trees[id], let place = entry.local?.place else { continue }
             effects.append(.mark(entry.isFolder ? .subtree(id) : .name(place)))
         }
