@@ -85,6 +85,15 @@ final class FuzzedAPI: @unchecked Sendable {
         return reply
     }
 
+    /// Lets the nodes do what earlier requests have left for later, such as indexing their files.
+    func finishBackgroundWork() {
+        let cluster = self.user.cluster
+        _ = Self.run(in: cluster) { () -> Bool? in
+            try await cluster.clientEnvironment.loops[0].sleep(for: .seconds(2))
+            return true
+        }
+    }
+
     private func send(_ input: [UInt8]) -> SampleReply {
         guard let request = SampleRequest(input) else { return SampleReply() }
         let cluster = self.user.cluster

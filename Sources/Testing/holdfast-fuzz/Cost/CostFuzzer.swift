@@ -91,7 +91,7 @@ struct CostFuzzer {
             rest = probes[(last + 1)...]
             for count in 1...Self.confirmations where status == Self.overLimitStatus {
                 status = self.runInCopy(
-                    probes[last...last], at: index, reports: count == Self.confirmations)
+                    probes[last...last], at: index, confirmation: count)
             }
             guard status != 0 else { continue }
             let attack = probes[last].attack
@@ -107,12 +107,17 @@ struct CostFuzzer {
     }
 
     /// Runs probes until one fails or may have changed the state, and returns the exit status.
-    private func runInCopy(_ probes: ArraySlice<Probe>, at index: Int, reports: Bool = false)
+    ///
+    /// - Parameter confirmation: How often the probe has failed already.
+    private func runInCopy(_ probes: ArraySlice<Probe>, at index: Int, confirmation: Int = 0)
         -> Int32
     {
         self.progress.pointee = probes.startIndex
         let status = holdfast_fuzz_fork()
         guard status < 0 else { return status }
+        // A request that waits is also charged with whatever else the nodes do in that time.
+        if confirmation > 0 { self.api.finishBackgroundWork() }
+        let reports = confirmation == Self.confirmations
         let line = self.lines[index]
         let isRead = ["GET", "HEAD", "OPTIONS", "PROPFIND", "REPORT", "SEARCH"].contains {
             line.text.starts(with: $0.utf8)
