@@ -131,6 +131,13 @@ extension Planner {
         }
         // The hash is noted in `sent`, by which an upload without a response is recognized later.
         if let content = node.content, content.hash == nil { return .run(.hash(.local)) }
+        // The server accepts a file's creation twice, if name and content are equal. The other
+        // entry could then get this one's item, and take its attributes for another user's change.
+        if !entry.isFolder,
+            let other = self.renamedCreations[node.place.parent]?[FoldedName.of(node.place.name)]
+        {
+            return .wait(for: other, .completion)
+        }
         return self.audienceObstacle(toWriting: node.place.parent)
             ?? .run(entry.isFolder ? .createFolder(.remote) : .upload)
     }

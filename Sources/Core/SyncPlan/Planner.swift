@@ -88,10 +88,21 @@ public struct Planner {
     let trees: SyncTrees
     let context: Context
     let unshown = Unshown()
+    /// The busy entries that are being created under a name that they no longer have on the disk,
+    /// by that name's folder and folded form.
+    private(set) var renamedCreations: [EntryID: [[UInt8]: EntryID]] = [:]
 
     public init(_ trees: SyncTrees, _ context: Context) {
         self.trees = trees
         self.context = context
+        for id in context.busy {
+            guard let entry = trees[id], let place = entry.sent.last?.place,
+                entry.remote == nil, place != entry.local?.place
+            else { continue }
+            let other = self.renamedCreations[place.parent]?[FoldedName.of(place.name)]
+            self.renamedCreations[place.parent, default: [:]][FoldedName.of(place.name)] =
+                min(id, other ?? id)
+        }
     }
 
     /// Records in the synced tree what the sides agree on, and returns what can be done next.

@@ -140,6 +140,20 @@ struct SyncTreesTests {
         #expect(try self.rows().count < 100)
     }
 
+    @Test func `a file isn't created under a name for which a request is on its way`() throws {
+        let trees = try self.committedTrees()
+        let (first, second) = (trees.create(isFolder: false), trees.create(isFolder: false))
+        let node = TreeNode(Place(.root, "c"), content: Content(5))
+        trees.update(first) { $0.local = node }
+        #expect(self.steps(of: first, in: trees).compactMap(trees.willSend).count == 1)
+        trees.update(first) { $0.local?.place.name = "d" }
+        trees.update(second) { $0.local = node }
+        var context = Planner.Context(isWritable: true, now: Timestamp(milliseconds: 0), user: "")
+        context.busy = [first]
+        #expect(!Planner(trees, context).plan().steps.contains { $0.id == second })
+        #expect(self.steps(of: second, in: trees).map(\.operation) == [.upload])
+    }
+
     @Test func `a new item confirms a current attempt rather than a superseded one`() throws {
         let trees = try self.committedTrees()
         let (first, second) = (trees.create(isFolder: true), trees.create(isFolder: true))
