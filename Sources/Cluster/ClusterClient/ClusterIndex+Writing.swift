@@ -63,6 +63,12 @@ extension ClusterIndex {
         _ elements: [Element], to slot: @escaping @Sendable (Element) -> Slot,
         _ command: @escaping @Sendable ([Element]) -> C
     ) async throws(ClusterError) where C.Outcome == IndexOutcome {
+        // A node that has just started may lead a group before it knows who owns the other slots.
+        // Its elements would all be skipped below, and the caller would take them for delivered.
+        if self.cluster.groupTable == nil {
+            try await self.cluster.refreshTables(by: self.deadline)
+        }
+        guard self.cluster.groupTable != nil else { throw .unavailable("the groups are unknown") }
         var rest = elements
         while true {
             // A simulated cluster may lack a slot. Its lists are then never read.
