@@ -16,7 +16,7 @@ import Primitives
 /// - It is deleted only if its change number, which also covers everything below a folder, is still
 ///   the one from before the copy. An edit that the copy may have missed keeps it in place.
 /// - It goes to the trash, so whatever the copy lacks can still be restored.
-/// - Its links are revoked before it is deleted, so that restoring it never revives them.
+/// - Its links are revoked before it is deleted, so that restoring it doesn't revive them.
 /// - Each step runs with the mover's own permissions.
 ///
 /// For example, ada moves plan.txt, whose change number is 500, over a file in a team's drive.
@@ -146,6 +146,7 @@ extension DriveAccess {
         }
         try await drive.delete(path, precondition: .change(change))
         // Somebody may have created a link in the meantime.
+        // Known bug: ops/reference/known-bugs.md#link-created-during-a-move
         try await self.revokeLinks(belowMoved: source, by: subject)
     }
 
