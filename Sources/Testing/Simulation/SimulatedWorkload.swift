@@ -14,6 +14,8 @@ package protocol SimulatedWorkload: Sendable {
     static var buckets: [String] { get }
     /// Whether every run with it has a cache node.
     static var needsCacheNode: Bool { get }
+    /// Whether a run can store thousands of chunks.
+    static var storesManyChunks: Bool { get }
 
     /// - Parameters:
     ///   - span: How long `run` will last.
@@ -42,4 +44,5 @@ package protocol SimulatedWorkload: Sendable {
 extension SimulatedWorkload {
     package static var buckets: [String] { [] }
     package static var needsCacheNode: Bool { false }
+    package static var storesManyChunks: Bool { false }
 }

@@ -93,9 +93,9 @@ package struct SimulationPlan: Sendable {
         self.cluster.placement.repairPause = .milliseconds(250)
         self.cluster.maintenance.pullPeriod = .milliseconds(250)
         if seed.isMultiple(of: 3) { self.cluster.placement.conversionTimeout = .seconds(10) }
-        // This workload can store thousands of chunks. At a few for each step, converting them
-        // would take longer than a cluster may to recover.
-        guard self.workloads.contains(where: { $0.name == "hashes" }) else { return }
+        // At a few for each step, converting thousands of chunks would take longer than a cluster
+        // may to recover.
+        guard self.workloads.contains(where: { $0.storesManyChunks }) else { return }
         self.cluster.placement.rowsPerStep = max(self.cluster.placement.rowsPerStep, 64)
         self.cluster.placement.chunksPerCommand = max(self.cluster.placement.chunksPerCommand, 32)
     }

@@ -23,6 +23,7 @@ import Simulation
 final class HashWorkload: SimulatedWorkload, @unchecked Sendable {
     static let name = "hashes"
     static let buckets = ["hash-owner", "hash-editor"]
+    static let storesManyChunks = true
 
     struct Folder {
         let id: String
