@@ -4,7 +4,7 @@ import concurrent.futures
 import contextlib
 import os
 import resource
-import select
+import signal
 import socket
 import ssl
 import struct
@@ -74,25 +74,24 @@ def client_hello():
 
 
 @pytest.mark.parametrize("listener", ["https", "peer"])
-def test_a_flood_of_handshakes_delays_no_other_network(connect, listener):
-    hello, answers = client_hello(), select.poll()
-    flood = [connect(listener, GREEDY) for _ in range(200)]
-    victim, established = connect(listener, VICTIM), connect("edge", VICTIM)
-    for stream in victim, established, *flood:
-        stream.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMPNS, 1)
-    for stream in flood:
-        answers.register(stream, select.POLLIN)
-        stream.sendall(hello)
-    victim.sendall(hello)
-    established.sendall(REQUEST)
-    waiting = len(flood) - len(answers.poll(0))
-    served = max(arrival(stream) or divmod(time.time_ns(), 10**9) for stream in (victim, established))
+def test_a_flood_of_handshakes_delays_no_other_network(node, connect, listener):
+    hello = client_hello()
+    # While the node is stopped, the whole flood gets ahead of the victim, however fast this machine is.
+    node.processes[1].send_signal(signal.SIGSTOP)
+    try:
+        flood = [connect(listener, GREEDY) for _ in range(200)]
+        victim, reader = connect(listener, VICTIM), connect("edge", VICTIM)
+        for stream in *flood, victim, reader:
+            stream.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMPNS, 1)
+            stream.sendall(REQUEST if stream is reader else hello)
+    finally:
+        node.processes[1].send_signal(signal.SIGCONT)
+    served = max(arrival(victim), arrival(reader))
     assert victim.recv(1) == b"\x16"
-    assert established.recv(4096).startswith(b"HTTP/1.1 200 ")
-    # Counting the handshakes that were overtaken depends neither on the machine's speed nor on when this runs.
-    answered = dict(answers.poll(0))
-    overtaken = sum(stream.fileno() not in answered or (arrival(stream) or served) > served for stream in flood)
-    assert overtaken >= waiting // 2 - 16
+    assert reader.recv(4096).startswith(b"HTTP/1.1 200 ")
+    # The peer port closes most of the flood at once. Only the rest has waited, and can have been overtaken.
+    answers = list(filter(None, map(arrival, flood)))
+    assert sum(answer > served for answer in answers) >= len(answers) // 2 - 16
 
 
 def test_a_burst_of_handshakes_from_one_address_is_served(connect):
