@@ -16,7 +16,9 @@ import Primitives
 /// - It is deleted only if its change number, which also covers everything below a folder, is still
 ///   the one from before the copy. An edit that the copy may have missed keeps it in place.
 /// - It goes to the trash, so whatever the copy lacks can still be restored.
-/// - Its links are revoked before it is deleted, so that restoring it doesn't revive them.
+/// - Its links are revoked before it is deleted, so that restoring it never revives them. A link
+///   that is created meanwhile counts as an edit. Until an upgrade from release 0.2.0 is
+///   confirmed, they are revoked afterwards, as that release does.
 /// - Each step runs with the mover's own permissions.
 ///
 /// For example, ada moves plan.txt, whose change number is 500, over a file in a team's drive.
@@ -140,18 +142,21 @@ extension DriveAccess {
         let (drive, path) = (self.drive(source.drive, for: subject), ItemPath(from: source.number))
         // The links may take many commands, and the edge may die after any of them. A source that
         // stays without its links is safer than one in the trash that still has them.
-        if try await self.objects.metadata.hasReached(.thirdRelease, deadline: self.stepDeadline) {
+        let revokesFirst = try await self.objects.metadata.hasReached(
+            .thirdRelease, deadline: self.stepDeadline)
+        if revokesFirst {
             try await drive.checkLocks(toRemove: path)
             try await self.revokeLinks(belowMoved: source, by: subject, beforeDeleting: change)
         }
         try await drive.delete(path, precondition: .change(change))
-        // Somebody may have created a link in the meantime.
-        // Known bug: ops/reference/known-bugs.md#link-created-during-a-move
-        try await self.revokeLinks(belowMoved: source, by: subject)
+        // Nodes of release 0.2.0 only revoke the links to what is deleted.
+        if !revokesFirst { try await self.revokeLinks(belowMoved: source, by: subject) }
     }
 
-    /// Revokes the links into a move's source. It does nothing unless the subject has deleted that,
-    /// or may delete it and it still has the change number `change`.
+    /// Revokes the links into a move's source. Without `change`, it does nothing unless the subject
+    /// has deleted the source.
+    ///
+    /// - Throws: With `change`, the `DriveRefusal` that a deletion at that change number would get.
     func revokeLinks(
         belowMoved source: DriveItem, by subject: Subject, beforeDeleting change: VersionID? = nil
     ) async throws {
@@ -163,9 +168,12 @@ extension DriveAccess {
                 RevokeNestedShareLinks(
                     below: source, by: subject, start: start, beforeDeleting: change),
                 deadline: self.stepDeadline)
-            // Any other outcome means that the source has changed, or was restored or purged.
-            guard case .nestedLinksRevoked(let next) = outcome else { return }
-            start = next
+            switch outcome {
+            case .nestedLinksRevoked(let next): start = next
+            case .driveRefused(let refusal): throw refusal
+            // The source isn't in the trash, or no longer.
+            case .forbidden: return
+            }
         } while !start.isEmpty
     }
 

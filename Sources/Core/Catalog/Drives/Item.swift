@@ -39,6 +39,9 @@ import Wire
     var retentionDays: UInt16?
     /// Like `FileDetails.isOwnerOnly`, for a folder.
     public internal(set) var isOwnerOnly: Bool = false
+    /// Whether a move to another drive has begun to revoke its links since it last changed. See
+    /// `RevokeNestedShareLinks`.
+    var isLeaving: Bool = false
 
     /// The data specific to a folder or a file.
     @Wire public enum Content: WireMessage, Equatable {
@@ -84,11 +87,13 @@ import Wire
         self.revision = change
         self.change = change
         self.listedChange = change
+        self.isLeaving = false
     }
 
     /// Records a change to a descendant.
     mutating func recordChange(below change: VersionID) {
         self.change = change
+        self.isLeaving = false
         if change.entry > self.listedChange.entry + CatalogLimits.changeDelay {
             self.listedChange = change
         }

@@ -259,17 +259,51 @@ extension DriveWorld {
         try world.save("a", 2)
         try world.change(CreateShareLink(token, to: path("a"), in: world.drive, by: ada))
         let item = unwrap(try world.item(path("a")))
-        for (mover, change, isRevoked) in [
-            (ada, old, false), (user("bob"), item.change, false), (ada, item.change, true),
-        ] {
-            _ = try world.send(
+        let cases: [(UserName, VersionID, DriveRefusal?)] = [
+            (ada, old, .changed), (user("bob"), item.change, .noSuchItem), (ada, item.change, nil),
+        ]
+        for (mover, change, refusal) in cases {
+            let outcome = try world.send(
                 RevokeNestedShareLinks(
                     below: DriveItem(item.number, in: world.drive), by: mover,
                     beforeDeleting: change))
             let link = try world.query(ShareLinkQuery(token, in: ada.slot)).found
-            #expect((link == nil) == isRevoked)
+            expectEqual(outcome, refusal.map { .driveRefused($0) } ?? .nestedLinksRevoked(next: []))
+            #expect((link == nil) == (refusal == nil))
         }
         try expectEqual(world.item(path("a"))?.change, item.change)
+    }
+
+    @Test(arguments: [
+        ("f/g/a", "f/g/a", true), ("f", "f", true), ("f", "f/g", true), ("f", "f/g/a", true),
+        ("f/g", "f", false), ("f", "b", false),
+    ])
+    func `a link that a move would miss keeps its source in place`(
+        source: String, linked: String, stays: Bool
+    ) throws {
+        let world = try DriveWorld()
+        for name in ["f/g/a", "b"] { try world.save(name, 1) }
+        func link(_ number: UInt8) throws {
+            try world.change(
+                CreateShareLink(
+                    UsersTests.token(number), to: path(linked), in: world.drive, by: ada))
+        }
+        let item = unwrap(try world.item(path(source)))
+        try link(1)
+        let revocation = RevokeNestedShareLinks(
+            below: DriveItem(item.number, in: world.drive), by: ada, beforeDeleting: item.change)
+        try expectEqual(world.send(revocation), .nestedLinksRevoked(next: []))
+        let file = try world.item(path("f/g/a"))
+        try link(2)
+        if source != "f/g/a" { try expectEqual(world.item(path("f/g/a")), file) }
+        let outcome = try world.send(
+            DeleteItem(path(source), in: world.drive, by: ada, precondition: .change(item.change)))
+        #expect((outcome == .driveRefused(.changed)) == stays)
+        guard stays else { return }
+        // The abandoned move has no effect on later links.
+        let change = try world.item(path(source))?.change
+        try link(3)
+        try expectEqual(world.item(path(source))?.change, change)
     }
 
     @Test func `links below a moved folder are revoked page by page, and no others`() throws {

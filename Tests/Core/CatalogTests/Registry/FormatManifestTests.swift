@@ -75,7 +75,9 @@ import Wire
         let encoding = ChosenEncoding("koi8-r", isInherited: true)
         let early = RevokeNestedShareLinks(
             below: DriveItem(folder.number, in: ada.drive), by: ada, beforeDeleting: folder.change)
+        _ = try world.send(early)
         return audited + [
+            Self.format("early-revocation", unwrap(try world.item(path("f"))).encoded),
             Self.format("early-revocation", AnyCommand(early).encoded),
             Self.format("chosen-encoding", FileDetails(encoding: encoding).encoded),
             Self.format("chosen-encoding", Derivation(encoding: encoding).encoded),

@@ -6,6 +6,13 @@ import Wire
 /// so that restoring the source from the trash doesn't revive them.
 ///
 /// Only the user who deleted the item may do this, or with `beforeDeleting`, one who may delete it.
+///
+/// A move revokes the links first, and then deletes its source on the condition that the change
+/// number is the same. A link that is created in between, or on a page that is already done, would
+/// escape, since a new link normally changes no item. So this command marks the source as
+/// `Item.isLeaving`, and a new link on or below such an item does count as a change. The deletion
+/// then fails, and the source stays with the new link. Any change clears the mark, so a move that
+/// never ends blocks nothing.
 @Wire public struct RevokeNestedShareLinks: DriveCommand {
     public static let rules = CommandRules(tag: 222, scope: .dataGroups, proposer: .edge)
 
@@ -21,15 +28,22 @@ import Wire
         /// `next` is the start of the next page, or empty if this was the last one.
         @Tag(222) @Limit(NestedShareLinks.maxStartBytes) case nestedLinksRevoked(next: [UInt8])
         @Tag(92) case forbidden
+        /// With `beforeDeleting`, the reason for which the deletion would be refused.
+        @Tag(85) case driveRefused(DriveRefusal)
     }
 
     public var drive: BucketName { self.item.drive }
 
-    public func outcome(refusedFor reason: DriveRefusal) -> Outcome { .forbidden }
+    public func outcome(refusedFor reason: DriveRefusal) -> Outcome {
+        self.beforeDeleting == nil ? .forbidden : .driveRefused(reason)
+    }
 
     public func apply(to tree: DriveTree) throws -> Outcome {
         let entry = tree.entry
         guard let item = try self.authorizedItem(in: tree.view) else { return .forbidden }
+        if self.beforeDeleting != nil, !item.isLeaving {
+            tree.replace(item, with: item.with(\.isLeaving, true))
+        }
         let links = try tree.view.links(below: item, from: self.start)
         try ShareLink.delete(links.items, in: entry)
         if !links.isEmpty {
@@ -43,12 +57,14 @@ import Wire
 
     /// Returns the item if the subject may revoke its links.
     private func authorizedItem(in drive: DriveView) throws -> Item? {
-        guard let item = try drive.item(self.item.number) else { return nil }
+        guard let item = try drive.item(self.item.number) else { throw DriveRefusal.noSuchItem }
         let path = ItemPath(from: item.number)
         if let change = self.beforeDeleting {
             let found = try drive.find(path)
+            guard found.isPresent else { throw DriveRefusal.noSuchItem }
             try drive.requireRemovable(item, from: found.folders, by: self.subject)
-            return found.isPresent && item.change == change ? item : nil
+            guard item.change == change else { throw DriveRefusal.changed }
+            return item
         }
         guard case .deleted(_, let deleter) = item.state, deleter == self.subject.user else {
             return nil
