@@ -122,7 +122,7 @@ extension Scanner {
         let owner = self.owner(of: place, isFolder: isFolder)
         var entry = isFolder || owner == nil ? self.movedEntry(status) : nil
         if entry == nil, owner == nil, isFolder { entry = self.folderMovedAside(to: place) }
-        if entry == nil, owner == nil, isFolder, let due = self.folderDue(at: place, status) {
+        if entry == nil, owner == nil, let due = self.entryDue(at: place, status) {
             // Whether it has left its old place is known only at the end of the scan.
             if self.postpone(name, in: place.parent) { return }
             if self.contains(.detached, due.id) { entry = due }
@@ -210,11 +210,17 @@ extension Scanner {
         status.identity.createdNanoseconds != 0 && self.folder.features.hasPermissions
     }
 
-    /// Returns the folder that the agent may have moved to `place` just before a crash, if no inode
-    /// can tell. Taken for a new folder, it would bring back what others have deleted in it.
-    private func folderDue(at place: Place, _ status: EntryStatus) -> SyncEntry? {
-        guard !self.trustsInode(of: status), let entry = self.trees.entry(at: place, on: .remote),
-            entry.isFolder, entry.local != nil, entry.isMoved(on: .remote)
+    /// Returns the item that the agent may have moved to `place` just before a crash, if no inode
+    /// can tell.
+    ///
+    /// Taken for a new one, a folder would bring back what others have deleted in it. A file that
+    /// an editor replaced just before the move would lose its origin, and be uploaded to a share
+    /// that the user had taken it out of.
+    private func entryDue(at place: Place, _ status: EntryStatus) -> SyncEntry? {
+        guard let entry = self.trees.entry(at: place, on: .remote),
+            entry.isFolder == (status.kind == .directory), entry.local != nil,
+            entry.isMoved(on: .remote),
+            entry.isFolder ? !self.trustsInode(of: status) : self.trees.hasOrigin(entry.id)
         else { return nil }
         return entry
     }

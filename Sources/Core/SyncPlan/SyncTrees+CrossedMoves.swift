@@ -81,6 +81,9 @@ extension SyncTrees {
     /// Returns whether an entry's next move takes it back to where the user had it.
     public func isReturning(_ id: EntryID) -> Bool { self.crossedMoves.returns[id] != nil }
 
+    /// Returns whether the agent may have just moved an entry away from where the user had it.
+    public func hasOrigin(_ id: EntryID) -> Bool { self.crossedMoves.origins[id] != nil }
+
     /// Records crossed moves on the server as seen, so that the local place counts as a later move.
     ///
     /// It covers busy entries too. While a file is hashed, its folder's move may be sent.
@@ -94,6 +97,9 @@ extension SyncTrees {
         self.crossedMoves.undecided = []
         guard !crossed.isEmpty || !followed.isEmpty else { return }
         let new = self.newContent()
+        func isUnknown(_ id: EntryID) -> Bool {
+            !hasScannedAll || new.possible.contains(id) || self.isUnreadable(id)
+        }
         for id in crossed where followed[id] == nil {
             guard !new.certain.contains(id), !new.likely.contains(id) else {
                 self.update(id) { entry in
@@ -102,9 +108,7 @@ extension SyncTrees {
                 continue
             }
             self.crossedMoves.origins[id] = self[id]?.local?.place
-            if !hasScannedAll || new.possible.contains(id) {
-                self.crossedMoves.undecided.insert(id)
-            }
+            if isUnknown(id) { self.crossedMoves.undecided.insert(id) }
         }
         for (id, origin) in followed.sorted(by: { $0.key < $1.key }) {
             // After a crash the rename may be unrecorded, and must not count as the user's.
@@ -113,7 +117,7 @@ extension SyncTrees {
             }
             if new.certain.contains(id) {
                 self.crossedMoves.returns[id] = origin
-            } else if !hasScannedAll || new.likely.contains(id) || new.possible.contains(id) {
+            } else if new.likely.contains(id) || isUnknown(id) {
                 self.crossedMoves.undecided.insert(id)
             } else if !crossed.contains(id) {
                 continue
@@ -133,10 +137,13 @@ extension SyncTrees {
         for (id, var origin) in self.crossedMoves.origins {
             let above = self.ancestry(of: origin.parent, on: .local)
             if above.last != .root || above.contains(id) { origin.parent = .root }
-            guard let entry = self[id], let place = entry.local?.place, !entry.hasUnsentMove,
-                place.parent != origin.parent || Planner.entry(movedAsideAs: place.name) == id
+            guard let entry = self[id], let place = entry.local?.place, !entry.hasUnsentMove
             else { continue }
-            followed[id] = origin
+            // A temporary name shows a move only if the item didn't have one at its origin.
+            let isStaged =
+                Planner.entry(movedAsideAs: place.name) == id
+                && Planner.entry(movedAsideAs: origin.name) != id
+            if place.parent != origin.parent || isStaged { followed[id] = origin }
         }
         return followed
     }
@@ -146,12 +153,14 @@ extension SyncTrees {
         var certain: Set<EntryID> = []
         /// A file has been written and isn't hashed yet, or is one that the agent has downloaded.
         var likely: Set<EntryID> = []
-        /// A moved file is hashed again, since an edit may have kept its size and time.
+        /// A moved file is hashed again, since an edit may have kept its size and time. Or a folder
+        /// couldn't be read.
         var possible: Set<EntryID> = []
     }
 
     private func newContent() -> NewContent {
         var new = NewContent()
+        for id in self.unreadable { new.possible.formUnion(self.ancestry(of: id, on: .local)) }
         for id in self.openIDs {
             guard let entry = self[id], let local = entry.local, !entry.isLeftover else { continue }
             var above: [EntryID] { self.ancestry(of: id, on: .local) }

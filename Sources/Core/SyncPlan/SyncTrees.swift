@@ -61,7 +61,7 @@ public final class SyncTrees {
     /// Whether the umask makes new folders owner-only, so that this mode may not be the user's.
     @_spi(Testing) public var createsPrivateFolders = false
     /// The local items that can't be read. Nothing is planned for them or their contents.
-    public internal(set) var unreadable: Set<EntryID> = []
+    public var unreadable: Set<EntryID> = []
     /// The entries that are placeholders in the remote tree. They are never settled.
     private(set) var placeholders: Set<EntryID> = []
     private var failure: StoreError?

@@ -103,6 +103,35 @@ struct SyncDiskTests {
         }
     }
 
+    @Test(arguments: [false, true])
+    func `a file that is replaced as the agent moves it into a share is taken back out`(
+        crashes: Bool
+    ) throws {
+        try SyncStory.run { story in
+            for path in ["shared/trip/plan", "private/x"] { try await story.put(path, "text") }
+            await story.sync()
+            try story.rename("shared/trip", to: "private/trip")
+            try await story.move("shared/trip/plan", to: "shared/plan")
+            // The agent can't tell this from a save between its last check and its rename.
+            story.options.log = {
+                guard $0 == .moved("private/trip/plan", to: "shared/plan", isLocal: true) else {
+                    return
+                }
+                #expect(throws: Never.self) {
+                    try story.remove("shared/plan")
+                    try story.write("shared/plan", "card number")
+                }
+                if crashes { story.laptop.crash() }
+            }
+            try #require(await story.sync() == (crashes ? nil : []))
+            story.options.log = { _ in }
+            if crashes { story.laptop.restart() }
+            #expect(await story.sync() == [])
+            #expect(await story.remoteText("private/trip/plan") == "card number")
+            #expect(try story.listing("shared") == [])
+        }
+    }
+
     @Test func `new inode numbers of identical files cause no conflict`() throws {
         try SyncStory.run { story in
             story.laptop.disk.folderConditions.hasBirthTimes = false

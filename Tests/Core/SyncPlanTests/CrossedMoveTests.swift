@@ -158,6 +158,35 @@ struct CrossedMoveTests {
         #expect(world.server.listing().contains { $0.hasPrefix("b/") && $0.hasSuffix("/y=9") })
     }
 
+    @Test(arguments: [("mv s/d s/e/d", "s/e/d/y", "d"), ("mv s/d/y s/y", "s/y", "s")])
+    func `an edit that the next scan can't read is taken back out too`(
+        script: String, path: String, folder: String
+    ) throws {
+        let (world, ann) = try self.follow(script)
+        ann.trees.unreadable = [try self.id(folder, on: ann)]
+        for _ in 0..<2 { try world.turn(ann) }
+        ann.trees.unreadable = []
+        world.edit(ann, "write \(path) 9")
+        try self.finish(world)
+    }
+
+    @Test func `a name that looks temporary doesn't make an item return again and again`() throws {
+        let (world, ann) = try self.world()
+        world.edit(nil, "mkdir s/d/c")
+        try world.settle()
+        let name = "c_(moving_\(try self.id("c", on: ann).rawValue)-1)"
+        world.edit(nil, "mv s/d/c s/d/\(name)")
+        try world.settle()
+        world.edit(ann, "mv s/d b/d")
+        world.edit(nil, "mv s/d/\(name) s/e/c")
+        ann.scan()
+        try world.turn(ann, hasScannedAll: false)
+        world.edit(ann, "write b/d/\(name)/z 9")
+        try world.settle()
+        try world.checkConvergence()
+        #expect(world.server.listing().contains { $0.hasPrefix("b/") && $0.hasSuffix("/z=9") })
+    }
+
     @Test func `an edit after the next scan belongs to the share`() throws {
         let (world, ann) = try self.follow("mv s/d s/e/d")
         try world.settle()
