@@ -124,6 +124,15 @@ package struct DriveHandle {
         }
     }
 
+    /// Throws `DriveRefusal.forbidden` unless the subject may edit the item's folder, as moving the
+    /// item out of it requires.
+    package func checkRole(toRemove item: Item) async throws {
+        do {
+            let folder = try await self.find(ItemPath(from: item.folder)).located
+            guard folder.role >= .editor else { throw DriveRefusal.forbidden }
+        } catch DriveRefusal.noSuchItem { throw DriveRefusal.forbidden }
+    }
+
     // MARK: Changing
 
     /// Creates a folder. With `createsParents` it behaves like `mkdir -p`.

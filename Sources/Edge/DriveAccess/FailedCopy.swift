@@ -34,10 +34,10 @@ package struct FailedCopy {
 
         package var description: String {
             switch self {
-            case .gone: ". The partial copy was removed, and the originals are unchanged"
+            case .gone: ". The partial copy was removed, and the originals are still in place"
             case .inTrash(let drive):
-                ". The originals are unchanged. The partial copy may have been modified, and is "
-                    + "in the trash of the drive \(drive)"
+                ". The originals are still in place. The partial copy may have been modified, and "
+                    + "is in the trash of the drive \(drive)"
             case .left(let name, let drive):
                 ". A partial copy remains at \(name) in the drive \(drive)"
             }

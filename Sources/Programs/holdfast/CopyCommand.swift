@@ -40,8 +40,9 @@ enum CopyCommand {
             in the meantime, so concurrent writes aren't lost. After an interruption, each
             object is in at least one of the two places; run the command again to resume.
 
-            A file that is moved over another becomes its new version. A file that is moved
-            to another drive keeps its versions, but loses its links and shares.
+            A file that is moved over another becomes its new version. Any other file that
+            is moved to another drive keeps its versions. Links and shares don't follow it
+            there, and a move that fails in its last step may already have revoked the links.
 
               --include PATTERN  move only matching objects; see holdfast help patterns
               --exclude PATTERN  skip matching objects

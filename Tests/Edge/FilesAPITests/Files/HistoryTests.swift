@@ -123,6 +123,22 @@ extension APIClient {
         }
     }
 
+    @Test(arguments: ["ada/docs", "ada/docs/a"])
+    func `a move by a user who can't remove its source replaces nothing`(shared: String) throws {
+        try APIClient.run { ada, ben in
+            try await ada.save("ada/docs/a", "theirs")
+            let role = shared == "ada/docs" ? "viewer" : "editor"
+            let id = try await ada.id(shared)
+            try await ada.grant(role, on: id, to: "ben")
+            try await ben.wait(.seconds(3))
+            try await ben.save("ben/mine", "mine")
+            let source = shared == "ada/docs" ? "/dav/\(id)/a" : "/dav/\(id)"
+            let response = try await ben.send("MOVE", source, [("Destination", "/dav/ben/mine")])
+            expectEqual(response.status, .forbidden)
+            try await expectEqual(ben.history("ben/mine"), ["mine"])
+        }
+    }
+
     @Test
     func `a move to a team's drive keeps versions, hides them from members, and revokes links`()
         throws
