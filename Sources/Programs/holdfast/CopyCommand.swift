@@ -42,7 +42,7 @@ enum CopyCommand {
 
             A file that is moved over another becomes its new version. Any other file that
             is moved to another drive keeps its versions. Links and shares don't follow it
-            there, and a move that fails in its last step may already have revoked the links.
+            there. A move that fails in its last step may have revoked the links already.
 
               --include PATTERN  move only matching objects; see holdfast help patterns
               --exclude PATTERN  skip matching objects
