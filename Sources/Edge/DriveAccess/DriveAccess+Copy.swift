@@ -66,14 +66,12 @@ extension DriveAccess {
         let source = try await self.source(of: copy)
         var copy = copy
         copy.isMove = true
-        // The deletion checks roles and locks too, but only after the target was overwritten.
-        let drive = self.drive(copy.sourceDrive, for: copy.subject)
-        try await drive.checkRole(toRemove: source.item)
         // Jobs can't replace an existing file.
         guard !source.item.isFolder, copy.precondition != .absent else {
             return try await DriveJobs(self, for: copy.subject, on: loop).finish(copy, of: source)
         }
-        try await drive.checkLocks(toRemove: copy.source)
+        // The deletion checks roles and locks too, but only after the target was overwritten.
+        try await self.drive(copy.sourceDrive, for: copy.subject).checkRemoval(of: source.item)
         let file = try await self.copy(file: source.item, copy, on: loop)
         let original = DriveItem(source.item.number, in: copy.sourceDrive)
         // Only a new file takes over the old versions. One that was replaced has its own history.

@@ -103,10 +103,13 @@ package struct DriveHandle {
         }
     }
 
-    /// Returns why the drive would refuse any file at or below a path, or `nil` if it wouldn't.
-    package func refusalOfUpload(to path: ItemPath) async throws -> DriveRefusal? {
+    /// Returns why the drive would refuse any file of `bytes` at or below a path, or `nil` if it
+    /// wouldn't.
+    package func refusalOfUpload(of bytes: UInt64 = 0, to path: ItemPath) async throws
+        -> DriveRefusal?
+    {
         try await self.query(
-            UploadPreflightQuery(for: 0, at: path, in: self.name, by: self.subject)
+            UploadPreflightQuery(for: bytes, at: path, in: self.name, by: self.subject)
         ).refusal
     }
 
@@ -124,13 +127,14 @@ package struct DriveHandle {
         }
     }
 
-    /// Throws `DriveRefusal.forbidden` unless the subject may edit the item's folder, as moving the
-    /// item out of it requires.
-    package func checkRole(toRemove item: Item) async throws {
+    /// Like `checkLocks`, and throws `DriveRefusal.forbidden` unless the subject may edit the
+    /// item's folder.
+    package func checkRemoval(of item: Item) async throws {
         do {
             let folder = try await self.find(ItemPath(from: item.folder)).located
             guard folder.role >= .editor else { throw DriveRefusal.forbidden }
         } catch DriveRefusal.noSuchItem { throw DriveRefusal.forbidden }
+        try await self.checkLocks(toRemove: ItemPath(from: item.number))
     }
 
     // MARK: Changing

@@ -60,14 +60,26 @@ package struct DriveJobs: Sendable {
         source.item.isFolder && self.subject.scope == nil ? .whileAwaited : .never
     }
 
+    /// Refuses a folder that won't fit, as long as the cluster may have nodes of release 0.2.0.
+    /// Until then `FailedCopy` must leave a partial copy in the trash, where it would displace old
+    /// versions of other files.
+    private func checkSpace(for folder: Item, at target: ItemPath, in drive: BucketName)
+        async throws
+    {
+        let (metadata, deadline) = (self.drives.objects.metadata, self.drives.stepDeadline)
+        guard try await !metadata.hasReached(.thirdRelease, deadline: deadline) else { return }
+        let refusal = try await self.drives.drive(drive, for: self.subject)
+            .refusalOfUpload(of: folder.bytes, to: target)
+        if refusal == .quotaExceeded { throw DriveRefusal.quotaExceeded }
+    }
+
     private func prepare(
         _ source: LocatedItem, in drive: BucketName, to target: ItemPath,
         in targetDrive: BucketName, isMove: Bool, createsParents: Bool
     ) async throws -> DriveJob {
         guard let name = target.names.last else { throw DriveRefusal.nameTaken }
         if isMove {
-            try await self.drives.drive(drive, for: self.subject)
-                .checkLocks(toRemove: ItemPath(from: source.item.number))
+            try await self.drives.drive(drive, for: self.subject).checkRemoval(of: source.item)
         }
         let above = ItemPath(from: target.start, target.names.dropLast())
         let folder =
@@ -90,6 +102,9 @@ package struct DriveJobs: Sendable {
             throw DriveRefusal.nameTaken
         } catch DriveRefusal.noSuchItem {
             // The name is free.
+        }
+        if source.item.isFolder {
+            try await self.checkSpace(for: source.item, at: target, in: targetDrive)
         }
         try await self.authorize()
         if drive != targetDrive {

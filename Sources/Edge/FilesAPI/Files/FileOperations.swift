@@ -150,7 +150,7 @@ enum FileOperations {
         // Without this check, a user who can't remove the source would end up with a copy.
         let folder = FileReference(source.drive, ItemPath(from: item.folder))
         try await request.perform(as: .editor, on: folder) {
-            try await request.drive(source.drive).checkRole(toRemove: item)
+            try await request.drive(source.drive).checkRemoval(of: item)
         }
         guard try request.precondition().holds(for: item) else { throw DriveRefusal.changed }
         if JobOperations.isWanted(request), body.replace != true {

@@ -73,7 +73,7 @@ package enum CopyMoveMethods {
             guard target.drive != source.drive || !found.ancestors.contains(replaced.number) else {
                 throw DAVProblem(.conflict, "The destination contains the source")
             }
-            if isMove { try await request.drive(source.drive).checkLocks(toRemove: source.path) }
+            if isMove { try await request.drive(source.drive).checkRemoval(of: found.item) }
             // Delete only what was looked up, and then replace nothing that has appeared since.
             try await FileMethods.delete(target, if: .change(replaced.change), request)
             precondition = .absent

@@ -1,6 +1,8 @@
+import Catalog
 import Formats
 import HTTPSyntax
 import SimulatedAPI
+import Simulation
 import TestSupport
 import Testing
 
@@ -133,9 +135,36 @@ extension APIClient {
             try await ben.wait(.seconds(3))
             try await ben.save("ben/mine", "mine")
             let source = shared == "ada/docs" ? "/dav/\(id)/a" : "/dav/\(id)"
-            let response = try await ben.send("MOVE", source, [("Destination", "/dav/ben/mine")])
-            expectEqual(response.status, .forbidden)
+            try await ben.save("ben/folder/a", "mine")
+            let folder = try await ben.get("files?path=ben/folder")
+            for target in ["/dav/ben/mine", "/dav/ben/folder"] {
+                let response = try await ben.send("MOVE", source, [("Destination", target)])
+                expectEqual(response.status, .forbidden)
+            }
+            // It hasn't even been to the trash and back.
+            let after = try await ben.get("files?path=ben/folder")
+            expectEqual(after.value("change"), folder.value("change"))
             try await expectEqual(ben.history("ben/mine"), ["mine"])
+        }
+    }
+
+    @Test func `during an upgrade, a copy that doesn't fit displaces no version`() throws {
+        var settings = SimulatedClusterSettings()
+        (settings.nodeCount, settings.release) = (1, .secondRelease)
+        settings.buckets += ["ada", "ben"].compactMap { BucketName($0) }
+        try Testbed(settings).run { testbed in
+            let ada = try await APIClient(testbed, "ada")
+            try await ada.call("PATCH", "/v1/drives/ada", ["quota_bytes": .integer(1_000)])
+            try await ada.save("ada/doc", "first", "second")
+            for name in 1...3 {
+                try await ada.save("ada/f/\(name)", String(repeating: "x", count: 200))
+            }
+            let folder = try await ada.id("ada/f")
+            for _ in 0..<6 {
+                try await ada.expect(507, "POST files/\(folder)/copy", ["path": "ada/g"])
+            }
+            try await expectEqual(ada.history("ada/doc"), ["second", "first"])
+            try await expectEqual(ada.call("GET", "/v1/trash")["files"], [])
         }
     }
 
