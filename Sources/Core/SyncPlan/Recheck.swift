@@ -40,10 +40,11 @@ extension SyncEntry {
     /// have been written.
     ///
     /// - Parameters:
+    ///   - wasRenamed: Whether the file itself has been renamed or moved, not just its folder.
     ///   - isCopy: Whether the whole folder has been copied, as to a new disk.
     ///   - isKnownInode: Whether any entry has the item's inode.
     func recheck(
-        finding item: LocalItem, at place: Place, isCopy: Bool, isKnownInode: () -> Bool
+        finding item: LocalItem, wasRenamed: Bool, isCopy: Bool, isKnownInode: () -> Bool
     ) -> Recheck? {
         guard !item.wasWritten, self.wasUnedited, let old = self.localStamp,
             let known = self.local ?? self.synced, old.modified == item.stamp.modified,
@@ -63,7 +64,7 @@ extension SyncEntry {
         // A rename and a chmod set the change time too, so it shows no write then. The agent's own
         // have made the entry suspicious already.
         let isExplained =
-            self.local?.place != place || old.isOwnerOnly != item.stamp.isOwnerOnly
+            wasRenamed || old.isOwnerOnly != item.stamp.isOwnerOnly
             || known.attributes.isExecutable != item.isExecutable || self.recheck == .suspicious
         // Otherwise it may show a write, or only a `chown` or a new hard link.
         return isExplained ? .suspicious : hasChangeTimeMoved ? .routine : self.recheck

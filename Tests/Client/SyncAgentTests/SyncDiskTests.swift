@@ -132,6 +132,26 @@ struct SyncDiskTests {
         }
     }
 
+    @Test(arguments: [false, true])
+    func `renaming a folder doesn't make an edit in it look like corruption`(hasBirthTimes: Bool)
+        throws
+    {
+        try SyncStory.run { story in
+            story.laptop.disk.folderConditions.hasBirthTimes = hasBirthTimes
+            try await story.put("a/vault", "old")
+            for _ in 0..<2 { await story.sync() }
+            let path = Array("a/vault".utf8)
+            let time = try #require(try story.tree.status(path)).modifiedNanoseconds
+            try await story.pause(.seconds(1))
+            try story.write("a/vault", "new")
+            try story.tree.setModified(path, nanoseconds: time)
+            try story.rename("a", to: "b")
+            #expect(await story.sync()?.count == 1)
+            #expect(await story.remoteText("b/vault") == "new")
+            #expect(try story.listing("").dropFirst() == ["b"])
+        }
+    }
+
     @Test func `new inode numbers of identical files cause no conflict`() throws {
         try SyncStory.run { story in
             story.laptop.disk.folderConditions.hasBirthTimes = false

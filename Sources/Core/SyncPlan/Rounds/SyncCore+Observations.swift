@@ -58,6 +58,15 @@ extension SyncCore {
         }
     }
 
+    /// Returns whether a file only seems to have moved. On a disk without birth times, a folder
+    /// that was renamed counts as another one, although it has the same inode number.
+    private func hasMovedWithFolder(_ entry: SyncEntry, to place: Place) -> Bool {
+        guard let old = entry.synced?.place, old.name == place.name, old.parent != place.parent,
+            let inode = self.trees[old.parent]?.localStamp?.inode
+        else { return false }
+        return inode == self.trees[place.parent]?.localStamp?.inode
+    }
+
     private mutating func update(_ entry: SyncEntry, at place: Place, _ item: LocalItem) {
         var item = item
         if self.written.contains(entry.id) { item.wasWritten = true }
@@ -79,7 +88,8 @@ extension SyncCore {
             self.trees.update(entry.id) { $0.synced?.content?.hash = nil }
         }
         guard node != entry.local || item.stamp != entry.localStamp else { return }
-        let recheck = entry.recheck(finding: item, at: place, isCopy: self.isCopy) {
+        let wasRenamed = entry.local?.place != place && !self.hasMovedWithFolder(entry, to: place)
+        let recheck = entry.recheck(finding: item, wasRenamed: wasRenamed, isCopy: self.isCopy) {
             self.trees.entry(withInode: item.stamp.inode) != nil
         }
         self.trees.update(entry.id) {
