@@ -17,8 +17,9 @@ struct DeletionBacklog: LeaderDuty {
     func step() async throws(StoreError) -> Duration? {
         guard let state = self.lead.state else { return nil }
         let view = CatalogView(state.store.snapshot())
-        let bytes = try await self.lead.environment.blocking(
-            .scan, throwing: { () throws(StoreError) in try Self.bytes(in: view) })
+        let bytes = try await self.lead.blocking(.scan) { () throws(StoreError) in
+            try Self.bytes(in: view)
+        }
         self.lead.reports.noteDeletionBacklog(bytes, of: self.lead.group)
         return nil
     }

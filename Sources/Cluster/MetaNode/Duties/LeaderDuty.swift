@@ -177,11 +177,22 @@ package struct LeaderContext: Sendable {
         }
     }
 
-    /// Runs disk reads in the blocking pool.
+    /// Runs reads of the group's state in the blocking pool.
+    ///
+    /// Corrupt data has the state verified and replaced. No query may ever touch that block, and
+    /// the duty would then fail for as long as this node leads.
     func blocking<Value: Sendable>(
+        _ lane: BlockingLane = .metadata,
         _ work: @escaping @Sendable () throws(StoreError) -> Value
     ) async throws(StoreError) -> Value {
-        try await self.environment.blocking(.metadata, throwing: work)
+        do throws(StoreError) {
+            return try await self.environment.blocking(lane, throwing: work)
+        } catch {
+            if case .corrupt = error, let state = self.state {
+                self.meta.spawn { meta in await meta.comparison.verify(state, on: meta) }
+            }
+            throw error
+        }
     }
 
     /// Proposes commands in one entry and returns their results, or `nil` if they were postponed or

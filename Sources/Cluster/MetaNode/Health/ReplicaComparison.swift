@@ -104,8 +104,8 @@ final class ReplicaComparison: Sendable {
     /// The minimum time between two verifications of a state.
     private static let verificationPause: Duration = .seconds(5)
 
-    /// Reads a state in full after a query met corrupt data, and fences it if a block is corrupt.
-    /// The query's error alone proves too little: a row that doesn't decode is the same on every
+    /// Reads a state in full after a read met corrupt data, and fences it if a block is corrupt.
+    /// The read's error alone proves too little: a row that doesn't decode is the same on every
     /// replica. A sole voter keeps its state, because nothing could replace it.
     func verify(_ state: GroupState, on meta: isolated MetaNode) async {
         let group = state.group

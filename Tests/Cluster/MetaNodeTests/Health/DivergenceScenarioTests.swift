@@ -155,6 +155,36 @@ struct DivergenceScenarioTests {
         }
     }
 
+    @Test func `a leader replaces a corrupt state that only a background task reads`() throws {
+        let world = try MetaWorld(voters: 3)
+        try world.run {
+            _ = try await Self.create(1, in: world, through: world.machines[0])
+            var leading: SimulatedNode?
+            for machine in world.machines where try await Self.leads(machine, in: world) {
+                leading = machine
+            }
+            let leader = try #require(leading)
+            let meta = try #require(world.process(leader)?.meta)
+            let store = try #require(meta.states[Self.group]?.store)
+            let name = Array(try Self.name(1).text.utf8)
+            try await leader.environment.blocking(.metadata) {
+                let cursor = store.scan(CatalogFamilies.rows, .all)
+                leader.disk.conditions[.misdirectedWrite] = 1
+                while let pair = try cursor.next() {
+                    guard pair.key.containsRun(name) else { continue }
+                    var batch = WriteBatch()
+                    batch.put(CatalogFamilies.rows, pair.key, pair.value)
+                    try store.write(batch, .unlogged)
+                }
+                leader.disk.conditions[.misdirectedWrite] = 0
+            }
+            // After a new entry, the leader measures the group's size again.
+            _ = try await Self.create(3, in: world, through: world.machines[0])
+            try await world.wait("it is fenced") { meta.counters.fences.value == 1 }
+            try await world.wait("it is replaced") { meta.counters.snapshots.installed.value == 1 }
+        }
+    }
+
     /// `MetaWorld.run` requires the node to join, and its rows to match the others'.
     @Test func `a state whose configuration row is corrupt is rebuilt at startup`() throws {
         let world = try MetaWorld()
