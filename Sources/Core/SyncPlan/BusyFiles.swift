@@ -20,6 +20,8 @@ public struct BusyFiles: Sendable {
         var changed, read, shrank, grew: Instant
         var sizeBytes: UInt64
         var reads = 0
+        /// The time of the oldest change that no read has covered.
+        var unreadSince: Instant?
         var isLagging = false
         /// Whether the server has got a part of the file in this burst.
         var hasSentPrefix = false
@@ -53,7 +55,11 @@ public struct BusyFiles: Sendable {
                 began: now, changed: now, read: now, shrank: now, grew: now, sizeBytes: sizeBytes)
         if sizeBytes < burst.sizeBytes { burst.shrank = now }
         if sizeBytes > burst.sizeBytes { burst.grew = now }
-        if now - burst.read >= Self.quietPeriod { burst.isLagging = true }
+        // A pause after a read is no lag. Reporting it would hold the move of the file's folder,
+        // and ask the user to let the old content move along.
+        let unreadSince = burst.unreadSince ?? now
+        if now - unreadSince >= Self.quietPeriod { burst.isLagging = true }
+        burst.unreadSince = unreadSince
         (burst.changed, burst.sizeBytes) = (now, sizeBytes)
         self.bursts[id] = burst
         let turn = burst.reads < Self.maxPromptReads ? now : burst.read + burst.interval
@@ -83,6 +89,7 @@ public struct BusyFiles: Sendable {
     public mutating func didRead(_ id: EntryID, at now: Instant) {
         self.bursts[id]?.read = now
         self.bursts[id]?.reads += 1
+        self.bursts[id]?.unreadSince = nil
     }
 
     /// Forgets the files that have become quiet.

@@ -41,6 +41,17 @@ struct BusyFilesTests {
         #expect(files.requiredBeginning(of: .root, replacing: whole) == nil)
     }
 
+    @Test func `a file lags only once a change has been unread for five seconds`() {
+        var files = BusyFiles()
+        let lags = [0, 4, 6, 8, 9].map { second in
+            let now = Instant(nanoseconds: 0) + .seconds(second)
+            let change = files.didChange(.root, sizeBytes: 1, at: now, delay: .zero)
+            if second == 0 { files.didRead(.root, at: now + .milliseconds(1)) }
+            return change.isLagging
+        }
+        #expect(lags == [false, false, false, false, true])
+    }
+
     @Test(arguments: [(1, [0, 0, 0, 0, 0, 5, 5]), (6, [0, 0, 0, 0, 0, 0, 0])])
     func `only saves in close succession are delayed`(period: Int, seconds: [Int]) {
         var files = BusyFiles()

@@ -173,7 +173,10 @@ final class SimulatedDevice: @unchecked Sendable {
         }
         let codes = status.problems.map(\.code)
         if codes.contains("no-longer-ignored") { agent.confirmUpload("") }
-        if codes.contains(where: ["local-trash-full", "newly-ignored", "move-held"].contains) {
+        // Confirming lets a busy file's old content move into a share, so the user waits instead.
+        let confirmsMove = codes.contains("move-held") && !codes.contains("busy")
+        if confirmsMove || codes.contains(where: ["local-trash-full", "newly-ignored"].contains) {
+            self.simulator.note(self.machine.name, "user confirms")
             return agent.confirm()
         }
         guard status.heldDeletions > 0 else { return }
