@@ -342,6 +342,12 @@ extension Planner {
         // change.
         guard agreed == entry.synced else { return .record(.synced(entry.id, agreed)) }
 
+        // Without a birth time, only the hash shows that this is the file that was synced.
+        if entry.recheck != nil, entry.localStamp?.created == 0, entry.isMoved(on: .local),
+            let content = local.content, content.hash == nil
+        {
+            return .run(.hash(.local))
+        }
         // A move that has to wait doesn't hold up the content, and may even be waiting for it.
         let move = self.move(entry, local, remote)
         switch move {

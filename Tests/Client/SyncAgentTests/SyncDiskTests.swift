@@ -165,6 +165,25 @@ struct SyncDiskTests {
         }
     }
 
+    @Test func `a moved file that gets another's inode number doesn't bring that back`() throws {
+        try SyncStory.run { story in
+            story.laptop.disk.folderConditions.hasBirthTimes = false
+            story.laptop.disk.folderConditions.inodeOffset = 100
+            for path in ["a/x", "a/y"] { try await story.put(path, path) }
+            await story.sync()
+            let inodes = try ["a/x", "a/y"].map { Array($0.utf8) }.map { path in
+                try story.tree.setModified(path, nanoseconds: 1_000_000_000)
+                return try #require(try story.tree.status(path)).identity.inode
+            }
+            for _ in 0..<2 { await story.sync() }
+            for name in ["x", "y"] { try story.rename("a/" + name, to: name) }
+            story.laptop.disk.folderConditions.inodeOffset = 100 + inodes[0] - inodes[1]
+            for _ in 0..<2 { #expect(await story.sync() == []) }
+            #expect(try story.listing("a") == [])
+            for name in ["x", "y"] { #expect(await story.remoteText(name) == "a/" + name) }
+        }
+    }
+
     @Test func `a write by another machine to a network disk is found within a minute`() throws {
         try SyncStory.run { story in
             story.laptop.disk.folderConditions.isRemote = true

@@ -51,6 +51,12 @@ extension SyncCore {
         // Nothing showed a write, but the content is none that we know. That is either corruption
         // or a write without a trace; see `Recheck`.
         if let recheck = entry.recheck, !known.contains(content.hash) {
+            if let place = entry.local?.place, self.isMistaken(entry, hash: content.hash) {
+                // The entry's own file is gone, and the next scan finds this one as a new file.
+                self.observe(.deleted(id))
+                self.trees.update(id) { $0.localStamp?.inode = 0 }
+                return effects.append(.mark(.name(place)))
+            }
             effects.append(.reportHiddenChange(path: intent.path, recheck))
             if recheck != .routine { self.keepBothContents(of: entry) }
         }
@@ -59,6 +65,23 @@ extension SyncCore {
             synced.content?.hash == content.hash
         {
             self.trees.update(id) { $0.local?.attributes.modified = synced.attributes.modified }
+        }
+    }
+
+    /// Returns whether an entry only seems to have moved, because another file has got its inode.
+    ///
+    /// Without birth times, a scan recognizes a moved file by its inode number, size and time. Some
+    /// disks renumber their inodes, and files that were written together can agree in the rest. But
+    /// corruption doesn't produce the very content of another file that has left its place.
+    private func isMistaken(_ entry: SyncEntry, hash: [UInt8]?) -> Bool {
+        guard entry.isMoved(on: .local),
+            entry.localStamp?.created == 0 || !self.options.hasPermissions
+        else { return false }
+        return self.trees.openIDs.contains { id in
+            guard let other = self.trees[id], other.synced?.content?.hash == hash else {
+                return false
+            }
+            return other.local?.place != other.synced?.place
         }
     }
 
