@@ -507,7 +507,9 @@ let package = Package(
             path: "Tests/Runtime/CompressionTests"),
         .testTarget(
             name: "CryptographyTests",
-            dependencies: ["Cryptography", "IORuntime", "MemoryIO", "Primitives", "TestSupport"],
+            dependencies: [
+                "COpenSSL", "Cryptography", "IORuntime", "MemoryIO", "Primitives", "TestSupport",
+            ],
             path: "Tests/Runtime/CryptographyTests"),
         .testTarget(
             name: "HTTPTransportTests",

@@ -154,3 +154,16 @@ long holdfast_certificate_uri(X509 *certificate, char *out, size_t capacity) {
     GENERAL_NAMES_free(names);
     return uris == 1 ? length : -1;
 }
+
+int holdfast_certificate_relative_points(const X509 *certificate) {
+    CRL_DIST_POINTS *points =
+        X509_get_ext_d2i(certificate, NID_crl_distribution_points, NULL, NULL);
+    int count = 0;
+    for (int i = 0; i < sk_DIST_POINT_num(points); i++) {
+        const DIST_POINT_NAME *name = sk_DIST_POINT_value(points, i)->distpoint;
+        // Type 0 is a full name.
+        if (name && name->type != 0) count++;
+    }
+    CRL_DIST_POINTS_free(points);
+    return count;
+}

@@ -1,4 +1,5 @@
 internal import COpenSSL
+internal import COpenSSLShim
 internal import Primitives
 
 /// What a process accepts as the certificate of a node.
@@ -80,9 +81,12 @@ final class PeerVerifier: @unchecked Sendable {
 
     /// The `ex_data` index that OpenSSL reserves for the application.
     private static let dataIndex: Int32 = 0
+    /// The CRL distribution points with relative names that a peer's chain may have in total.
+    private static let maxRelativePoints: Int32 = 8
 
     private func accepts(_ store: OpaquePointer?, of ssl: OpaquePointer) -> Bool {
         do throws(Rejection) {
+            try Self.limitRelativePoints(store)
             switch self.expectation {
             case .anybody: X509_STORE_CTX_set_error(store, X509_V_OK)
             case .validChain: try Self.verifyChain(store)
@@ -100,6 +104,24 @@ final class PeerVerifier: @unchecked Sendable {
             X509_STORE_CTX_set_error(store, error.code)
             self.reason = error.reason
             return false
+        }
+    }
+
+    /// Rejects a chain that would take too much memory to verify (CVE-2026-35189).
+    ///
+    /// When OpenSSL first examines a certificate, it copies the issuer's name for each distribution
+    /// point with a relative name. 650 attributes and 490 points fit in 16 KiB, and take 40 MiB
+    /// before any signature is checked. So this must precede every other use of the chain: even
+    /// adding a certificate to a store examines it.
+    private static func limitRelativePoints(_ store: OpaquePointer?) throws(Rejection) {
+        // These include the peer's own certificate.
+        let chain = X509Fields.certificates(in: X509_STORE_CTX_get0_untrusted(store))
+        let count = chain.reduce(0) { $0 + holdfast_certificate_relative_points($1) }
+        OpenSSLErrors.clear()
+        guard count <= Self.maxRelativePoints else {
+            throw Rejection(
+                code: X509_V_ERR_CERT_REJECTED,
+                reason: "too many CRL distribution points with relative names")
         }
     }
 

@@ -87,4 +87,8 @@ EVP_PKEY *holdfast_make_p256_key(void);
 /// Returns its length, or -1 if there is not exactly one URI or it does not fit.
 long holdfast_certificate_uri(X509 *certificate, char *out, size_t capacity);
 
+/// Counts a certificate's CRL distribution points whose names are relative to their issuer, without
+/// expanding them (RFC 5280 §4.2.1.13). A malformed extension counts as none: OpenSSL rejects it.
+int holdfast_certificate_relative_points(const X509 *certificate);
+
 #endif
