@@ -20,11 +20,23 @@ static ZSTD_CCtx *thread_compression_context(void) {
     return compression_context;
 }
 
+// Returns a strategy that keeps zstd from using its block splitter, or 0 for the level's own.
+//
+// The splitter runs with the strategies from `btopt` up, on more than 64 KiB. Level 13 is the first
+// to choose one, for inputs up to 256 KiB. In 1.5.4 without Debian's patch, it can write a frame
+// that decodes to other bytes (facebook/zstd#3517). Up to 1.5.7, a block full of three-byte matches
+// makes it write past the end of an array (commit 974238ca9). Its own switch isn't a stable API.
+static int strategy_without_splitter(int level, size_t count) {
+    return level >= 13 && count > 64 << 10 ? ZSTD_btlazy2 : 0;
+}
+
 size_t holdfast_zstd_compress(int level, const void *bytes, size_t count, void *out,
                               size_t capacity) {
     ZSTD_CCtx *context = thread_compression_context();
     if (!context) return 0;
     if (ZSTD_isError(ZSTD_CCtx_setParameter(context, ZSTD_c_compressionLevel, level))) return 0;
+    int strategy = strategy_without_splitter(level, count);
+    if (ZSTD_isError(ZSTD_CCtx_setParameter(context, ZSTD_c_strategy, strategy))) return 0;
     size_t size = ZSTD_compress2(context, out, capacity, bytes, count);
     return ZSTD_isError(size) ? 0 : size;
 }

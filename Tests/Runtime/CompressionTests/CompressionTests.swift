@@ -42,6 +42,42 @@ import Testing
         #expect(!stream.isEmpty && decoded.bytes.isEmpty && decoded.isComplete)
     }
 
+    /// Returns 128 KiB of noise, and 128 KiB of three-byte matches whose typical distance changes
+    /// every 512 bytes. zstd's block splitter would divide the second half about 200 times.
+    private static func shortMatches() -> [UInt8] {
+        var generator = SeededGenerator(seed: 1)
+        var bytes = (0..<128 << 10).map { _ in UInt8(truncatingIfNeeded: generator.next()) }
+        for section in 1...256 {
+            let minDistance = 64 << Int(generator.next() % 11)
+            while bytes.count < (128 << 10) + 512 * section {
+                let distance = minDistance + Int(generator.next() % UInt64(minDistance - 4))
+                for _ in 0..<3 { bytes.append(bytes[bytes.count - distance]) }
+            }
+        }
+        return Array(bytes.prefix(256 << 10))
+    }
+
+    /// Counts the blocks of a frame with a single segment and a four-byte size (RFC 8878 §3.1.1).
+    private static func blockCount(of frame: [UInt8]) -> Int {
+        var (offset, count) = (9, 0)
+        while offset < frame.count {
+            let header = frame[offset..<offset + 3].reversed().reduce(0) { $0 << 8 | Int($1) }
+            let isRun = (header >> 1) & 3 == 1
+            offset += 3 + (isRun ? 1 : header >> 3)
+            count += 1
+        }
+        return count
+    }
+
+    @Test(arguments: [12, 13, 15, 19])
+    func `no level uses the block splitter that overflows its array`(level: Int) throws {
+        let content = Self.shortMatches()
+        let frame = Zstd.compress(content[...], level: level)
+        // Since 1.5.7, another splitter may cut the second half into blocks of at least 8 KiB.
+        #expect(Self.blockCount(of: frame) <= 17)
+        #expect(try self.decode(frame).bytes == content)
+    }
+
     @Test func `a truncated frame is incomplete`() throws {
         let frame = Zstd.compress(Self.text[...], level: 1)
         for count in [1, 5, frame.count / 2, frame.count - 1] {
