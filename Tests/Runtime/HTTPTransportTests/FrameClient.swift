@@ -9,6 +9,8 @@ import Primitives
 struct Frame {
     enum Kind: UInt8 {
         case data, headers, priority, reset, settings, push, ping, goAway, window, continuation
+        /// RFC 9218 §7.1.
+        case priorityUpdate = 16
     }
 
     static let endStream: UInt8 = 1
@@ -135,7 +137,7 @@ final class FrameClient {
         case .window:
             self.windows[id, default: 0] += Frame.number(payload)
             return []
-        case .priority, .settings, .push, .ping, .continuation: return []
+        case .priority, .settings, .push, .ping, .continuation, .priorityUpdate: return []
         }
     }
 

@@ -200,6 +200,8 @@ private let fullFrame = String(repeating: "x", count: 16_384)
 
     enum Flood: CaseIterable {
         case rapidReset, provokedReset, ping, settings, emptyData, windowUpdate, continuation
+        /// Before 1.72, nghttp2's own limit only sends GOAWAY, and then stops counting resets.
+        case resetAfterGoAway
 
         func frames(_ round: Int) -> [Frame] {
             let id = 2 * round + 1
@@ -212,6 +214,8 @@ private let fullFrame = String(repeating: "x", count: 16_384)
             case .emptyData: upload + [.data(1, "")]
             case .windowUpdate: upload + [.window(1, by: 1)]
             case .continuation: [Frame(kind: round == 0 ? .headers : .continuation, stream: 1)]
+            case .resetAfterGoAway:
+                round == 0 ? [.request(1, "/", slow), .request(3, "/", slow)] : [.cancel(3)]
             }
         }
     }
@@ -225,6 +229,18 @@ private let fullFrame = String(repeating: "x", count: 16_384)
                 events = await client.events()
             }
             #expect(events.last == "closed")
+        }
+    }
+
+    /// If nghttp2 parsed these frames, a short one could abort the process (CVE-2026-27135), and
+    /// before 1.71, each could allocate a stream until the client acknowledges our settings.
+    @Test func `priority updates are ignored, even malformed ones`() throws {
+        try serveHTTP2 { client, _ in
+            try await client.send([
+                Frame(kind: .priorityUpdate, payload: Frame.word(3) + Array("u=0".utf8)),
+                Frame(kind: .priorityUpdate, payload: [0]), .request(1, "/size/1"),
+            ])
+            #expect(await client.events() == ["1 200", "1 end"])
         }
     }
 
