@@ -1,6 +1,7 @@
 // RocksStore implements `OrderedStore` on RocksDB. Start with `RocksStoreFactory` and `RocksStore`.
-// `RocksDatabase` wraps the C API, and `RocksTuning` explains the options. Only executables choose
-// this module; the simulator substitutes its own store.
+// `RocksDatabase` wraps the C API, `RocksTuning` explains the options, and `RocksCursor` makes a
+// scan fail when RocksDB loses a read error. Only executables choose this module; the simulator
+// substitutes its own store.
 
 import CRocksDB
 import OrderedStorage

@@ -85,6 +85,7 @@ func makeRocksOptions(
     rocksdb_options_set_create_if_missing(rocksOptions, 1)
     rocksdb_options_set_create_missing_column_families(rocksOptions, 1)
     rocksdb_options_set_paranoid_checks(rocksOptions, 1)
+    holdfast_rocksdb_count_failed_reads(rocksOptions)
     setDurability(rocksOptions, isLogged: options.isLogged, logBytes: tuning.logBytes)
     setMemory(rocksOptions, tuning)
     setCompression(rocksOptions, isLogged: options.isLogged)

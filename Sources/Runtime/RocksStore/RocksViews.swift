@@ -32,83 +32,9 @@ final class RocksSnapshot: OrderedSnapshot, @unchecked Sendable {
         makeRocksCursor(self.database, family, range, at: self)
     }
 
-    fileprivate func pin(_ reads: OpaquePointer?) {
+    /// Makes reads with these options go through the snapshot.
+    func pin(_ reads: OpaquePointer?) {
         rocksdb_readoptions_set_snapshot(reads, self.snapshot)
-    }
-}
-
-/// A cursor over a range. It does no I/O until the first `next`.
-final class RocksCursor: OrderedCursor {
-    private enum Position {
-        /// `next` seeks to the first pair at or after the key.
-        case before([UInt8])
-        /// `next` advances from the current pair.
-        case on
-        /// The range is exhausted until the next `seek`.
-        case end
-    }
-
-    private let database: RocksDatabase
-    /// Retained because the iterator reads through it.
-    private let snapshot: RocksSnapshot?
-    private let iterator: OpaquePointer?
-    private let reads: OpaquePointer?
-    private let start: [UInt8]
-    /// The upper bound, which must stay allocated as long as the iterator exists.
-    private let bound: UnsafeMutableBufferPointer<CChar>?
-    private var position: Position
-
-    fileprivate init(
-        _ database: RocksDatabase, _ family: Family, _ range: KeyRange, at snapshot: RocksSnapshot?
-    ) {
-        self.database = database
-        self.snapshot = snapshot
-        self.start = range.start
-        self.position = .before(range.start)
-        self.reads = rocksdb_readoptions_create()
-        snapshot?.pin(self.reads)
-        self.bound = range.end.map { end in
-            let bound = UnsafeMutableBufferPointer<CChar>.allocate(capacity: end.count)
-            _ = bound.initialize(from: end.lazy.map { CChar(truncatingIfNeeded: $0) })
-            return bound
-        }
-        if let bound = self.bound {
-            rocksdb_readoptions_set_iterate_upper_bound(
-                self.reads, bound.baseAddress, bound.count)
-        }
-        self.iterator = database.makeIterator(family, self.reads)
-        database.views.add(1, ordering: .relaxed)
-    }
-
-    deinit {
-        rocksdb_iter_destroy(self.iterator)
-        rocksdb_readoptions_destroy(self.reads)
-        self.bound?.deallocate()
-        self.database.views.subtract(1, ordering: .relaxed)
-    }
-
-    func next() throws(StoreError) -> KeyValue? {
-        switch self.position {
-        case .before(let key): withCBytes(key) { rocksdb_iter_seek(self.iterator, $0, $1) }
-        case .on: rocksdb_iter_next(self.iterator)
-        case .end: return nil
-        }
-        guard rocksdb_iter_valid(self.iterator) != 0 else {
-            self.position = .end
-            // An invalid iterator means either the end or an error.
-            try rocksCall { rocksdb_iter_get_error(self.iterator, $0) }
-            return nil
-        }
-        self.position = .on
-        var keyCount = 0
-        let key = rocksdb_iter_key(self.iterator, &keyCount)
-        var valueCount = 0
-        let value = rocksdb_iter_value(self.iterator, &valueCount)
-        return KeyValue(key: copyOfBytes(key, keyCount), value: copyOfBytes(value, valueCount))
-    }
-
-    func seek(_ key: [UInt8]) {
-        self.position = .before(KeyOrder.precedes(key, self.start) ? self.start : key)
     }
 }
 

@@ -7,10 +7,15 @@ final class TestDirectory: Sendable {
     private let root: String
     private let count = Mutex(0)
 
-    init() throws {
-        self.root =
-            FileManager.default.temporaryDirectory
-            .appendingPathComponent("holdfast-rocks-\(UUID().uuidString)").path
+    /// - Parameter prefersMemory: Whether to use `/dev/shm` if it is large enough. A test that
+    ///   opens hundreds of stores would otherwise spend minutes on syncs.
+    init(prefersMemory: Bool = false) throws {
+        var memory = statvfs()
+        let isInMemory =
+            prefersMemory && statvfs("/dev/shm", &memory) == 0
+            && memory.f_bavail * memory.f_frsize > 1 << 30
+        let parent = isInMemory ? "/dev/shm" : FileManager.default.temporaryDirectory.path
+        self.root = "\(parent)/holdfast-rocks-\(UUID().uuidString)"
         try FileManager.default.createDirectory(
             atPath: self.root, withIntermediateDirectories: true)
     }

@@ -18,6 +18,14 @@ void holdfast_rocksdb_flush_families(
     rocksdb_t *database, rocksdb_column_family_handle_t *const *families, size_t count,
     char **error);
 
+/// Makes a database that is opened with `options` contribute to `holdfast_rocksdb_failed_reads`.
+void holdfast_rocksdb_count_failed_reads(rocksdb_options_t *options);
+
+/// Returns a counter of the calling thread, which changes during a call of an iterator if a table
+/// could not be opened or one of its blocks could not be read. Other calls may change it too. It is
+/// always 0 with RocksDB 8.7 or later.
+uint64_t holdfast_rocksdb_failed_reads(void);
+
 /// Calls fsync on a directory to make its entries durable.
 void holdfast_rocksdb_sync_directory(const char *path, char **error);
 
