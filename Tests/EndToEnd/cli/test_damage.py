@@ -1,5 +1,6 @@
 """Naming damaged files, getting them back, and replacing the first node."""
 
+import http.client
 import os
 import shutil
 import subprocess
@@ -7,7 +8,7 @@ import subprocess
 import pytest
 
 from cli.shell import Shell
-from support.cluster import PROGRAM, Cluster, flip_chunk, wait_for
+from support.cluster import PROGRAM, Cluster, find_chunk, flip_chunk, wait_for
 
 LARGE = os.urandom(1_500_000)
 
@@ -86,6 +87,32 @@ def test_lost_files_are_replaced_by_uploading_them_again(tmp_path):
             (tmp_path / name).write_bytes(content)
             shell.run("put", name, name)
             assert ada.send("GET", f"content/ada/{name}") == content
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("suffix", [b"", b"an edit"])
+def test_an_upload_repairs_chunks_that_no_read_has_reached(tmp_path, suffix):
+    content = os.urandom(20_000_000)
+    with Cluster(tmp_path / "cluster", nodes=1) as cluster:
+        ada = add_ada(cluster)
+        shell = Shell(cluster, tmp_path, "ada", ada.password)
+        shell.login(cluster.url())
+        (tmp_path / "film").write_bytes(content)
+        shell.run("put", "film", "film")
+        with open(find_chunk(cluster, 1), "r+b") as segment:
+            for offset in range(500_000, 17_000_000, 4_200_000):
+                os.pwrite(segment.fileno(), os.pread(segment.fileno(), 64, offset)[::-1], offset)
+        cluster.kill(1)
+        cluster.start(1)
+        # The server learns of the first bad chunk, and of no other.
+        with pytest.raises((AssertionError, OSError, http.client.HTTPException)):
+            ada.send("GET", "content/ada/film", Range="bytes=0-999999")
+        wait_for("the loss is known", lambda: "film" in run(cluster.directory, "damage", status=None))
+
+        (tmp_path / "film").write_bytes(content + suffix)
+        shell.run("put", "film", "film")
+        shell.run("get", "film", "copy")
+        assert (tmp_path / "copy").read_bytes() == content + suffix
 
 
 @pytest.mark.long

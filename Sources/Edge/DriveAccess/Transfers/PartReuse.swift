@@ -24,6 +24,8 @@ struct PartReuse {
     /// The parts of the next command, and the number of their chunks.
     private var batch: [PutPart] = []
     private var batchChunkCount = 0
+    /// Whether the group has refused a source, as it does if any of its chunks is damaged.
+    private var wasRefused = false
 
     /// A version or upload that has parts, and the version of the drive's key for them.
     private typealias Source = (base: FileUpload.Base, sealedFor: VersionID)
@@ -63,7 +65,10 @@ struct PartReuse {
                 try await self.keepBlocks(hashes, of: FileBlocks(base.reader), source)
             }
         }
-        if self.drives.newHashState == .sound { try await self.keepAnnouncedParts() }
+        // The index would lead to older versions of a damaged base, which share its chunks.
+        if self.drives.newHashState == .sound, !self.wasRefused {
+            try await self.keepAnnouncedParts()
+        }
         return self.upload
     }
 
@@ -233,7 +238,7 @@ struct PartReuse {
         self.batchChunkCount = 0
         switch try await self.drives.submit(keep, deadline: self.deadline) {
         case .fileUploadOpened(let upload): self.upload = upload
-        case .driveRefused: break
+        case .driveRefused: self.wasRefused = true
         }
     }
 }

@@ -69,9 +69,10 @@ import Wire
         let keep = KeepParts(
             [part], of: part.upload, from: FileUpload.Base(item, version: head.version), by: ada)
         guard case .fileUploadOpened(let upload) = try self.world.send(keep) else {
-            throw DriveWorld.Refused()
+            #expect(lostCount > 0)
+            return
         }
-        expectEqual(upload.isComplete, lostCount == 0)
+        #expect(upload.isComplete && lostCount == 0)
     }
 
     @Test(arguments: 0...3)

@@ -54,6 +54,7 @@ import Wire
     /// Throws unless the subject may read the base, and it is neither damaged nor withheld.
     private func requireBase(in tree: DriveTree) throws {
         let name = UploadName(bucket: self.drive, id: UploadID(self.base.version))
+        var manifest = name.id.manifest
         if let other = try tree.entry.view.fileUpload(name), other.finished == nil {
             guard try tree.view.mayReuseParts(of: other, as: self.subject) else {
                 throw DriveRefusal.noSuchItem
@@ -63,6 +64,10 @@ import Wire
             let file = try tree.view.requireFile(of: base, version: self.base.version)
             if file.details.hashState == .damaged { throw DriveRefusal.noSuchItem }
             if try tree.view.isWithheld(file) { throw DriveRefusal.noSuchItem }
+            manifest = file.head.manifest
+        }
+        guard try tree.entry.chunks.mayReuseParts(of: manifest, in: self.drive) else {
+            throw DriveRefusal.noSuchItem
         }
     }
 }

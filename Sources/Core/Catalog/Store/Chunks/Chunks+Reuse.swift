@@ -18,10 +18,28 @@ extension Chunks {
 
     /// Returns whether all chunks of an object are known to have enough copies.
     func mayReuse(_ head: ObjectHead, in bucket: BucketName) throws(StoreError) -> Bool {
+        if head.isInline { return true }
+        return try self.haveCopies(of: head.manifest, in: bucket) == true
+    }
+
+    /// Returns whether some of a version's or an upload's chunks may be reused.
+    ///
+    /// One bad chunk rules out the others too. A read stops at the first that it meets, so nobody
+    /// has looked at the rest, and they were written to the same disks at the same time. Content
+    /// that is too large to check is refused while any chunk of the group is unreadable.
+    func mayReuseParts(of manifest: ManifestID, in bucket: BucketName) throws(StoreError) -> Bool {
+        if let haveCopies = try self.haveCopies(of: manifest, in: bucket) { return haveCopies }
+        return try self.entry.repairLedger().count.chunksWithoutCopy == 0
+    }
+
+    /// Returns whether all chunks of a manifest have enough copies, or `nil` if they are too many.
+    private func haveCopies(
+        of manifest: ManifestID, in bucket: BucketName
+    ) throws(StoreError) -> Bool? {
         let count = try self.entry.repairLedger().count
-        if head.isInline || count.copiesPending == 0 && count.chunksWithoutCopy == 0 { return true }
+        if count.copiesPending == 0 && count.chunksWithoutCopy == 0 { return true }
         let view = self.entry.view
-        var (manifests, left) = ([head.manifest], Self.maxReuseLookups)
+        var (manifests, left) = ([manifest], Self.maxReuseLookups)
         while let id = manifests.popLast() {
             var chunks = try view.manifest(id, in: bucket)?.chunks ?? []
             let first = PartNumber.min.rawValue
@@ -34,7 +52,7 @@ extension Chunks {
                 }
             }
             left -= chunks.count
-            guard left > 0 else { return false }
+            guard left > 0 else { return nil }
             for chunk in chunks {
                 guard let row = try view.chunk(chunk.name, in: bucket.slot),
                     try !self.lacksCopies(row)
