@@ -1,7 +1,7 @@
 # Five nodes behind HAProxy, at https://localhost:9401. See ops/guide/containers.md.
 
 x-container: &container
-  image: holdfast:0.3.0
+  image: holdfast:0.4.0
   pull_policy: never
   read_only: true
   cap_drop: [ALL]

@@ -2,7 +2,7 @@
 
 services:
   node1:
-    image: holdfast:0.3.0
+    image: holdfast:0.4.0
     build: {context: ../.., dockerfile: ops/packaging/Containerfile}
     pull_policy: never
     hostname: node1

@@ -3,7 +3,7 @@
 
 services:
   minio:
-    image: holdfast:0.3.0
+    image: holdfast:0.4.0
     build: {context: ../.., dockerfile: ops/packaging/Containerfile}
     pull_policy: never
     hostname: minio
@@ -25,7 +25,7 @@ services:
 
   # Stands for your application: it uploads a file over S3, prints it, and exits.
   app:
-    image: holdfast:0.3.0
+    image: holdfast:0.4.0
     pull_policy: never
     depends_on:
       minio: {condition: service_healthy}

@@ -115,6 +115,17 @@ public final class MemoryStoreFactory: StoreFactory {
         }
         return MemoryStore(options, directory: directory, disk: self.disk, contents: contents)
     }
+
+    /// Opens a copy of the directory's contents, whose changes are discarded.
+    public func openReadOnly(
+        _ directory: String, _ options: StoreOptions
+    ) throws(StoreError) -> any OrderedStore {
+        try options.check()
+        guard let contents = self.disk.load(directory) else {
+            throw .device("\(directory) has no store")
+        }
+        return MemoryStore(options, directory: directory, disk: MemoryDisk(), contents: contents)
+    }
 }
 
 /// The key-value pairs of all families.

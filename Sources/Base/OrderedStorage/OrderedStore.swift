@@ -224,4 +224,11 @@ public protocol StoreFactory: Sendable {
     ///
     /// - Throws: `StoreError.misuse` for invalid options, or the disk's error.
     func open(_ directory: String, _ options: StoreOptions) throws(StoreError) -> any OrderedStore
+
+    /// Opens the durable data of an existing store, without changing its directory. Blocks.
+    ///
+    /// - Throws: `StoreError.misuse` for invalid options, or the disk's error.
+    func openReadOnly(
+        _ directory: String, _ options: StoreOptions
+    ) throws(StoreError) -> any OrderedStore
 }

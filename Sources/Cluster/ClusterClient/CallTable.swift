@@ -88,6 +88,7 @@ package enum CallTable {
                     MetaCallKind.heldMasterKeys, EdgeMessageKind.resumeJobs.rawValue,
                     EdgeMessageKind.assignWork.rawValue, StoreCallKind.holdings,
                     MetaCallKind.configSecrets, MetaCallKind.groupSizes, MetaCallKind.history,
+                    MetaCallKind.rowPage,
                 ],
                 commands: CommandTable.commands(proposedBy: .metaNode)),
 

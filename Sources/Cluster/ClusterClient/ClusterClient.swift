@@ -156,6 +156,13 @@ package final class ClusterClient: Sendable {
         version <= self.versions?.current ?? .first
     }
 
+    /// Returns whether every node runs a release that has a version. Nodes may then send each other
+    /// its messages, but store nothing of it, since they may still return to the previous release.
+    package func isSupportedByAllNodes(_ version: ClusterVersion) -> Bool {
+        guard let versions = self.versions else { return false }
+        return self.nodes.allSatisfy { !$0.isPeer || versions.newest(of: $0.id) >= version }
+    }
+
     /// Whether the cluster is known to be at a version that this release doesn't serve.
     ///
     /// Such a cluster may still have nodes that can't read what this release writes. So the client

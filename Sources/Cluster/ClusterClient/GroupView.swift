@@ -39,11 +39,43 @@ import Wire
     package func rows(
         in family: Family, from start: [UInt8], _ cluster: ClusterClient
     ) async throws(ClusterError) -> [KeyValue] {
-        let call = ViewCall(group: self.group, action: .read(self.id, family, start: start))
+        let answer = try await self.ask(.read(self.id, family, start: start), cluster)
+        guard case .rows(let rows) = answer else { throw .malformed("no rows") }
+        return rows
+    }
+
+    /// Returns once a witness has confirmed that all of the view's rows have this digest.
+    ///
+    /// - Parameter progressed: Is called while the witness is still reading.
+    /// - Throws: `ClusterError.unavailable` if there is no witness, or it has other rows.
+    package func confirm(
+        _ digest: RowDigest, _ cluster: ClusterClient, progressed: () -> Void
+    ) async throws(ClusterError) {
+        // A node of the previous release has no witness, and backups must go on during an upgrade.
+        guard cluster.versions?.newest(of: self.node) ?? .release04 >= .release04 else { return }
+        var (pages, deadline) = (UInt64(0), cluster.environment.now + Self.readTimeout * 2)
+        while cluster.environment.now < deadline {
+            switch try await self.ask(.confirm(self.id, digest), cluster) {
+            case .confirmed: return
+            case .unconfirmed(let reason): throw .unavailable("group \(self.group): \(reason)")
+            case .pending(let read) where read > pages:
+                (pages, deadline) = (read, cluster.environment.now + Self.readTimeout * 2)
+                progressed()
+            case .pending: break
+            case .opened, .rows: throw .malformed("no verdict")
+            }
+        }
+        throw .unavailable("group \(self.group): the witness of its rows makes no progress")
+    }
+
+    private func ask(
+        _ action: ViewCall.Action, _ cluster: ClusterClient
+    ) async throws(ClusterError) -> ViewResponse {
+        let call = ViewCall(group: self.group, action: action)
         do {
             let response = try await self.read(call.peerRequest, cluster)
             let decoded = try ViewCall.Response(decoding: response.fittedMessage)
-            if case .answer(.rows(let rows)) = decoded { return rows }
+            if case .answer(let answer) = decoded { return answer }
         } catch {
             throw .unavailable("cannot read group \(self.group) from node \(self.node): \(error)")
         }
@@ -88,7 +120,7 @@ import Wire
     }
 }
 
-/// Opens, reads or closes a `GroupView`.
+/// Opens, reads, confirms or closes a `GroupView`.
 @Wire package struct ViewCall: LeaderCall {
     package typealias Answer = ViewResponse
     package static let kind = MetaCallKind.view
@@ -100,6 +132,8 @@ import Wire
         /// An empty `end` is that of the family.
         @Tag(4) @Limit(PeerLimits.headLimitBytes, PeerLimits.headLimitBytes)
         case scan(Family, start: [UInt8], end: [UInt8])
+        /// Asks whether the view's witness has found rows with this digest.
+        @Tag(5) case confirm(UInt64, RowDigest)
     }
 
     package let group: GroupID
@@ -110,6 +144,10 @@ import Wire
 @Wire package enum ViewResponse: WireMessage, Equatable {
     @Tag(1) case opened(GroupView)
     @Tag(2) @Limit(PeerLimits.bodyLimitBytes) case rows([KeyValue])
+    @Tag(3) case confirmed
+    /// The witness is still reading. The caller asks again.
+    @Tag(4) case pending(pagesRead: UInt64)
+    @Tag(5) @Limit(1_024) case unconfirmed(reason: String)
 }
 
 extension Family {

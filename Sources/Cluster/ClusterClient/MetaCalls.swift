@@ -47,6 +47,8 @@ package enum MetaCallKind {
     package static let snapshotWanted: UInt16 = 0x0132
     /// A `ViewCall` from a backup.
     package static let view: UInt16 = 0x0134
+    /// A `RowPageRequest` from another replica.
+    package static let rowPage: UInt16 = 0x0135
     package static let follow: UInt16 = 0x0140
     package static let readIndex: UInt16 = 0x0141
     package static let syncNotes: UInt16 = 0x0150

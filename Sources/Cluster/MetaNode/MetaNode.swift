@@ -4,8 +4,9 @@
 // Start with `MetaNode.turn` and `GroupDriver`; requests arrive in MetaNode+Calls.swift, and
 // `Evaluator` turns commands into entries. Log/ stores and recovers the Raft logs, Snapshots/
 // transfers states, Duties/ has the leaders' background tasks (`LeaderDuty`), System/ plans voters
-// and layouts, Health/ watches disks, clocks, links and divergence, Secrets/ and Users/ handle
-// master keys and sign-ins, Sync/ notes what sync clients have seen, and Relay/ connects editors.
+// and layouts, Health/ watches disks, clocks, links and divergence, Witness/ confirms that no row
+// is missing, Secrets/ and Users/ handle master keys and sign-ins, Sync/ notes what sync clients
+// have seen, and Relay/ connects editors.
 // Whatever calls servers outside the cluster is in Integrations, which is a `MetaPlugin`.
 
 import Catalog
@@ -463,6 +464,9 @@ package actor MetaNode {
         self.groupOrder.compactMap { id in
             var report: NodeReport.Replica? = self.groups[id].map {
                 .init(id, $0, self.dutyReports.repairs(of: id), self.cluster.layout)
+            }
+            if self.cluster.isSupportedByAllNodes(.release04) {
+                report?.damage = self.groups[id]?.rows.problem
             }
             report?.outbox = self.dutyReports.outbox(of: id)
             report?.events = self.dutyReports.eventBacklogs.withLock { $0[id] }

@@ -242,6 +242,7 @@ extension ClusterStatus {
     private static func damage(_ replica: NodeReport.Replica) -> String? {
         let group = "group \(replica.group)"
         if replica.isRecovering { return "is recovering lost entries of the log of \(group)" }
+        if let damage = replica.damage { return "has found damage in \(group): \(damage)" }
         if replica.isFenced { return "contradicts the majority of \(group)" }
         return replica.differsFrom.first.map { "differs from node \($0) in \(group)" }
     }

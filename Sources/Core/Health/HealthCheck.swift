@@ -114,7 +114,8 @@ public enum HealthCheck: String, CaseIterable, Codable, Sendable {
         case .splitBlocked: "Give the meta nodes what they lack, or add five more."
         case .copiesMissing: "Repair is automatic. It needs enough running stores with free space."
         case .codingUnsafe: "Add a store, balance the zones, or see holdfast coding plan."
-        case .replicaDamaged: "Keep all other nodes running while it recovers, and check its disk."
+        case .replicaDamaged:
+            "Keep all nodes running, and check the disk. A sole copy needs a restore."
         case .replicaSetAside: "Export it to recover its files, then run holdfast node dismiss."
         case .clockSkew: "Fix the node's time synchronization (NTP)."
         case .certificateExpiring: "See the node's log for why it wasn't renewed, or replace it."

@@ -88,6 +88,10 @@ import Wire
         public var outbox: Outbox?
         /// The undelivered events of the group's buckets, if this replica leads.
         public var events: Outbox?
+        /// What is wrong with the rows, as a phrase. It is sent only if all nodes know the field.
+        @Limit(NodeReport.maxTextBytes) public var damage: String?
+
+        private var isWellFormed: Bool { NodeReport.isPrintable(self.damage ?? "") }
     }
 
     @Wire public struct Outbox: WireMessage, Codable, Equatable {

@@ -18,7 +18,7 @@ import Telemetry
 /// those that an operator can change.
 package struct NodeOptions: Sendable {
     /// The version of this release.
-    package static let version = "0.3.0"
+    package static let version = "0.4.0"
 
     package var identityDirectory: String
     package var dataDirectory: String

@@ -371,5 +371,8 @@ package struct NodeSettingGroup: Sendable {
             .duration(
                 "recount-interval", Self.upToAWeek, \.sweep.recountPeriod,
                 "How often the references to chunks are recounted."),
+            .duration(
+                "comparison-interval", Self.upToAWeek, \.sweep.comparisonPeriod,
+                "How often the replicas of the metadata are read and compared."),
         ])
 }

@@ -47,7 +47,7 @@ final class DurabilityChecker: DiskObserver {
         self.cluster = cluster
         cluster.simulator.observers.append(self)
         for state in cluster.machines.flatMap({ cluster.node(on: $0)?.meta?.states.all ?? [] }) {
-            guard let store = state.store as? SimulatedStore else { continue }
+            guard let store = state.store.base as? SimulatedStore else { continue }
             self.load([BackupRows.chunks], of: state.group, from: store)
         }
     }

@@ -376,6 +376,8 @@ package struct SimulatedClusterSettings: Sendable {
         self.sweep.graceWhenFull = .seconds(2)
         self.sweep.period = .milliseconds(500)
         self.sweep.recountPeriod = .seconds(10)
+        // Tests that count a request's work would count a comparison too.
+        self.sweep.comparisonDelay = self.sweep.comparisonPeriod
         self.disk.ballastBytes = 128 << 10
         self.disk.lowSpaceBytes = 512 << 10
         self.sweep.uploadTimeout = .seconds(30)

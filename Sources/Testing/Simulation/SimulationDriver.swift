@@ -169,6 +169,9 @@ extension SimulationDriver {
             if let machine = plan.rottingDisk {
                 group.addTask { try await self.rot(self.machines[machine], until: end) }
             }
+            if let (machine, time) = plan.skippingStore {
+                group.addTask { try await cluster.skipRows(on: machine, after: time, until: end) }
+            }
             for (machine, disk, fault, time) in plan.chunkDiskFaults {
                 group.addTask {
                     let (machine, span) = (
@@ -330,7 +333,10 @@ extension SimulationDriver {
         }
         // Data stamped by a clock that was ahead stays within its grace period until that time. The
         // check then repeats until the timeout, and each round reads the rows of all chunks.
-        let mayKeepGarbage = self.plan.faults.events.contains(where: \.fault.setsClock)
+        // A replica that was set aside keeps the chunks that it references.
+        let mayKeepGarbage =
+            self.plan.faults.events.contains(where: \.fault.setsClock)
+            || self.plan.skippingStore != nil
         var checker = StoreChecker(cluster: self.cluster)
         if mayKeepGarbage { checker.pause = .seconds(4) }
         let findings = try await checker.settle(stores, within: timeout)

@@ -44,6 +44,9 @@ package struct SimulationPlan: Sendable {
     package private(set) var rottingDisk: Int?
     /// The machine whose disk flips reads or misdirects writes. It is one of those named here.
     package private(set) var corruptingDisk: Int?
+    /// The machine whose states leave rows out of scans, and from when. If one of those named here
+    /// may be lost, it is that one.
+    package private(set) var skippingStore: (machine: Int, time: Duration)?
     /// The faults that begin when the others heal, and under which the rest must serve.
     package private(set) var permanentFailures: [(machine: Int, fault: PermanentFailure)] = []
 
@@ -84,6 +87,7 @@ package struct SimulationPlan: Sendable {
         self.chooseSettings()
         self.addDiskErrors(span: settings.span, SeededGenerator(seed: StableHash.mix(~seed)))
         if seed % 5 == 4 { self.chooseScenario(SeededGenerator(seed: seed)) }
+        self.addComparisons(span: settings.span, SeededGenerator(seed: StableHash.mix(seed &* 3)))
         guard self.cluster.nodeCount >= 4, seed.isMultiple(of: 2) else { return }
         self.changesCoding = true
         // Two unequal zones allow no code.
@@ -109,6 +113,24 @@ package struct SimulationPlan: Sendable {
         let scenario = generator.pick(SafetyScenario.allCases.filter { $0.fits(self.cluster) })
         scenario?.adjust(&self.cluster)
         self.scenario = scenario
+    }
+
+    /// Has replicas compare their rows, and in half of the runs gives them something to find.
+    private mutating func addComparisons(span: Duration, _ seed: SeededGenerator) {
+        // Each comparison would read a row for each of 65,536 slots.
+        guard !self.cluster.hasAllSlots else { return }
+        var generator = seed
+        self.cluster.sweep.comparisonPeriod = generator.chance(0.5) ? .seconds(8) : .seconds(40)
+        self.cluster.sweep.comparisonDelay = self.cluster.sweep.comparisonPeriod / 2
+        // A replica that is set aside fails a health check, which a scenario would wait for.
+        guard self.scenario == nil, generator.chance(0.5) else { return }
+        let loss =
+            self.corruptingDisk ?? self.failingDisk?.machine ?? self.lostDisk?.machine
+            ?? self.permanentFailures.first?.machine
+        self.skippingStore = (
+            loss ?? generator.below(self.cluster.nodeCount),
+            generator.duration(in: (span / 10)...(span / 2))
+        )
     }
 
     /// Any disk may report errors. Only a machine that already counts as a loss may corrupt data.

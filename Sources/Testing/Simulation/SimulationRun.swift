@@ -57,6 +57,8 @@ package struct SimulationReport: Sendable {
     package let badFrameCount: UInt64
     /// The number of reads and writes that suffered a `DiskError`.
     package let diskErrorCount: Int
+    /// The number of times that a witness contradicted a replica's rows.
+    package let disagreementCount: UInt64
     /// The number of times that fragments replaced a referenced chunk's copies.
     package let conversionCount: Int
     /// The rare paths that were forced at least once.
@@ -91,6 +93,7 @@ package struct SimulationReport: Sendable {
             + " comparisons=\(self.stateComparisons) promises=\(self.promises) scenario=\(scenario)"
             + " truncations=\(self.truncationCount) bad_frames=\(self.badFrameCount)"
             + " disk_errors=\(self.diskErrorCount) coded=\(self.conversionCount)"
+            + " disagreements=\(self.disagreementCount)"
             + " snapshots=\(self.snapshotCount) table=\(self.groupTableVersion)"
             + " rare=\(rare.isEmpty ? "none" : rare)"
             + " virtual_ms=\(milliseconds) steps=\(self.stepCount)"
@@ -111,6 +114,7 @@ package struct SimulationReport: Sendable {
 /// 6. With erasure coding, P1 holds on the disks at every instant (`DurabilityChecker`).
 /// 7. Whatever the cluster calls safe or lost is so on the disks (`AnswerChecker`).
 /// 8. Every hash in a drive equals that of the bytes that it names (`HashChecker`).
+/// 9. No witness contradicts a replica unless its scans skip rows, and then no file is lost.
 package final class SimulationRun {
     package let simulator: Simulator
     package let cluster: SimulatedCluster
@@ -157,6 +161,10 @@ package final class SimulationRun {
         if outcome.ending == .finished {
             self.violations += try self.replicas.settle(self.cluster)
         }
+        let disagreementCount = self.sum { $0.meta?.dutyReports.comparison.disagreements.value }
+        if disagreementCount > 0, driver.plan.skippingStore == nil {
+            self.violations.append("a witness contradicted rows that are complete")
+        }
         let found = driver.workloads.flatMap { workload in
             workload.violations.map { "\(type(of: workload).name): \($0)" }
         }
@@ -173,6 +181,7 @@ package final class SimulationRun {
             }.max() ?? 0,
             badFrameCount: self.sum { $0.store?.counters.badFrames.value },
             diskErrorCount: self.simulator.nodes.flatMap(\.disks).reduce(0) { $0 + $1.errorCount },
+            disagreementCount: disagreementCount,
             conversionCount: durability?.conversionCount ?? 0, rarePaths: driver.hooks.taken,
             time: self.simulator.now - Instant(nanoseconds: 0),
             stepCount: self.simulator.stepCount, traceHash: self.simulator.trace.hash)

@@ -72,7 +72,7 @@ import Wire
                 MetaCallKind.snapshotWanted, MetaCallKind.forwarded, MetaCallKind.heldMasterKeys,
                 EdgeMessageKind.resumeJobs.rawValue, EdgeMessageKind.assignWork.rawValue,
                 StoreCallKind.holdings, MetaCallKind.configSecrets, MetaCallKind.groupSizes,
-                MetaCallKind.history,
+                MetaCallKind.history, MetaCallKind.rowPage,
             ])
     }
 

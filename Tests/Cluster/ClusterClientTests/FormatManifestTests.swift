@@ -8,7 +8,8 @@ import Testing
 @Suite struct FormatManifestTests {
     /// The formats that each version after the first introduced.
     private static let added: [UInt16: [String]] = [
-        4: ["kind 115", "kind 116", "kind 117", "kind 1a0", "kind 402", "kind 403"]
+        4: ["kind 115", "kind 116", "kind 117", "kind 1a0", "kind 402", "kind 403"],
+        5: ["kind 135"],
     ]
 
     @Test func `a call changes only with a new cluster version`() throws {

@@ -19,8 +19,9 @@ struct DriveChecker {
         }
     }
 
-    /// Checks that every row of a group decodes.
+    /// Checks that every row of a group decodes, and that a cross-check misses none.
     static func checkRows(of group: CatalogGroup) throws {
+        #expect(try RowCrossCheckTests.finding(in: group.store.snapshot()) == nil)
         for family in CatalogFamilies.all {
             let cursor = group.store.scan(family, .all)
             while let row = try cursor.next() {

@@ -85,7 +85,7 @@ struct SlotMoveGroups {
 
     /// Copies rows under concurrent writes and transfers ownership. Returns the number of batches.
     mutating func copy(_ slots: SlotRange, limitBytes: Int, work: Int) throws -> UInt64 {
-        var copy = SlotCopy(of: slots)
+        var copy = SlotCopy(of: slots, in: self.source.store.snapshot())
         var written: [SlotRowName] = []
         var batch: UInt64 = 0
         while !copy.isFinished {

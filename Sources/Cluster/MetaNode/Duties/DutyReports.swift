@@ -11,6 +11,7 @@ package final class DutyReports: Sendable {
     package let sweep: SweepCounters
     package let slotMoves: SlotMoveCounters
     package let recount: RecountCounters
+    package let comparison: ComparisonReports
     /// The groups that this node is recounting, or resting from, whatever the term.
     let recounting = Mutex<Set<GroupID>>([])
     package let repair: RepairGauges
@@ -37,6 +38,7 @@ package final class DutyReports: Sendable {
         self.sweep = SweepCounters(registry)
         self.slotMoves = SlotMoveCounters(registry)
         self.recount = RecountCounters(registry)
+        self.comparison = ComparisonReports(registry)
         self.repair = RepairGauges(registry)
         self.webhooks = (
             registry.counter(

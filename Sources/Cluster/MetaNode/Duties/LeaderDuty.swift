@@ -94,6 +94,7 @@ package struct LeaderContext: Sendable {
             self.start(IndexBuilder(self))
             self.startDelivering(IndexDelivery(self))
         }
+        self.start(RowComparison(self))
         self.meta.services.plugin.startDuties(self)
     }
 
@@ -147,6 +148,15 @@ package struct LeaderContext: Sendable {
         await self.meta.noteClock(error: error, of: self.group)
     }
 
+    /// Returns the time until the group's next turn in a period. Turns are at fixed times, so that
+    /// elections don't postpone them, and each group has its own offset.
+    func timeUntilTurn(in period: Duration) -> Duration {
+        let period = UInt64(period.wholeNanoseconds / 1_000_000)
+        let now = UInt64(clamping: self.environment.wallClock.milliseconds)
+        let offset = StableHash.mix(UInt64(self.group.rawValue))
+        return .milliseconds(period - (now &+ offset) % period)
+    }
+
     // MARK: Calling out
 
     package var masterKeys: MasterKeyRing { self.meta.secrets.masterKeys }
@@ -178,21 +188,11 @@ package struct LeaderContext: Sendable {
     }
 
     /// Runs reads of the group's state in the blocking pool.
-    ///
-    /// Corrupt data has the state verified and replaced. No query may ever touch that block, and
-    /// the duty would then fail for as long as this node leads.
     func blocking<Value: Sendable>(
         _ lane: BlockingLane = .metadata,
         _ work: @escaping @Sendable () throws(StoreError) -> Value
     ) async throws(StoreError) -> Value {
-        do throws(StoreError) {
-            return try await self.environment.blocking(lane, throwing: work)
-        } catch {
-            if case .corrupt = error, let state = self.state {
-                self.meta.spawn { meta in await meta.comparison.verify(state, on: meta) }
-            }
-            throw error
-        }
+        try await self.environment.blocking(lane, throwing: work)
     }
 
     /// Proposes commands in one entry and returns their results, or `nil` if they were postponed or

@@ -12,7 +12,8 @@ import Telemetry
 /// over partitions of the chunks, and recounts a partition that differs. Corrections are proposed
 /// as deltas, which stay valid if the state has changed since. A count that falls to zero leads to
 /// the usual deletion after the grace period. A count that rises also revives a chunk that was
-/// wrongly marked for deletion.
+/// wrongly marked for deletion. A manifest that the scan has missed looks like counts that are too
+/// high, so those are lowered only after a second recount, of a view that has a `Witness`.
 ///
 /// A large group takes hours, so elections must neither postpone nor end a recount. It is due at
 /// fixed times, and a deposed leader finishes it. That node logs what it finds, but can correct it
@@ -39,12 +40,8 @@ struct ReferenceRecount: LeaderDuty {
     /// The state was replaced or fenced, or the node is stopping.
     private struct Interrupted: Error {}
 
-    /// Returns the time until the group's next turn. Each group has its own offset in the period.
     func defaultPause() -> Duration {
-        let period = UInt64(self.lead.settings.sweep.recountPeriod.wholeNanoseconds / 1_000_000)
-        let now = UInt64(clamping: self.lead.environment.wallClock.milliseconds)
-        let offset = StableHash.mix(UInt64(self.lead.group.rawValue))
-        return .milliseconds(period - (now &+ offset) % period)
+        self.lead.timeUntilTurn(in: self.lead.settings.sweep.recountPeriod)
     }
 
     func step() async throws(StoreError) -> Duration? {
@@ -63,38 +60,61 @@ struct ReferenceRecount: LeaderDuty {
     }
 
     private func recount(_ state: GroupState) async throws {
-        let view = CatalogView(state.store.snapshot())
-        let asOf = try await self.lead.blocking { () throws(StoreError) in
-            try view.applied()?.index ?? .zero
+        let found = try await self.differences(in: state.store.snapshot(), of: state)
+        // Raising a count destroys nothing, and may be urgent, so it waits for no witness.
+        await self.correct(found.corrections.filter { $0.delta > 0 }, asOf: found.asOf)
+        let tooHigh = found.corrections.count { $0.delta < 0 }
+        do {
+            if tooHigh > 0 { try await self.lower() }
+        } catch  where error is Witness.Objection || error is GroupRefusal {
+            self.lead.reports.recount.skipped.add(UInt64(tooHigh))
+            self.lead.logger.error(
+                "recount lowers no count",
+                ["group": "\(self.lead.group)", "chunks": "\(tooHigh)", "reason": "\(error)"])
         }
-        let corrections = try await self.differences(in: view, of: state)
-        let verdicts = corrections.isEmpty ? [] : await self.correct(corrections, asOf: asOf)
-        let counters = self.lead.reports.recount
-        counters.recounts.add()
-        counters.corrected.add(UInt64(verdicts.count { $0 == .done }))
-        counters.lost.add(UInt64(verdicts.count { $0 == .lost }))
+        self.lead.reports.recount.recounts.add()
+    }
+
+    /// Recounts a view that has a witness, and lowers the counts that are too high there.
+    private func lower() async throws {
+        let witness = try await Witness.open(
+            RowInterval.all, of: self.lead.group, on: self.lead.meta)
+        await witness.run()
+        _ = try witness.result?.get()
+        let found = try await self.differences(in: witness.view, of: witness.state, witness)
+        let lowered = found.corrections.filter { $0.delta < 0 }
+        guard lowered.count <= Self.maxLowered else {
+            throw Witness.Objection.contradicted("\(lowered.count) counts are too high")
+        }
+        await self.correct(lowered, asOf: found.asOf)
     }
 
     /// Recounts the parts whose sums differ, and divides those whose tally doesn't fit in memory.
     private func differences(
-        in view: CatalogView, of state: GroupState
-    ) async throws -> [CorrectReferences.Correction] {
-        var parts = try await self.scan(view, of: state, ReferenceSums()).differing
+        in snapshot: any OrderedSnapshot, of state: GroupState, _ witness: Witness? = nil
+    ) async throws -> (corrections: [CorrectReferences.Correction], asOf: LogIndex) {
+        let view = CatalogView(snapshot)
+        let asOf = try await self.lead.blocking { () throws(StoreError) in
+            try view.applied()?.index ?? .zero
+        }
+        var parts = try await self.scan(view, of: state, witness, ReferenceSums()).differing
         var corrections: [CorrectReferences.Correction] = []
         while !parts.isEmpty, corrections.count < Self.correctionsPerRecount {
             let part = parts.removeFirst()
             let tally = try await self.scan(
-                view, of: state, ReferenceTally(part, limit: Self.chunksPerTally))
-            corrections += tally.corrections
+                view, of: state, witness, ReferenceTally(part, limit: Self.chunksPerTally))
+            corrections += try await self.lead.blocking { () throws(StoreError) in
+                try tally.corrections(in: view)
+            }
             guard tally.isOverfull, part.isDivisible else { continue }
-            let sums = try await self.scan(view, of: state, ReferenceSums(within: part))
+            let sums = try await self.scan(view, of: state, witness, ReferenceSums(within: part))
             parts = sums.differing + parts
         }
-        return Array(corrections.prefix(Self.correctionsPerRecount))
+        return (Array(corrections.prefix(Self.correctionsPerRecount)), asOf)
     }
 
     private func scan<Count: ReferenceCounting & Sendable>(
-        _ view: CatalogView, of state: GroupState, _ count: Count
+        _ view: CatalogView, of state: GroupState, _ witness: Witness?, _ count: Count
     ) async throws -> Count {
         var scan = ReferenceScan()
         var count = count
@@ -113,38 +133,31 @@ struct ReferenceRecount: LeaderDuty {
                 self.lead.state?.feed === state.feed
             else { throw Interrupted() }
         }
+        _ = try await witness?.confirms(scan.digest, in: [CatalogFamilies.manifests])
         return count
     }
 
-    /// Proposes the plausible corrections and returns their verdicts.
-    private func correct(
-        _ corrections: [CorrectReferences.Correction], asOf: LogIndex
-    ) async -> [ChunkVerdict] {
-        let lowered = corrections.count { $0.delta < 0 }
+    private func correct(_ corrections: [CorrectReferences.Correction], asOf: LogIndex) async {
+        guard let first = corrections.first else { return }
         self.lead.logger.error(
             "recount found wrong reference counts",
             [
                 "group": "\(self.lead.group)", "chunks": "\(corrections.count)",
-                "lowered": "\(lowered)", "first": "\(corrections[0].key)",
+                "lowered": "\(corrections.count { $0.delta < 0 })", "first": "\(first.key)",
             ])
-        let isPlausible = lowered <= Self.maxLowered
-        let accepted = isPlausible ? corrections : corrections.filter { $0.delta > 0 }
-        self.lead.reports.recount.skipped.add(UInt64(corrections.count - accepted.count))
-        guard !accepted.isEmpty else { return [] }
-        let correct = CorrectReferences(asOf: asOf, chunks: accepted)
+        let correct = CorrectReferences(asOf: asOf, chunks: corrections)
         let results = await self.lead.propose([AnyCommand(correct)])
-        guard
-            let verdicts = results?.first?.read(as: CorrectReferences.Outcome.self)?.verdicts
-        else { return [] }
-        if let place = verdicts.firstIndex(of: .lost) {
-            self.lead.logger.error(
-                "objects reference deleted chunks",
-                [
-                    "group": "\(self.lead.group)", "chunks": "\(verdicts.count { $0 == .lost })",
-                    "first": "\(accepted[place].key)",
-                ])
-        }
-        return verdicts
+        let verdicts = results?.first?.read(as: CorrectReferences.Outcome.self)?.verdicts ?? []
+        let (counters, lostCount) = (self.lead.reports.recount, verdicts.count { $0 == .lost })
+        counters.corrected.add(UInt64(verdicts.count { $0 == .done }))
+        counters.lost.add(UInt64(lostCount))
+        guard let place = verdicts.firstIndex(of: .lost) else { return }
+        self.lead.logger.error(
+            "objects reference deleted chunks",
+            [
+                "group": "\(self.lead.group)", "chunks": "\(lostCount)",
+                "first": "\(corrections[place].key)",
+            ])
     }
 }
 
@@ -163,7 +176,9 @@ package struct RecountCounters: Sendable {
             help: "Chunks whose reference count a recount corrected.")
         self.skipped = registry.counter(
             "holdfast_recount_corrections_skipped_total",
-            help: "Corrections skipped because a recount would have lowered too many counts.")
+            help:
+                "Counts that a recount left too high, because they were too many or had no witness."
+        )
         self.lost = registry.counter(
             "holdfast_recount_chunks_lost_total",
             help: "Referenced chunks whose deletion had been authorized. Must be 0.")

@@ -20,6 +20,7 @@ import Telemetry
 /// - A slot never has two owners. The old group releases it before the new one adopts it, and takes
 ///   it back only after the new one is *fenced*, here meaning that it refuses earlier epochs.
 /// - The new group adopts only after it has every write that the old one applied.
+/// - The slots are released only after a `Witness` has confirmed that the scan missed no row.
 /// - The old rows are dropped only after the adoption.
 /// - An attempt may stop anywhere. The record of changed rows is only in this leader's memory, so
 ///   the next attempt copies everything again, unless the slots were adopted.
@@ -39,6 +40,8 @@ struct SlotMover: LeaderDuty {
     static let name = "slot moves"
     /// Attempts that keep failing sooner than this make no progress, whatever they copy.
     private static let minAttempt = Duration.seconds(60)
+    /// How often a copy that has nothing to send looks for its witness's verdict.
+    private static let witnessPause = Duration.milliseconds(20)
     private let lead: LeaderContext
     /// Whether an attempt, perhaps the former leader's, may have left slots without an owner.
     private var isInDoubt = true
@@ -178,20 +181,8 @@ struct SlotMover: LeaderDuty {
         // no write falls between the two.
         let ticket = state.watch.begin(move.slots)
         defer { state.watch.end(ticket) }
-        var copy = SlotCopy(of: move.slots)
         var batch: UInt64 = 0
-        var roundsBehind = 0
-        while true {
-            let rows = try await self.read(&copy, state, ticket)
-            if !rows.isEmpty { try await self.copy(rows, of: move, &batch) }
-            // No group owns the slots while the last rows are sent, so there must be few. A busy
-            // slot may never get there, so the rounds are limited, and `gapBytes` bounds the gap.
-            if copy.hasScannedAll {
-                roundsBehind += 1
-                let areFew = rows.count <= self.settings.fewRows
-                if areFew || roundsBehind >= self.settings.maxRoundsBehind { break }
-            }
-        }
+        var copy = try await self.catchUp(move, state, ticket, &batch)
         // Release the slots only if the target has free space. A full group refuses even an empty
         // batch.
         try await self.importBatch(
@@ -217,6 +208,35 @@ struct SlotMover: LeaderDuty {
                 "move": "\(move.id)", "batches": "\(batch)",
                 "gap": "\(self.lead.now - given)",
             ])
+    }
+
+    /// Copies the rows until a witness has confirmed the scan, and few changes are left.
+    private func catchUp(
+        _ move: SlotMove, _ state: GroupState, _ ticket: SlotWatch.Ticket, _ batch: inout UInt64
+    ) async throws -> SlotCopy {
+        let witness = try await Witness.open(
+            RowInterval.rows(of: move.slots), of: self.lead.group, on: self.lead.meta)
+        guard witness.state.feed === state.feed else { throw MoveError.over }
+        self.lead.spawn { await witness.run() }
+        defer { witness.cancel() }
+        var copy = SlotCopy(of: move.slots, in: witness.view)
+        var (roundsBehind, pagesRead) = (0, witness.pagesRead)
+        while true {
+            let rows = try await self.read(&copy, state, ticket)
+            if !rows.isEmpty { try await self.copy(rows, of: move, &batch) }
+            guard copy.hasScannedAll else { continue }
+            guard try await witness.confirms(copy.digest) else {
+                if pagesRead < witness.pagesRead { self.noteBatch() }
+                pagesRead = witness.pagesRead
+                if rows.isEmpty { _ = await self.lead.isLeading(after: Self.witnessPause) }
+                continue
+            }
+            // No group owns the slots while the last rows are sent, so there must be few. A busy
+            // slot may never get there, so the rounds are limited, and `gapBytes` bounds the gap.
+            roundsBehind += 1
+            let areFew = rows.count <= self.settings.fewRows
+            if areFew || roundsBehind >= self.settings.maxRoundsBehind { return copy }
+        }
     }
 
     /// Reads the next batch.

@@ -26,6 +26,10 @@ package struct SweepSettings: Sendable, Equatable {
     package var recountPeriod: Duration = .seconds(6 * 3_600)
     /// The pause between a recount's steps: about 40 MB/s with 4 KiB manifests.
     package var recountPause: Duration = .milliseconds(100)
+    /// The time between comparisons of a group's replicas, which read all of its rows.
+    package var comparisonPeriod: Duration = .seconds(24 * 3_600)
+    /// The time until a node's first comparison of a group, and until the next after a failed one.
+    package var comparisonDelay: Duration = .seconds(60)
 
     package init() {}
 }

@@ -44,8 +44,7 @@ final class GroupDriver {
     /// Whether the state differs from the majority's. A fenced replica neither leads nor serves
     /// reads.
     var isFenced = false
-    /// Whether the state has a corrupt block. Matching digests then don't lift the fence.
-    var isCorrupt = false
+    var rows = RowHealth()
     /// Whether the log differs from the majority's. The replica then sends nothing, and is set
     /// aside and rebuilt.
     var hasLogDiverged = false
@@ -123,10 +122,11 @@ final class GroupDriver {
         !self.isHalted && self.applied > self.metadata.hardState.commit
     }
 
-    /// Fails all waiting callers.
+    /// Fails all waiting callers, and releases the pinned views.
     func giveUpAll() {
         self.evaluator.refuseAll(.notLeader(hint: nil))
         self.waiters.giveUpAll()
+        self.rows.pins = ReplicaPins()
         self.waitsForQuiet.take()?.resume(returning: false)
     }
 }
@@ -227,6 +227,8 @@ struct AppliedRun: Sendable {
         let digest: ReplicaDigest
     }
     var outcomes: [Outcome] = []
+    /// The views that `PinView` entries have asked for.
+    var pins: [(index: LogIndex, view: any OrderedSnapshot)] = []
     var through: LogIndex
     /// The log time of the last entry, or `nil` if none was applied.
     var time: Timestamp?
@@ -237,7 +239,7 @@ struct AppliedRun: Sendable {
 extension GroupState {
     /// Applies committed entries in order. Each entry's writes and its index form one batch. The
     /// store has no write-ahead log; after a crash, the Raft log is replayed instead. Blocking.
-    func apply(_ entries: [Entry], after applied: LogIndex) -> AppliedRun {
+    func apply(_ entries: [Entry], after applied: LogIndex, pinsViews: Bool = true) -> AppliedRun {
         var run = AppliedRun(through: applied)
         var invalidated: [(index: LogIndex, invalidations: [Invalidation])] = []
         invalidated.reserveCapacity(entries.count)
@@ -249,6 +251,9 @@ extension GroupState {
                 let result = try self.catalog.apply(entry, reading: self.store)
                 try self.store.write(result.batch, .unlogged)
                 self.watch.note(result.batch)
+                if pinsViews, result.pinsView {
+                    run.pins.append((entry.index, self.store.snapshot()))
+                }
                 run.batchBytes += result.batch.sizeBytes
                 run.outcomes.append(
                     .init(

@@ -7,22 +7,6 @@ extension GroupState {
         try CatalogView(self.store.snapshot()).answer(query)
     }
 
-    /// Reads every pair, so that the store verifies all of its blocks. Blocking.
-    ///
-    /// - Returns: What is corrupt, if anything is.
-    func findCorruption() throws(StoreError) -> String? {
-        do throws(StoreError) {
-            for family in CatalogFamilies.all {
-                let cursor = self.store.scan(family, .all)
-                while try cursor.next() != nil {}
-            }
-            return nil
-        } catch {
-            guard case .corrupt(let reason) = error else { throw error }
-            return reason
-        }
-    }
-
     /// Answers a query without blocking. Returns `nil` if it scans rows or misses the cache.
     ///
     /// - Parameter maxBytes: The most that it decodes, since it may run on Raft's loop. A bucket's
@@ -45,6 +29,24 @@ extension GroupState {
             return answer
         } catch {
             return nil
+        }
+    }
+}
+
+extension OrderedStore {
+    /// Reads every pair of a state, so that the store verifies all of its blocks. Blocking.
+    ///
+    /// - Returns: What is corrupt, if anything is.
+    func findCorruption() throws(StoreError) -> String? {
+        do throws(StoreError) {
+            for family in CatalogFamilies.all {
+                let cursor = self.scan(family, .all)
+                while try cursor.next() != nil {}
+            }
+            return nil
+        } catch {
+            guard case .corrupt(let reason) = error else { throw error }
+            return reason
         }
     }
 }

@@ -9,7 +9,7 @@ package struct GroupState: Sendable {
     package let group: GroupID
     /// A number that increases whenever the group's state is replaced, as by a snapshot.
     package let generation: UInt64
-    package let store: any OrderedStore
+    package let store: WatchedStore
     let catalog: Catalog
     let feed: InvalidationFeed
     let watch = SlotWatch()
@@ -21,7 +21,7 @@ package struct GroupState: Sendable {
         self.feed = InvalidationFeed(capacity: invalidationsKept)
         self.group = group
         self.generation = generation
-        self.store = store
+        self.store = WatchedStore(store)
         self.catalog = Catalog(group: group)
     }
 

@@ -78,8 +78,8 @@ extension MetaNode {
                 return try await request.serve {
                     try await self.snapshotSender.views.answer($0, on: self)
                 }
-            case MetaCallKind.snapshotManifest...MetaCallKind.snapshotWanted:
-                return try await self.answerSnapshotCall(request, from: peer)
+            case MetaCallKind.snapshotManifest...MetaCallKind.snapshotWanted, MetaCallKind.rowPage:
+                return try await self.answerReplicaCall(request, from: peer)
             default:
                 return try await SecretCalls(self).answer(request, from: caller)
             }
@@ -96,10 +96,14 @@ extension MetaNode {
         }
     }
 
-    private nonisolated func answerSnapshotCall(_ request: PeerRequest, from peer: NodeID)
+    private nonisolated func answerReplicaCall(_ request: PeerRequest, from peer: NodeID)
         async throws -> PeerReply
     {
         switch request.kind {
+        case MetaCallKind.rowPage:
+            let page = await RowPageCalls.answer(
+                try RowPageRequest(decoding: request.head), on: self)
+            return .response(PeerResponse(fitting: page.encoded))
         case MetaCallKind.snapshotManifest:
             return self.snapshotSender.registry.answer(
                 try SnapshotManifestRequest(decoding: request.head), from: peer)
@@ -160,6 +164,12 @@ extension MetaNode {
             if let forwarder, try !CallTable.allows(command: command, from: forwarder) {
                 throw CallFailure(.forbidden(to: forwarder))
             }
+        }
+        do {
+            try await OrphanWitness.confirm(
+                proposals.lazy.flatMap(\.call.commands), in: group, on: self)
+        } catch let refusal as GroupRefusal {
+            return proposals.map { _ in ProposeResponse.refused(refusal).encoded }
         }
         return try await self.propose(proposals, in: group).map {
             guard let response = $0 else { throw Self.outcomeUnknown }
@@ -277,9 +287,6 @@ extension MetaNode {
             return try await self.services.queries.answer(
                 query, from: state, applied: reached, on: self, waitingOn: loop)
         } catch let error as StoreError {
-            if case .corrupt = error {
-                self.spawn { meta in await meta.comparison.verify(state, on: meta) }
-            }
             guard let current = self.states[state.group], current.generation > state.generation,
                 current.feed.through ?? .zero >= reached
             else { throw error }

@@ -32,7 +32,12 @@ extension MetaNode {
             self.beginHeartbeatRound()
         }
         self.tick(passed.afterHeartbeat)
-        for group in self.groupOrder { self.flushIfDue(group, at: now) }
+        for group in self.groupOrder {
+            self.flushIfDue(group, at: now)
+            guard let driver = self.groups[group] else { continue }
+            driver.rows.pins.expire(at: now)
+            self.comparison.verifyIfDue(driver, on: self)
+        }
         self.reclaimIfDue(at: now)
         self.checkGroupsIfDue(at: now)
     }

@@ -41,6 +41,9 @@ extension MetaNode {
         driver.flushing.lastApplied = self.environment.now
         self.counters.batches.applied.add()
         self.counters.entriesApplied.add(UInt64(run.outcomes.count))
+        for pin in run.pins {
+            driver.rows.pins.add(pin.view, at: pin.index, now: self.environment.now)
+        }
         for outcome in run.outcomes {
             driver.waiters.decide(outcome, leader: driver.replica.leader)
             self.comparison.applied(outcome, driver, on: self)

@@ -104,24 +104,57 @@ final class ReplicaComparison: Sendable {
     /// The minimum time between two verifications of a state.
     private static let verificationPause: Duration = .seconds(5)
 
-    /// Reads a state in full after a read met corrupt data, and fences it if a block is corrupt.
-    /// The read's error alone proves too little: a row that doesn't decode is the same on every
-    /// replica. A sole voter keeps its state, because nothing could replace it.
-    func verify(_ state: GroupState, on meta: isolated MetaNode) async {
-        let group = state.group
-        guard meta.groups[group]?.replica.members.voters != [meta.node],
-            self.verified.withLock({ $0.insert(group).inserted })
+    /// Starts a verification if a read of the state has met corrupt data.
+    func verifyIfDue(_ driver: GroupDriver, on meta: isolated MetaNode) {
+        let state = driver.state
+        guard !driver.isFenced, !self.verified.withLock({ $0.contains(state.group) }),
+            state.store.takeCorruption()
         else { return }
-        defer { self.verified.withLock { _ = $0.remove(group) } }
-        let reason = await meta.environment.blocking(.scan) { () -> String? in
-            do throws(StoreError) { return try state.findCorruption() } catch { return nil }
+        self.verified.withLock { _ = $0.insert(state.group) }
+        meta.spawn { meta in await self.verify(state, on: meta) }
+    }
+
+    /// Reads a state in full, because one failed read may have been a passing error.
+    private func verify(_ state: GroupState, on meta: isolated MetaNode) async {
+        defer { self.verified.withLock { _ = $0.remove(state.group) } }
+        var reason: String?
+        if case .corruptBlock(let known) = meta.groups[state.group]?.rows.damage {
+            reason = known
+        } else {
+            reason = await meta.environment.blocking(.scan) { () -> String? in
+                do throws(StoreError) { return try state.store.base.findCorruption() } catch {
+                    return nil
+                }
+            }
         }
-        if let reason, let driver = meta.groups[group], driver.state.generation == state.generation
-        {
-            driver.isCorrupt = true
-            self.fence(driver, because: "is corrupt (\(reason))", at: driver.applied, on: meta)
-        }
+        if let reason { await self.found(corruption: reason, in: state, on: meta) }
         do { try await meta.loop.sleep(for: Self.verificationPause) } catch { return }
+    }
+
+    /// Has a state with a corrupt block replaced, unless it is the group's last. All else in that
+    /// one is still readable, and nothing could replace it.
+    func found(corruption reason: String, in state: GroupState, on meta: isolated MetaNode) async {
+        guard let driver = meta.groups[state.group], driver.state.feed === state.feed else {
+            return
+        }
+        if driver.rows.damage == nil {
+            // This comes first, so that of several that ask each other, the last keeps its state.
+            driver.rows.damage = .corruptBlock(reason)
+            self.logger.error(
+                "local state has a corrupt block", ["group": "\(state.group)", "reason": reason])
+        }
+        guard await RowPageCalls.hasIntactPeer(driver, on: meta),
+            meta.groups[state.group] === driver, driver.state.feed === state.feed
+        else { return }
+        self.giveUp(driver, because: .corruptBlock(reason), on: meta)
+    }
+
+    /// Fences a state until a snapshot has replaced it.
+    func giveUp(_ driver: GroupDriver, because damage: RowHealth.Damage, on meta: isolated MetaNode)
+    {
+        driver.rows.damage = driver.rows.damage ?? damage
+        let reason = damage == .wrongRows ? "has other rows than the majority" : "is corrupt"
+        self.fence(driver, because: reason, at: driver.applied, on: meta)
     }
 
     private func fence(
@@ -162,7 +195,7 @@ final class ReplicaComparison: Sendable {
             do { try await meta.loop.sleep(for: Self.handOverPause) } catch { return }
         }
         // A corrupt block contradicts nobody, so there is nothing to keep.
-        while let driver = meta.groups[group], !driver.isCorrupt {
+        while let driver = meta.groups[group], driver.rows.damage ?? .wrongRows == .wrongRows {
             guard meta.isRunning, driver.isFenced, !driver.hasLogDiverged else { return }
             if await meta.setAside.keep(driver, on: meta) { break }
             do { try await meta.loop.sleep(for: Self.setAsidePause) } catch { return }
@@ -171,7 +204,7 @@ final class ReplicaComparison: Sendable {
     }
 
     private func unfence(_ driver: GroupDriver, on meta: isolated MetaNode) {
-        guard driver.isFenced, !driver.isCorrupt, !driver.hasLogDiverged else { return }
+        guard driver.isFenced, driver.rows.damage == nil, !driver.hasLogDiverged else { return }
         driver.isFenced = false
         self.fenced.withLock { _ = $0.remove(driver.group) }
         self.logger.info("replica no longer fenced", ["group": "\(driver.group)"])
@@ -182,7 +215,7 @@ final class ReplicaComparison: Sendable {
     func restart(_ driver: GroupDriver, digest: UInt64, on meta: isolated MetaNode) {
         driver.beginComparison(digest: digest)
         driver.hasLogDiverged = false
-        driver.isCorrupt = false
+        driver.rows = RowHealth()
         self.unfence(driver, on: meta)
     }
 }

@@ -118,7 +118,8 @@ package final class SetAsideReplicas: Sendable {
                 group: state.group, generation: state.generation, store: store,
                 invalidationsKept: MetaLogSettings().invalidationsKept)
             let applied = try copy.durablyApplied()
-            let run = copy.apply(entries.filter { $0.index > applied }, after: applied)
+            let run = copy.apply(
+                entries.filter { $0.index > applied }, after: applied, pinsViews: false)
             if let error = run.error { throw error }
             try store.flush()
         } catch StoreError.corrupt, RaftLogTables.Failure.store(.corrupt),

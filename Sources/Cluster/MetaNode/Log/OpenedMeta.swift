@@ -111,7 +111,7 @@ private struct FoundState {
             // voter keeps its state, because nothing could replace it.
             if settings.isAfterDiskFailure, members.voters != [settings.node] {
                 let found: String?
-                do throws(StoreError) { found = try state.findCorruption() } catch {
+                do throws(StoreError) { found = try state.store.findCorruption() } catch {
                     throw .store(error)
                 }
                 if let found { throw .damaged(group: group, found) }

@@ -29,6 +29,19 @@ struct Checkpoint: Sendable {
         return anchor
     }
 
+    /// Reads every row of the checkpoint, and returns what is corrupt, if anything is. The files'
+    /// checksums are computed here, so they would vouch for a flipped bit and pass it on.
+    func findCorruption(with stores: any StoreFactory) throws(StoreError) -> String? {
+        do throws(StoreError) {
+            let store = try stores.openReadOnly(self.directory, GroupState.options)
+            defer { store.close() }
+            return try store.findCorruption()
+        } catch {
+            guard case .corrupt(let reason) = error else { throw error }
+            return reason
+        }
+    }
+
     func names() throws -> [String] { try self.files.list(self.directory) }
 
     /// Reads a file to compute its size and checksum.
@@ -42,6 +55,7 @@ struct Checkpoint: Sendable {
 enum SnapshotError: Error, Equatable, Sendable {
     case noAnchor(LogIndex)
     case otherState
+    case corrupt(String)
     /// A file's checksum is still wrong after it was fetched again.
     case checksum(file: String)
     case fenced
@@ -55,6 +69,7 @@ extension SnapshotError: CustomStringConvertible {
         switch self {
         case .noAnchor(let index): "entry \(index) is not in the log"
         case .otherState: "the snapshot does not match the offer"
+        case .corrupt(let reason): "the state is corrupt: \(reason)"
         case .checksum(let file): "checksum mismatch in \(file)"
         case .fenced: "the replica is fenced"
         case .unconfirmedHistory: "the voters haven't confirmed the entries that it would replace"

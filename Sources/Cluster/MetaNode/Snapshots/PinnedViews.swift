@@ -1,5 +1,6 @@
 import Catalog
 import ClusterClient
+import Health
 import IORuntime
 import OrderedStorage
 import PeerTransport
@@ -11,11 +12,12 @@ import Wire
 ///
 /// A backup reads a group's rows in many calls, and all must see the same state. So `open` keeps a
 /// snapshot of the store, and releases it when the backup closes it or loses its backup hold. A
-/// backup that crashes therefore pins nothing beyond its hold.
+/// backup that crashes therefore pins nothing beyond its hold. The view's `Witness` reads it at the
+/// same time, and in the end tells the backup whether it has got every row.
 final class PinnedViews: Sendable {
     private struct Pinned: Sendable {
         let id: UInt64
-        let snapshot: any OrderedSnapshot
+        let witness: Witness
     }
 
     private static let readBytes = 1 << 20
@@ -23,6 +25,9 @@ final class PinnedViews: Sendable {
     private static let scanBytes = 256 << 10
     /// How often a view's hold is checked.
     private static let checkPeriod = Duration.seconds(2)
+
+    /// How often, and how many times, one call looks for the witness's verdict.
+    private static let verdictPolls = (period: Duration.milliseconds(10), count: 100)
 
     private let views = Mutex<[GroupID: Pinned]>([:])
 
@@ -34,7 +39,7 @@ final class PinnedViews: Sendable {
                 throw GroupRefusal.noSuchGroup
             }
             return try await meta.environment.blocking(.scan) {
-                try Self.rows(of: view.snapshot, family, KeyRange(start: start, end: nil))
+                try Self.rows(of: view.witness.view, family, KeyRange(start: start, end: nil))
             }
         case .scan(let family, let start, let end):
             _ = try await meta.readIndex(of: call.group).get()
@@ -45,6 +50,9 @@ final class PinnedViews: Sendable {
             return try await meta.environment.blocking(.scan) {
                 try Self.rows(of: state.store.snapshot(), family, keys, maxBytes: Self.scanBytes)
             }
+        case .confirm(let id, let digest):
+            guard let view = self.view(id, of: call.group) else { throw GroupRefusal.noSuchGroup }
+            return try await Self.verdict(of: view.witness, on: digest, meta)
         case .close(let id):
             self.close(id, of: call.group)
             return .rows([])
@@ -57,31 +65,40 @@ final class PinnedViews: Sendable {
     private func open(
         _ group: GroupID, for holder: UInt64, on meta: MetaNode
     ) async throws -> ViewResponse {
-        guard let state = meta.states[group] else { throw GroupRefusal.noSuchGroup }
-        // A replica that lags would otherwise give the backup a view without acknowledged writes.
-        _ = try await meta.readIndex(of: group).get()
-        let id = meta.environment.randomNumber()
-        let (pinned, view) = try await meta.environment.blocking(.scan) {
-            () throws(StoreError) -> (Pinned, GroupView) in
-            let pinned = Pinned(id: id, snapshot: state.store.snapshot())
-            let rows = CatalogView(pinned.snapshot)
-            let view = GroupView(
+        let witness = try await Witness.open(RowInterval.all, of: group, on: meta)
+        let (id, state) = (meta.environment.randomNumber(), witness.state)
+        let view = try await meta.environment.blocking(.scan) { () throws(StoreError) in
+            let rows = CatalogView(witness.view)
+            return GroupView(
                 group: group, node: meta.node, id: id, applied: try rows.applied() ?? .start,
                 slots: try Self.ownedSlots(in: rows), masterKeys: try rows.masterKeys())
-            return (pinned, view)
         }
         // An attempt that its caller has abandoned must not replace the view of the next.
         guard !Task.isCancelled, meta.states[group]?.generation == state.generation else {
             throw GroupRefusal.timedOut
         }
-        self.views.withLock { $0[group] = pinned }
+        self.views.withLock { $0[group] = Pinned(id: id, witness: witness) }
+        meta.loop.spawn { await witness.run() }
         meta.loop.spawn {
             while self.view(id, of: group) != nil, await Self.holds(holder, state, on: meta) {
                 do { try await meta.loop.sleep(for: Self.checkPeriod) } catch { break }
             }
+            witness.cancel()
             self.close(id, of: group)
         }
         return .opened(view)
+    }
+
+    private static func verdict(
+        of witness: Witness, on digest: RowDigest, _ meta: MetaNode
+    ) async throws -> ViewResponse {
+        for _ in 0..<Self.verdictPolls.count {
+            do { if try await witness.confirms(digest) { return .confirmed } } catch {
+                return .unconfirmed(reason: NodeReport.text("\(error)"))
+            }
+            try await meta.loop.sleep(for: Self.verdictPolls.period)
+        }
+        return .pending(pagesRead: witness.pagesRead)
     }
 
     private func view(_ id: UInt64, of group: GroupID) -> Pinned? {

@@ -7,10 +7,10 @@ import Wire
 
 /// The leader's side of snapshots.
 ///
-/// The state is checkpointed into `outgoing/` while no entry is applied. The snapshot is offered
-/// after each heartbeat response from a follower that needs it, and the follower fetches it at its
-/// own speed (`SnapshotInstaller`). The leader keeps the snapshot and the log after it until its
-/// lifetime ends.
+/// The state is checkpointed into `outgoing/` while no entry is applied, and then read whole. The
+/// snapshot is offered after each heartbeat response from a follower that needs it, and the
+/// follower fetches it at its own speed (`SnapshotInstaller`). The leader keeps the snapshot and
+/// the log after it until its lifetime ends.
 final class SnapshotSender: Sendable {
     let registry: SnapshotRegistry
     let views = PinnedViews()
@@ -105,7 +105,8 @@ final class SnapshotSender: Sendable {
     /// index.
     func copyIfWanted(_ driver: GroupDriver, on meta: isolated MetaNode) {
         guard driver.copying.isWanted, !driver.isApplying, !driver.copying.isBlockingApply,
-            !driver.isHalted, !driver.isFenced, !driver.metadata.isStateRejected
+            !driver.isHalted, !driver.isFenced, !driver.metadata.isStateRejected,
+            driver.rows.damage == nil
         else { return }
         driver.copying.begin(at: driver.applied)
         let id = SnapshotID(
@@ -125,6 +126,13 @@ final class SnapshotSender: Sendable {
             let anchor = try await self.environment.blocking(.metadata) { try checkpoint.make() }
             // The checkpoint is immutable now.
             self.copied(group, on: meta)
+            let corruption = try await self.environment.blocking(.disk) { [stores = meta.stores] in
+                try checkpoint.findCorruption(with: stores)
+            }
+            if let corruption {
+                await meta.comparison.found(corruption: corruption, in: checkpoint.state, on: meta)
+                throw SnapshotError.corrupt(corruption)
+            }
             var files: [SnapshotManifest.File] = []
             let names = try await self.environment.blocking(.disk) { try checkpoint.names() }
             for name in names {

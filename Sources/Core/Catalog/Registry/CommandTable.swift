@@ -8,6 +8,7 @@ public enum CommandTable {
         OpenCommandStream.self,
         SetWrappingKey.self,
         RewrapSecrets.self,
+        PinView.self,
 
         // Buckets and signed URLs.
         CreateBucket.self,

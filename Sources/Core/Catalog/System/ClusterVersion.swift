@@ -15,14 +15,16 @@ import Wire
     public static let secondRelease = Self(3)
     /// Adds the formats of release 0.3.0.
     public static let thirdRelease = Self(4)
+    /// Adds the formats of release 0.4.0.
+    public static let release04 = Self(5)
 
     /// The versions of a cluster whose data this release can open, and whose logs it can replicate.
-    public static let supported = Self.first...Self.thirdRelease
+    public static let supported = Self.first...Self.release04
     /// The oldest version at which this release serves. It has no code for running beside older
     /// releases, so below this version a node only waits for the version to be raised.
     public static let oldestServed = Self.secondRelease
     /// The release that introduced the newest version. Once it is published, that can't change.
-    public static let newestRelease = "0.3.0"
+    public static let newestRelease = "0.4.0"
 
     /// Any number decodes, because a node must be able to learn that it is too old.
     @Label("_") public let rawValue: UInt16

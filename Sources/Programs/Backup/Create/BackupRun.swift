@@ -20,6 +20,8 @@ package struct BackupRun: Sendable {
     private static let viewPause = Duration.milliseconds(500)
     /// How often the rows are read, if nodes fail meanwhile.
     private static let rowAttempts = 3
+    /// The pause before another attempt, in which a damaged leader can hand its group over.
+    private static let rowPause = Duration.seconds(3)
 
     let cluster: ClusterClient
     let id: ClusterID
@@ -186,6 +188,7 @@ package struct BackupRun: Sendable {
                 guard case BackupError.cluster = error, attempt < Self.rowAttempts else {
                     throw error
                 }
+                try await self.cluster.loop.pause(for: Self.rowPause)
             }
         }
         try await self.requireSpace(for: rows.missingBytes + 2 * UInt64(packs.blobBytes))

@@ -31,10 +31,10 @@ import Wire
         _ totalBytes: UInt64, listedIn store: IndexStore, into packs: inout PackWriter,
         _ progress: inout ProgressReporter
     ) async throws -> UInt64 {
-        var (left, copiedBytes): (UInt64, UInt64) = (0, 0)
+        var (left, leftBytes, copiedBytes): (UInt64, UInt64, UInt64) = (0, 0, 0)
         for pass in 0..<Self.passes where pass == 0 || left > 0 {
             if pass > 0 { try await self.cluster.loop.pause(for: Self.passPause) }
-            (left, self.silent) = (0, [])
+            (left, leftBytes, self.silent) = (0, 0, [])
             var rest = try await store.rows(in: IndexStore.work, after: [])[...]
             while let last = rest.last {
                 var (sizeBytes, copied): (Int, [[UInt8]]) = (0, [])
@@ -45,7 +45,10 @@ import Wire
                 }
                 for (chunk, blob) in zip(batch, try await self.fetch(Array(batch))) {
                     let row = rest.removeFirst()
-                    guard let blob else { continue }
+                    guard let blob else {
+                        leftBytes += UInt64(chunk.sealedBytes)
+                        continue
+                    }
                     try await packs.add(blob)
                     copied.append(row.key)
                     copiedBytes += UInt64(chunk.sealedBytes)
@@ -56,6 +59,10 @@ import Wire
                 guard rest.isEmpty else { continue }
                 rest = try await store.rows(in: IndexStore.work, after: last.key)[...]
             }
+        }
+        // A chunk that the scans of the list have missed would be neither copied nor counted.
+        guard copiedBytes + leftBytes == totalBytes else {
+            throw store.reject("it has lost some of the chunks to copy")
         }
         try await packs.flush()
         return left

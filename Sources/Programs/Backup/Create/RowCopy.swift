@@ -15,6 +15,8 @@ import Primitives
     private(set) var missingBytes: UInt64 = 0
     /// The size of the rows and of all their chunks.
     private(set) var sizeBytes: UInt64 = 0
+    /// The digest of the current group's rows so far, which its witness must confirm.
+    private var digest = RowDigest()
 
     /// Copies the views and closes them. It discards the results of an earlier attempt.
     mutating func copy(
@@ -24,9 +26,15 @@ import Primitives
         try await self.blobs.store.clearWork()
         for view in views {
             var lists: [BlobID] = []
+            self.digest = RowDigest()
             for family in CatalogFamilies.all {
                 lists.append(try await self.copy(family, of: view, into: &packs, &progress))
             }
+            do {
+                try await view.confirm(self.digest, self.cluster) {
+                    progress.report("checking the rows of group \(view.group)")
+                }
+            } catch { throw BackupError.cluster(error) }
             await view.close(self.cluster)
             self.groups.append(
                 BackupRecord.Group(
@@ -49,6 +57,7 @@ import Primitives
             // The smallest key after `last.key`.
             start = last.key + [0]
             count += rows.count
+            for row in rows { self.digest.add(row, in: family) }
             self.sizeBytes += UInt64(rows.reduce(0) { $0 + $1.sizeBytes })
             if family == CatalogFamilies.rows { try await self.noteChunks(in: rows, of: view) }
             try await writer.add(rows, to: &packs)

@@ -105,11 +105,15 @@ final class IndexStore: Sendable {
         do {
             return try await self.environment.blocking(.cache, throwing: { try work(self.store) })
         } catch {
-            // The database may be corrupt. `close` now deletes it, so the next run starts afresh.
-            self.isKept.store(false, ordering: .relaxed)
-            throw BackupError.storage(
-                "the index in \(self.disk?.directory ?? "memory") failed: \(error)")
+            throw self.reject("\(error)")
         }
+    }
+
+    /// Returns the error for a database that may be corrupt. `close` now deletes it, so the next
+    /// run starts afresh.
+    func reject(_ reason: String) -> BackupError {
+        self.isKept.store(false, ordering: .relaxed)
+        return .storage("the index in \(self.disk?.directory ?? "memory") failed: \(reason)")
     }
 
     /// Returns the next few rows of a family, or none at its end.

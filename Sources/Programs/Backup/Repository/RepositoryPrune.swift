@@ -15,6 +15,8 @@ import Primitives
 /// **Invariants.**
 ///
 /// - Nothing is swept unless marking has finished for all kept backups.
+/// - The absence of a mark is not enough. The marks are also counted for each pack, in memory, and
+///   the sweep stops at a pack in which it finds fewer.
 /// - Backups are deleted before their packs, so a crash leaves no backup that has lost its blobs.
 /// - A pack is deleted only after its needed blobs are durable in another.
 /// - Of a blob in several packs, copies are dropped only in favor of a pack that was read and found
@@ -45,6 +47,9 @@ package struct RepositoryPrune {
     private var summary = Summary()
     /// Whether each pack that shares a blob with another is free of damage.
     private var soundness: [String: Bool] = [:]
+
+    /// The number of marked blobs that each pack must keep, by the hash of its path.
+    private var markCounts: [UInt64: Int] = [:]
 
     private var repository: Repository { self.blobs.repository }
 
@@ -173,6 +178,7 @@ package struct RepositoryPrune {
                     if try await self.isSound(place.pack) { keepers[id] = place.pack }
                 }
             }
+            try await self.count(batch, at: locations, keptIn: keepers)
             try await self.blobs.store.write {
                 for id in batch {
                     $0.put(IndexStore.work, id.indexKey, Array(keepers[id, default: ""].utf8))
@@ -180,6 +186,20 @@ package struct RepositoryPrune {
             }
         }
         return missing
+    }
+
+    /// Adds the blobs that have no mark yet to `markCounts`.
+    private mutating func count(
+        _ ids: [BlobID], at locations: [[BlobIndex.Location]], keptIn keepers: [BlobID: String]
+    ) async throws {
+        var unmarked = try await self.blobs.store.use { store in
+            Set(try ids.filter { try store.get(IndexStore.work, $0.indexKey) == nil })
+        }
+        for (id, places) in zip(ids, locations) where unmarked.remove(id) != nil {
+            for pack in keepers[id].map({ [$0] }) ?? places.map(\.pack) {
+                self.markCounts[StableHash.of(pack.utf8), default: 0] += 1
+            }
+        }
     }
 
     /// Returns whether a pack is intact, and so may be a keeper.
@@ -215,6 +235,9 @@ package struct RepositoryPrune {
                 // and a pack's name keeps it only there.
                 return keeper == [] || keeper == Array(pack.utf8)
             }
+        }
+        guard needed.count >= self.markCounts[StableHash.of(pack.utf8)] ?? 0 else {
+            throw self.blobs.store.reject("it has lost marks of blobs that backups need")
         }
         return PackUse(
             pack: pack, needed: needed, garbageBytes: entries.sealedBytes - needed.sealedBytes)

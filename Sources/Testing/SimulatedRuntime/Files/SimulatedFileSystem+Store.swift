@@ -23,13 +23,16 @@ extension SimulatedFileSystem {
     }
 
     /// Durably writes a store's contents into a new directory.
+    ///
+    /// - Parameter isCorrupt: Whether the store has a corrupt pair, which a copy of its files keeps.
     func writeStoreCheckpoint(
-        _ contents: StoreContents, in directory: String
+        _ contents: StoreContents, isCorrupt: Bool, in directory: String
     ) throws(FileError) {
         if try self.status(directory) != nil { throw .exists(path: directory) }
         try self.makeDirectory(directory)
-        try self.writeDurably(
-            "\(directory)/\(StoreFormat.pairsName)", StoreFormat.encode(contents))
+        var bytes = StoreFormat.encode(contents)
+        if isCorrupt { bytes[bytes.count / 2] ^= 1 }
+        try self.writeDurably("\(directory)/\(StoreFormat.pairsName)", bytes)
         try self.writeStoreMarker(in: directory)
         let slash = directory.lastByteIndex(of: "/") ?? directory.startIndex
         try self.syncDirectory(slash == directory.startIndex ? "/" : String(directory[..<slash]))

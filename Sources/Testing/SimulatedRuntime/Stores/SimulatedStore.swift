@@ -67,6 +67,16 @@ package final class SimulatedStore: OrderedStore, @unchecked Sendable {
         try read(self.snapshot())
     }
 
+    /// Makes scans in blocking work leave out rows. Checkers still see them.
+    package func skip(_ rows: SkippedRows) { self.medium.skipped.append(rows) }
+
+    /// Returns the keys that a scan which begins now leaves out.
+    fileprivate func skippedKeys(_ family: Family, _ range: KeyRange) -> [KeyRange] {
+        guard self.files.disk.isInBlockingWork, !self.isInspected else { return [] }
+        let now = self.files.simulator.now
+        return self.medium.skipped.filter { $0.affects(family, range, at: now) }.map(\.keys)
+    }
+
     private func sync(sizeBytes: Int) throws(StoreError) {
         try self.begin(.sync(sizeBytes: sizeBytes))
         if self.files.disk.drawSyncFailure() {
@@ -119,7 +129,11 @@ package final class SimulatedStore: OrderedStore, @unchecked Sendable {
     package func checkpoint(into directory: String) throws(StoreError) {
         try self.flush()
         do throws(FileError) {
-            try self.files.writeStoreCheckpoint(self.medium.contents, in: directory)
+            let isCorrupt = self.medium.corruptPairs.contains { key, value in
+                self.medium.durable.contains { $0.map[key] == value }
+            }
+            try self.files.writeStoreCheckpoint(
+                self.medium.contents, isCorrupt: isCorrupt, in: directory)
         } catch {
             throw StoreError(error)
         }
@@ -208,7 +222,10 @@ private final class SimulatedSnapshot: OrderedSnapshot, @unchecked Sendable {
     func scan(_ family: Family, _ range: KeyRange) -> any OrderedCursor {
         do throws(StoreError) {
             try self.options.check(family)
-            return SimulatedCursor(self.store, .init(over: self.maps[family.index], in: range))
+            let cursor = SimulatedCursor(
+                self.store, .init(over: self.maps[family.index], in: range))
+            cursor.skipped = self.store.skippedKeys(family, range)
+            return cursor
         } catch {
             return SimulatedCursor(self.store, .init(over: OrderedMap(), in: range), error)
         }
@@ -224,6 +241,7 @@ private final class SimulatedCursor: OrderedCursor {
     private let error: StoreError?
     private var cursor: OrderedMap<[UInt8]>.Cursor
     private var pairsUntilRead = 0
+    var skipped: [KeyRange] = []
 
     init(_ store: SimulatedStore, _ cursor: OrderedMap<[UInt8]>.Cursor, _ error: StoreError? = nil)
     {
@@ -242,8 +260,11 @@ private final class SimulatedCursor: OrderedCursor {
             try self.store.beginRead()
         }
         self.pairsUntilRead -= 1
-        guard let (key, value) = self.cursor.next() else { return nil }
-        return try self.store.verified(key, value).map { KeyValue(key: key, value: $0) }
+        while let (key, value) = self.cursor.next() {
+            if self.skipped.contains(where: { $0.contains(key) }) { continue }
+            return try self.store.verified(key, value).map { KeyValue(key: key, value: $0) }
+        }
+        return nil
     }
 
     func seek(_ key: [UInt8]) {

@@ -20,6 +20,17 @@ package struct SimulatedStoreFactory: StoreFactory {
         return SimulatedStore(self.files, directory, medium, options)
     }
 
+    /// Opens a copy of the directory's durable pairs, or of its checkpoint.
+    package func openReadOnly(
+        _ directory: String, _ options: StoreOptions
+    ) throws(StoreError) -> any OrderedStore {
+        try options.check()
+        var contents = self.files.disk.tree.directory(directory)?.store?.contents
+        if contents == nil { contents = try self.contents(of: directory) }
+        guard let contents else { throw .device("\(directory) has no store") }
+        return SimulatedStore(self.files, directory, StoreMedium(contents), options)
+    }
+
     /// Returns the directory's existing store, or loads a checkpoint, or creates an empty store.
     private func medium(in directory: String) throws(StoreError) -> StoreMedium {
         let hadMarker = try self.prepare(directory)

@@ -16,6 +16,9 @@ final class StoreMedium {
     /// The pairs that cannot be read, because their write was misdirected.
     var corruptPairs: [[UInt8]: [UInt8]] = [:]
 
+    /// The rows that scans leave out. Like a damaged table, it outlasts the process.
+    var skipped: [SkippedRows] = []
+
     /// Whether the store was last opened with a write-ahead log.
     private(set) var isLogged = true
     private(set) var holderGeneration: Int?
@@ -42,6 +45,7 @@ final class StoreMedium {
         self.durable = other.durable
         self.pending = other.pending
         self.corruptPairs = other.corruptPairs
+        self.skipped = other.skipped
         self.isLogged = other.isLogged
         self.mustCheckFiles = other.mustCheckFiles
         self.isFromCheckpoint = other.isFromCheckpoint

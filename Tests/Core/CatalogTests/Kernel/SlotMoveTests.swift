@@ -82,7 +82,7 @@ import Wire
         try groups.source.own([photos.slot])
         try groups.prepare(slots)
         let lost = Epoch(3)
-        var copy = SlotCopy(of: slots)
+        var copy = SlotCopy(of: slots, in: groups.source.store.snapshot())
         let rows = try copy.nextBatch(
             over: groups.source.store.snapshot(), written: [], limitBytes: 1 << 20)
         try groups.send(rows, of: slots, 0)

@@ -10,6 +10,7 @@ import Wire
     /// How the formats that each version after the first introduced begin.
     private static let added: [UInt16: [String]] = [
         ClusterVersion.bucketTags.rawValue: ["command 116 ", "query 115 ", "row 72"],
+        ClusterVersion.release04.rawValue: ["command 256 "],
         ClusterVersion.secondRelease.rawValue: [
             "grantee 4 ", "encrypted-url ", "unknown-age 101 ",
             "command 85 ", "command 86 ", "row 183", "row 186", "row 187",

@@ -46,7 +46,8 @@ import Testing
         #expect(!parts.isEmpty)
         var corrections: [CorrectReferences.Correction] = []
         for part in parts {
-            corrections += try group.recount(ReferenceTally(part, limit: 100)).corrections
+            corrections += try group.recount(ReferenceTally(part, limit: 100)).corrections(
+                in: group.view)
         }
         expectEqual(
             Set(corrections.map { "\($0.key) \($0.delta)" }),
@@ -60,7 +61,7 @@ import Testing
         let whole = ReferencePart(bits: 1, value: 0)
         let tally = try group.recount(ReferenceTally(whole, limit: 5))
         #expect(tally.isOverfull)
-        expectEqual(tally.corrections, [])
+        try expectEqual(tally.corrections(in: group.view), [])
         expectTrue(ReferencePart(bits: 16, value: 0).isDivisible)
         expectTrue(!ReferencePart(bits: 24, value: 0).isDivisible)
         try expectEqual(group.recount(ReferenceSums(within: whole)).differing, [])
@@ -70,9 +71,13 @@ import Testing
             try self.miscount(counter, by: 1, in: group)
         }
         for part in try group.recount(ReferenceSums(within: whole)).differing {
-            narrow += try group.recount(ReferenceTally(part, limit: 100)).corrections.map(\.key)
+            narrow += try group.recount(ReferenceTally(part, limit: 100)).corrections(
+                in: group.view
+            ).map(\.key)
         }
-        let wide = try group.recount(ReferenceTally(whole, limit: 1_000)).corrections.map(\.key)
+        let wide = try group.recount(ReferenceTally(whole, limit: 1_000)).corrections(
+            in: group.view
+        ).map(\.key)
         expectEqual(narrow.sorted(), wide)
         #expect(!wide.isEmpty && wide.count < 40)
     }
@@ -85,7 +90,8 @@ import Testing
         let tally = try group.recount(ReferenceTally(unwrap(parts.first), limit: 100))
         try group.send(delete("3"))
         try group.send(put("later", chunks: [chunk(1)]))
-        try group.apply(operation: CorrectReferences(asOf: asOf, chunks: tally.corrections))
+        try group.apply(
+            operation: CorrectReferences(asOf: asOf, chunks: tally.corrections(in: group.view)))
         try expectEqual(group.recount(ReferenceSums()).differing, [])
     }
 }

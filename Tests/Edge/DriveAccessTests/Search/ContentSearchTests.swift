@@ -291,7 +291,7 @@ extension APIClient {
             // A simulated store keeps its rows outside files.
             let slot = try #require(UserName("ben")).slot
             let group = try #require(await ben.testbed.cluster.groupTable()?.group(owning: slot))
-            let store = try ben.testbed.node(0).meta?.states[group]?.store as? SimulatedStore
+            let store = try ben.testbed.node(0).meta?.states[group]?.store.base as? SimulatedStore
             try store?.inspect { rows in
                 for family in CatalogFamilies.all {
                     let cursor = rows.scan(family, .all)

@@ -20,8 +20,8 @@ struct SlotRows {
             let section = place.section
             let whole = section.keys(of: slots)
             let range = KeyRange(start: place.next ?? whole.start, end: whole.end)
-            let cursor = self.entry.view.scan(section.family, range)
             if section.isIndexed {
+                let cursor = self.entry.view.scan(section.family, range)
                 while let pair = try cursor.next() {
                     guard budget > 0 else { return SlotErasure(section: section, next: pair.key) }
                     budget -= 1
@@ -29,7 +29,8 @@ struct SlotRows {
                     try self.eraseIndexEntries(of: row, pair.value)
                     self.entry.delete(section.family, pair.key)
                 }
-            } else if try cursor.next() != nil {
+            } else {
+                // Even if a scan finds nothing. A row that it missed would return with its slot.
                 self.entry.delete(section.family, in: range)
             }
             guard let next = section.next else { return nil }

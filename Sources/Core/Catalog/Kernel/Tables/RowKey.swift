@@ -68,6 +68,7 @@ struct ScannedRow<Key: KeyFormat, Value> {
 
     /// The size of the encoded value.
     var valueBytes: Int { self.bytes.count }
+    var pair: KeyValue { KeyValue(key: self.key.bytes, value: self.bytes) }
 
     func fields() throws(StoreError) -> Key.Field {
         try self.key.fields(in: Table<Key, Value>(kind: self.key.kind))

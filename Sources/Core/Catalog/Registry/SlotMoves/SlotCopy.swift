@@ -4,22 +4,27 @@ import Primitives
 /// Copies the rows of slots in batches while they are being written. If the receiver applies the
 /// batches in order, then once `isFinished` it has the rows as of the last batch.
 ///
-/// Each batch is read from one snapshot. Before taking the snapshot, the caller collects the rows
-/// written since the previous one. Those that the scan has passed are read again; it will reach the
-/// others anyway. The caller must collect a row only after it is written, or the copy could read
-/// the old value and never revisit it.
+/// The scan reads one fixed view, so that a witness can confirm its `digest`. But it supplies only
+/// the keys: each batch takes the values from a new snapshot. Before taking that, the caller
+/// collects the rows written since the previous one, which are sent too. The caller must begin to
+/// collect before the view is taken, and collect a row only after it is written, or the copy could
+/// read the old value and never revisit it.
 public struct SlotCopy: Sendable {
     public let slots: SlotRange
+    private let view: any OrderedReader
+    /// The digest of the view's rows that have been scanned.
+    public private(set) var digest = RowDigest()
     /// The first row not yet scanned, or `nil` at the end.
     private var position: SlotRowName?
-    /// The rows written after they were scanned.
+    /// The rows that were written, and haven't been read since.
     private var dirty: Set<SlotRowName> = []
 
     /// The maximum number of rows waiting to be read again. They take about 16 MB.
     public static let maxDirtyRows = 65_536
 
-    public init(of slots: SlotRange) {
+    public init(of slots: SlotRange, in view: any OrderedReader) {
         self.slots = slots
+        self.view = view
         self.position = SlotRowName(section: .first, key: SlotSection.first.keys(of: slots).start)
     }
 
@@ -38,28 +43,29 @@ public struct SlotCopy: Sendable {
     public mutating func nextBatch(
         over reader: any OrderedReader, written: [SlotRowName], limitBytes limit: Int
     ) throws(StoreError) -> [ImportedRow] {
-        for row in written where self.wasScanned(row) { self.dirty.insert(row) }
+        self.dirty.formUnion(written)
         var rows: [ImportedRow] = []
         var sizeBytes = 0
         func isFull() -> Bool {
             sizeBytes >= limit || rows.count >= CatalogLimits.rowsPerImport
         }
-        func add(_ name: SlotRowName, _ value: [UInt8]?) {
-            let row = ImportedRow(name: name, value: value)
+        func add(_ name: SlotRowName) throws(StoreError) {
+            let row = ImportedRow(name: name, value: try reader.get(name.section.family, name.key))
             rows.append(row)
             sizeBytes += row.sizeBytes
         }
         for row in self.dirty.sorted() {
             guard !isFull() else { return rows }
-            add(row, try reader.get(row.section.family, row.key))
+            try add(row)
             self.dirty.remove(row)
         }
         while let position = self.position, !isFull() {
             let range = KeyRange(
                 start: position.key, end: position.section.keys(of: self.slots).end)
-            let cursor = reader.scan(position.section.family, range)
+            let cursor = self.view.scan(position.section.family, range)
             while !isFull(), let pair = try cursor.next() {
-                add(SlotRowName(section: position.section, key: pair.key), pair.value)
+                self.digest.add(pair, in: position.section.family)
+                try add(SlotRowName(section: position.section, key: pair.key))
                 // Appending a zero byte gives the lowest key after this one.
                 self.position = SlotRowName(section: position.section, key: pair.key + [0])
             }
@@ -69,9 +75,5 @@ public struct SlotCopy: Sendable {
             }
         }
         return rows
-    }
-
-    private func wasScanned(_ row: SlotRowName) -> Bool {
-        self.position.map { row < $0 } ?? true
     }
 }

@@ -24,6 +24,8 @@ import Wire
 //   and the chunk rows would have a count without a reference, which would be "corrected" to zero.
 // - Each row is visited exactly once, and only if the group owns its slot.
 // - A tally that has dropped anything returns no corrections.
+// - A row that the scan leaves out looks like a wrong count. So counts come from point lookups, and
+//   the leader lowers none until a witness has confirmed the scan's manifests.
 //
 // In a very large group, a part can have too many chunks for a tally. Both phases are then repeated
 // within it: `ReferenceSums(within:)` divides it into 256 narrower parts, and each of those that
@@ -41,6 +43,8 @@ public struct ReferenceScan: Sendable {
 
     private var stage = Stage.manifests(next: [])
     private var owned = OwnedSlots()
+    /// The digest of the rows that were read, for a witness to confirm.
+    public private(set) var digest = RowDigest()
 
     /// Tracks which slots the group owns. Rows of other slots are in transit and may be incomplete:
     /// a chunk's row without its manifests would look unreferenced, and lose its count.
@@ -99,6 +103,7 @@ public struct ReferenceScan: Sendable {
         // With no row read, `last` would be empty, and the scan would start over.
         for _ in 0..<max(1, limit) {
             guard let row = try cursor.next() else { return nil }
+            self.digest.add(row.pair, in: rows.table.kind.family)
             let (key, value) = (try row.fields(), try row.value())
             if let slot = row.key.name.slot, try self.owned.contains(slot, by: view) {
                 visit(key, value)
@@ -242,14 +247,18 @@ public struct ReferenceTally: ReferenceCounting, Sendable {
         self.entries = [:]
     }
 
-    /// The corrections for this part, in chunk order.
-    public var corrections: [CorrectReferences.Correction] {
-        self.entries.filter { $0.value.referenced != $0.value.counted }
-            .sorted { $0.key < $1.key }
-            .map { key, entry in
-                .init(
-                    key: key, delta: entry.referenced - entry.counted,
-                    sealedLength: entry.sealedLength, checksum: entry.checksum)
-            }
+    /// Returns the corrections for this part, in chunk order. This may block on the disk.
+    ///
+    /// - Parameter view: The snapshot that was scanned.
+    public func corrections(
+        in view: CatalogView
+    ) throws(StoreError) -> [CorrectReferences.Correction] {
+        let differing = self.entries.filter { $0.value.referenced != $0.value.counted }
+        return try differing.sorted { $0.key < $1.key }.map { (key, entry) throws(StoreError) in
+            let counted = Int64(clamping: try view.chunk(key)?.references ?? 0)
+            return CorrectReferences.Correction(
+                key: key, delta: entry.referenced - counted, sealedLength: entry.sealedLength,
+                checksum: entry.checksum)
+        }.filter { $0.delta != 0 }
     }
 }
