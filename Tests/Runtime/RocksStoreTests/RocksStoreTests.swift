@@ -122,6 +122,9 @@ import Testing
         #expect(try Self.logAndTableBytes(in: path) > 4_000_000)
 
         try store.reclaim()
+        // RocksDB may still be deleting the obsolete files in the background.
+        let deadline = Date.now + 10
+        while try Self.logAndTableBytes(in: path) >= 400_000, Date.now < deadline { usleep(1_000) }
         #expect(try Self.logAndTableBytes(in: path) < 400_000)
         #expect(try store.get(Self.rows, [198]) == nil)
         #expect(try store.get(Self.rows, [199])?.count == 20_000)
@@ -129,12 +132,11 @@ import Testing
 
     /// Sums file sizes rather than blocks, because an open log is preallocated.
     private static func logAndTableBytes(in directory: String) throws -> Int {
-        let files = FileManager.default
-        return try files.contentsOfDirectory(atPath: directory)
+        try FileManager.default.contentsOfDirectory(atPath: directory)
             .filter { $0.hasSuffix(".log") || $0.hasSuffix(".sst") }
             .reduce(0) { sum, name in
-                let status = try files.attributesOfItem(atPath: directory + "/" + name)
-                return sum + (status[.size] as? Int ?? 0)
+                var status = stat()
+                return sum + (stat(directory + "/" + name, &status) == 0 ? status.st_size : 0)
             }
     }
 
