@@ -1,16 +1,11 @@
 // Counts the reads of tables that fail on each thread. `RocksCursor` explains why.
 #include "CRocksDBShim.h"
+#include "Wrapped.h"
 
 #include <memory>
 
-#include <rocksdb/options.h>
 #include <rocksdb/statistics.h>
 #include <rocksdb/version.h>
-
-// Like the types in CRocksDBShim.cc, this matches RocksDB's c.cc.
-struct rocksdb_options_t {
-    rocksdb::Options rep;
-};
 
 // Later releases report every failure themselves. They also look up blocks that they may never
 // read, so the count would be wrong there.

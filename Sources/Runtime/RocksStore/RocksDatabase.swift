@@ -19,6 +19,7 @@ final class RocksDatabase: @unchecked Sendable {
     private static let defaultFamily = "default"
 
     private let database: OpaquePointer
+    private let isReadOnly: Bool
     /// The families in the order of the options, followed by the default family if it was added.
     private let handles: [OpaquePointer?]
     private let cachedReads: OpaquePointer?
@@ -40,6 +41,10 @@ final class RocksDatabase: @unchecked Sendable {
         // The 64 default shards would each hold two of 128 files. Tables that are pinned
         // fill some of them, and the others in those shards are then reopened for every read.
         rocksdb_options_set_table_cache_numshardbits(rocksOptions, 1)
+        if !isReadOnly {
+            holdfast_rocksdb_log_warnings(
+                rocksOptions, directory + "/LOG", RocksTuning.infoLogBytes)
+        }
         if skipsDamage {
             rocksdb_options_set_paranoid_checks(rocksOptions, 0)
             rocksdb_options_set_wal_recovery_mode(
@@ -63,6 +68,7 @@ final class RocksDatabase: @unchecked Sendable {
         guard let opened else { throw .device("cannot open \(directory)") }
         self.options = options
         self.database = opened
+        self.isReadOnly = isReadOnly
         self.handles = handles
         self.plainReads = rocksdb_readoptions_create()
         self.cachedReads = Self.reads(tier: 1)
@@ -75,6 +81,9 @@ final class RocksDatabase: @unchecked Sendable {
     }
 
     deinit {
+        // RocksDB flushes when it closes, but after a full disk it doesn't wait (see Flush.cc). If
+        // the flush fails, the store is left as after a crash, which its owner must expect anyway.
+        if !self.options.isLogged, !self.isReadOnly { do { try self.flushFamilies() } catch {} }
         for writes in [self.syncedWrites, self.bufferedWrites, self.unloggedWrites] {
             rocksdb_writeoptions_destroy(writes)
         }
@@ -213,11 +222,18 @@ extension RocksDatabase {
 
     func syncLog() throws(StoreError) { try rocksCall { rocksdb_flush_wal(self.database, 1, $0) } }
 
-    /// Creates a checkpoint. A log size of 0 makes RocksDB flush all families together first.
+    /// Creates a checkpoint, after a flush of all families.
+    ///
+    /// RocksDB's own flush for a checkpoint picks the families that have data before it waits for
+    /// the write in progress (facebook/rocksdb#11148, fixed in 8.1). If that write has filled one
+    /// family and not yet reached another, only half of its batch is flushed. A write-ahead log
+    /// supplies the rest. Without one, we flush, and tell RocksDB not to.
     func checkpoint(into directory: String) throws(StoreError) {
+        if !self.options.isLogged { try self.flushFamilies() }
+        let logBytesForFlush: UInt64 = self.options.isLogged ? 0 : .max
         let creator = try rocksCall { rocksdb_checkpoint_object_create(self.database, $0) }
         defer { rocksdb_checkpoint_object_destroy(creator) }
-        try rocksCall { rocksdb_checkpoint_create(creator, directory, 0, $0) }
+        try rocksCall { rocksdb_checkpoint_create(creator, directory, logBytesForFlush, $0) }
         try syncParent(of: directory)
     }
 

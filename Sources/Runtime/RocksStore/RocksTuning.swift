@@ -103,6 +103,7 @@ private func setDurability(_ rocksOptions: OpaquePointer, isLogged: Bool, logByt
     rocksdb_options_set_max_total_wal_size(rocksOptions, UInt64(logBytes))
     // Without a log, only atomic flushes keep a batch atomic across families.
     rocksdb_options_set_atomic_flush(rocksOptions, isLogged ? 0 : 1)
+    if !isLogged { holdfast_rocksdb_guard_flushes(rocksOptions) }
 }
 
 private func setMemory(_ rocksOptions: OpaquePointer, _ tuning: RocksTuning) {
@@ -149,6 +150,5 @@ private func setBackground(_ rocksOptions: OpaquePointer) {
     rocksdb_options_set_stats_dump_period_sec(rocksOptions, 0)
     rocksdb_options_set_stats_persist_period_sec(rocksOptions, 0)
     rocksdb_options_set_info_log_level(rocksOptions, 2)
-    rocksdb_options_set_max_log_file_size(rocksOptions, RocksTuning.infoLogBytes)
     rocksdb_options_set_keep_log_file_num(rocksOptions, 2)
 }

@@ -86,7 +86,7 @@ struct LayeredStore {
         self.durable = self.expected
         self.recent = self.batch(
             putting: [3, 28], deleting: [23],
-            ranges: shape == .rangeDeletionsInMemory ? [5..<11, 17..<18, 24..<30] : [])
+            ranges: shape == .rangeDeletionsInMemory ? [4..<7, 16..<20, 29..<32] : [])
         if opening != .readOnlyUnlogged { try self.write(self.recent, to: store) }
         if opening.isLogged { self.durable = self.expected }
         try FileManager.default.moveItem(atPath: directory.crashed(live), toPath: self.path)

@@ -1,6 +1,7 @@
 import Foundation
 import OrderedStorage
 import RocksStore
+import TestSupport
 import Testing
 
 @Suite struct RocksRecoveryTests {
@@ -108,6 +109,32 @@ import Testing
         let newest = try (0..<10).map { try Self.number(left.get(Self.other, Self.key($0))) }
         #expect(newest.max() == last)
         #expect(newest.min() == last - 9)
+    }
+
+    @Test(.ci) func `a checkpoint during a write has all of the batch or none`() throws {
+        let store = try self.open(self.directory.fresh(), isLogged: false)
+        defer { store.close() }
+        for round in 1...4 {
+            // While the rows are being inserted, the other family is still empty.
+            var batch = WriteBatch()
+            for number in 1...20_000 { batch.put(Self.rows, Self.key(number), Self.key(round)) }
+            batch.put(Self.applied, [0], Self.key(round))
+            let isWritten = DispatchSemaphore(value: 0)
+            Thread.detachNewThread { [batch] in
+                #expect(throws: Never.self) { try store.write(batch, .unlogged) }
+                isWritten.signal()
+            }
+            // Nothing shows when the insertion has begun, so checkpoint until it has ended.
+            repeat {
+                let path = self.directory.fresh()
+                try store.checkpoint(into: path)
+                let copy = try self.factory.openReadOnly(
+                    path, StoreOptions(families: Self.families, isLogged: false))
+                defer { copy.close() }
+                #expect(try copy.get(Self.rows, Self.key(1)) == copy.get(Self.applied, [0]))
+            } while isWritten.wait(timeout: .now()) == .timedOut
+            try store.flush()
+        }
     }
 
     @Test func `a closed unlogged store has lost nothing`() throws {

@@ -18,6 +18,10 @@ void holdfast_rocksdb_flush_families(
     rocksdb_t *database, rocksdb_column_family_handle_t *const *families, size_t count,
     char **error);
 
+/// Makes the flushes of a database without a write-ahead log safe on a full disk, as Flush.cc
+/// explains. The options must get no other listener.
+void holdfast_rocksdb_guard_flushes(rocksdb_options_t *options);
+
 /// Makes a database that is opened with `options` contribute to `holdfast_rocksdb_failed_reads`.
 void holdfast_rocksdb_count_failed_reads(rocksdb_options_t *options);
 
@@ -25,6 +29,10 @@ void holdfast_rocksdb_count_failed_reads(rocksdb_options_t *options);
 /// could not be opened or one of its blocks could not be read. Other calls may change it too. It is
 /// always 0 with RocksDB 8.7 or later.
 uint64_t holdfast_rocksdb_failed_reads(void);
+
+/// Sends RocksDB's warnings and errors to the file `path`, and ignores failures to write it. Beyond
+/// `max_bytes`, the file replaces the one with the suffix `.old`.
+void holdfast_rocksdb_log_warnings(rocksdb_options_t *options, const char *path, size_t max_bytes);
 
 /// Calls fsync on a directory to make its entries durable.
 void holdfast_rocksdb_sync_directory(const char *path, char **error);
