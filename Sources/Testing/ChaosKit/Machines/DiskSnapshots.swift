@@ -56,7 +56,8 @@ extension MachineRun {
     func script(_ words: String...) async throws {
         let plan = self.cluster.plan
         try await self.cluster.environment.execute(
-            ProcessCluster.tools + "/steps", [plan.program, plan.directory] + words)
+            ProcessCluster.tools + "/steps", [plan.program, plan.directory] + words,
+            within: .seconds(900))
     }
 
     fileprivate func whileStopped(_ nodes: [NodeID], run step: String) async throws {

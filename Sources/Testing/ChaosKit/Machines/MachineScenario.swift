@@ -21,6 +21,7 @@ package struct MachineScenario: Sendable {
     package let name: String
     package let summary: String
     var mechanism: (any FaultMechanism.Type)?
+    var nodeArguments: [String] = []
     var load = WorkloadPlan.durability
     /// Whether the cluster's plan must have an `oldProgram`.
     package var needsOldProgram = false
@@ -74,6 +75,9 @@ package struct MachineScenario: Sendable {
             name: "corrupt-state", summary: "bits flip in the metadata of a stopped node",
             faults: [.corruptState, .corruptState, .corruptState]),
         Self(
+            name: "corrupt-leaders", summary: "a bit flips in a table of each group's leader",
+            nodeArguments: Fault.quickCollection, faults: [.corruptLeaders]),
+        Self(
             name: "lost-directory", summary: "a node loses its chunks, or all its data",
             faults: [.lostChunks, .lostData, .lostData]),
         Self(
@@ -114,7 +118,10 @@ package struct MachineScenario: Sendable {
     }
 
     /// Adds what this scenario needs to a cluster's plan, whose paths must be absolute.
-    package func configure(_ plan: inout ProcessCluster.Plan) { self.mechanism?.configure(&plan) }
+    package func configure(_ plan: inout ProcessCluster.Plan) {
+        plan.nodeArguments += self.nodeArguments
+        self.mechanism?.configure(&plan)
+    }
 
     /// Returns why this scenario cannot run here, or `nil` if it can.
     package func reasonToSkip(on cluster: ProcessCluster) async -> String? {
