@@ -418,9 +418,9 @@ let package = Package(
             dependencies: [
                 "APIDocuments", "APITesting", "Catalog", "ClusterClient", "Cryptography",
                 "DriveAccess", "EdgeNode", "FileClient", "Formats", "Gateway", "HTTPSyntax",
-                "HTTPTransport", "IORuntime", "Integrations", "Mail", "MetaNode", "Node",
-                "ObjectAccess", "Primitives", "Signing", "SimulatedRuntime", "Simulation",
-                "Telemetry", "TestSupport", "Wire",
+                "HTTPTransport", "Health", "IORuntime", "Integrations", "Mail", "MetaNode", "Node",
+                "ObjectAccess", "OrderedStorage", "Primitives", "Signing", "SimulatedRuntime",
+                "Simulation", "Telemetry", "TestSupport", "Wire",
             ], path: "Tests/Support/SimulatedAPI"),
         .target(
             name: "Exploration",

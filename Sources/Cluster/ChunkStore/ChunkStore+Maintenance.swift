@@ -159,7 +159,11 @@ extension ChunkStore {
                 }
                 if batch.isLast { return compaction.seen }
             }
-        } catch { self.maintenance.postponed[segment] = self.loop.now + Self.readErrorPause }
+        } catch {
+            // Every later attempt would meet the same block. Reopening rebuilds the index.
+            if case StoreError.corrupt = error { await self.diskFailed(error) }
+            self.maintenance.postponed[segment] = self.loop.now + Self.readErrorPause
+        }
         return nil
     }
 

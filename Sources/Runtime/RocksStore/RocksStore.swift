@@ -193,8 +193,12 @@ public final class RocksStoreFactory: StoreFactory, @unchecked Sendable {
         _ directory: String, _ options: StoreOptions
     ) throws(StoreError) -> any OrderedStore {
         try options.check()
-        return RocksStore(
-            try RocksDatabase(directory, options, cache: self.cache, isReadOnly: true))
+        // A checkpoint's tables have the same cache keys as their originals. With the shared cache,
+        // a block that has rotted on the disk since it was cached would seem intact.
+        let own = RocksStoreFactory(cacheBytes: Self.initialCacheBytes)
+        return try withExtendedLifetime(own) { () throws(StoreError) in
+            RocksStore(try RocksDatabase(directory, options, cache: own.cache, isReadOnly: true))
+        }
     }
 
     /// Like `openReadOnly`, but leaves out the batches in corrupt parts of the write-ahead log.

@@ -81,6 +81,26 @@ import Testing
         #expect(failures == [], "\(failures.count) of \(damages.count) cases")
     }
 
+    /// A snapshot's sender relies on this, or it would pass the damage on.
+    @Test func `a read-only checkpoint is read from the disk, not from its store's cache`() throws {
+        let (factory, family) = (RocksStoreFactory(), Family(index: 0, name: "rows"))
+        let options = StoreOptions(families: [family], isLogged: false)
+        let (store, path) = (try factory.open(directory.fresh(), options), directory.fresh())
+        defer { store.close() }
+        var batch = WriteBatch()
+        batch.put(family, [1], Array(0..<200))
+        try store.write(batch, .unlogged)
+        try store.checkpoint(into: path)
+        #expect(try store.scan(family, .all).next() != nil)
+        let table = URL(fileURLWithPath: "\(path)/\(try TableDamage.tables(in: path)[0])")
+        var bytes = try Data(contentsOf: table)
+        bytes[20] ^= 1
+        try bytes.write(to: table)
+        let copy = try factory.openReadOnly(path, options)
+        defer { copy.close() }
+        #expect(throws: StoreError.self) { try copy.scan(family, .all).next() }
+    }
+
     /// If a compaction skipped what it can't read, it would delete the only copy of those rows.
     @Test(.full, arguments: LayeredStore.Shape.allCases, [LayeredStore.Opening.logged, .unlogged])
     func `a compaction and a checkpoint of a damaged table lose nothing`(

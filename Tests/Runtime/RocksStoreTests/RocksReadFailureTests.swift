@@ -93,11 +93,11 @@ import Testing
         _ fault: Fault, _ shape: LayeredStore.Shape, _ opening: LayeredStore.Opening
     ) throws {
         let directory = try TestDirectory(prefersMemory: true)
-        let isOpenFault = fault == .noDescriptors || fault == .missingFiles
+        let failsOpens = fault == .noDescriptors || fault == .missingFiles
         let layers = try LayeredStore(
-            shape, opening, lowestTables: isOpenFault ? Self.tableCount : 4, in: directory)
+            shape, opening, lowestTables: failsOpens ? Self.tableCount : 4, in: directory)
         var (failures, errorCount, caseCount) = ([String](), 0, 0)
-        let starts = isOpenFault ? [0, 1, 9, 60, 120] : Array(0...layers.expected.count + 1)
+        let starts = failsOpens ? [0, 1, 9, 60, 120] : Array(0...layers.expected.count + 1)
         for faulty in starts.map({ $0...$0 }) + Tier.sample(starts).map({ $0...$0 + 400 }) {
             let copy = try directory.crashed(layers.path)
             let store = try layers.open(copy)

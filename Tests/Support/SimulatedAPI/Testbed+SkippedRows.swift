@@ -1,5 +1,6 @@
 import Catalog
 import ClusterClient
+import Health
 import MetaNode
 import Node
 import OrderedStorage

@@ -101,13 +101,15 @@ struct WitnessScenarioTests {
         }
     }
 
-    @Test func `a chunk whose row only the leader has lost is no orphan`() throws {
+    /// With its manifests, the recount finds the chunks first. Without them, the stores do.
+    @Test(arguments: [true, false])
+    func `a chunk's row that only the leader has lost is not overwritten`(hasManifests: Bool) throws
+    {
         try Self.testbed(nodes: 3).run { testbed in
             let (objects, leader) = (try await Self.fill(testbed), try await testbed.leader())
-            // The manifests go too, or the recount would restore the rows.
             var batch = WriteBatch()
             batch.delete(CatalogFamilies.rows, in: BackupRows.chunks)
-            batch.delete(Self.manifests, in: .all)
+            if !hasManifests { batch.delete(Self.manifests, in: .all) }
             try await Self.change(on: leader, in: testbed, batch)
             try await Self.expectNothingDeleted(of: objects, in: testbed)
             expectEqual(testbed.total { $0.meta?.dutyReports.sweep.authorized.value ?? 0 }, 0)
@@ -182,6 +184,41 @@ struct WitnessScenarioTests {
                 return Self.rebuilt(in: testbed).count == 2
             }
             expectEqual(Set(Self.rebuilt(in: testbed)), Set(wrong.map(\.name)))
+        }
+    }
+
+    @Test func `a follower that applies nothing doesn't hold up the deletion of orphans`() throws {
+        try Self.testbed(nodes: 5).run { testbed in
+            let follower = testbed.others(than: try await testbed.leader()).first {
+                $0 !== testbed[0]
+            }
+            // Its loop still answers heartbeats.
+            let stuck = try #require(follower)
+            stuck.disk.state = .hung
+            var client = testbed.client
+            client.requestTimeout = .seconds(3)
+            _ = await client.put(try key("unfinished"), through: testbed[0]) { loop in
+                StallingSource(bytes(262_144, 3), pause: .seconds(60), then: [1], on: loop)
+            }
+            try await testbed.wait("the orphan's deletion is authorized") {
+                $0.total { $0.meta?.dutyReports.sweep.authorized.value ?? 0 } > 0
+            }
+            stuck.disk.state = .working
+        }
+    }
+
+    @Test func `a voter that was down for a comparison is compared when it returns`() throws {
+        var settings = SimulatedClusterSettings()
+        (settings.nodeCount, settings.sweep.comparisonDelay) = (3, .seconds(10))
+        try Testbed(settings).run { testbed in
+            _ = try await Self.fill(testbed)
+            let follower = testbed.others(than: try await testbed.leader())[0]
+            try await testbed.skipHalf(of: Self.heads, on: follower)
+            follower.crash()
+            try await Self.awaitComparisons(in: testbed)
+            follower.restart()
+            testbed.cluster.start(follower)
+            try await testbed.wait("it is rebuilt") { Self.rebuilt(in: $0) == [follower.name] }
         }
     }
 

@@ -61,16 +61,20 @@ struct ReferenceRecount: LeaderDuty {
 
     private func recount(_ state: GroupState) async throws {
         let found = try await self.differences(in: state.store.snapshot(), of: state)
-        // Raising a count destroys nothing, and may be urgent, so it waits for no witness.
-        await self.correct(found.corrections.filter { $0.delta > 0 }, asOf: found.asOf)
-        let tooHigh = found.corrections.count { $0.delta < 0 }
+        let raised = found.corrections.filter { $0.delta > 0 }
+        var left = found.corrections.count
         do {
-            if tooHigh > 0 { try await self.lower() }
+            // Raising a count may be urgent, so it waits for no witness unless it creates a row.
+            try await OrphanWitness.confirmAbsence(
+                among: raised.map(\.key), in: self.lead.group, on: self.lead.meta)
+            await self.correct(raised, asOf: found.asOf)
+            left -= raised.count
+            if left > 0 { try await self.lower() }
         } catch  where error is Witness.Objection || error is GroupRefusal {
-            self.lead.reports.recount.skipped.add(UInt64(tooHigh))
+            self.lead.reports.recount.skipped.add(UInt64(left))
             self.lead.logger.error(
-                "recount lowers no count",
-                ["group": "\(self.lead.group)", "chunks": "\(tooHigh)", "reason": "\(error)"])
+                "recount leaves wrong reference counts",
+                ["group": "\(self.lead.group)", "chunks": "\(left)", "reason": "\(error)"])
         }
         self.lead.reports.recount.recounts.add()
     }
@@ -177,7 +181,7 @@ package struct RecountCounters: Sendable {
         self.skipped = registry.counter(
             "holdfast_recount_corrections_skipped_total",
             help:
-                "Counts that a recount left too high, because they were too many or had no witness."
+                "Wrong counts that a recount left, because they were too many or had no witness."
         )
         self.lost = registry.counter(
             "holdfast_recount_chunks_lost_total",

@@ -11,7 +11,7 @@ import Telemetry
 ///
 /// The digests in heartbeats cover what replicas write. This covers what they have stored, which a
 /// follower may not read for years. A group is compared soon after a node first leads it, then at
-/// fixed times, and soon again while its last comparison hasn't passed.
+/// fixed times, and soon again while a running voter hasn't passed the last comparison.
 struct RowComparison: LeaderDuty {
     static let name = "comparison"
     /// A node rests this many times as long as it read, for each voter. It leads one comparison at
@@ -35,16 +35,15 @@ struct RowComparison: LeaderDuty {
 
     mutating func step() async throws(StoreError) -> Duration? {
         let (lead, reports) = (self.lead, self.lead.reports.comparison)
-        let (voterCount, isDisputed) = await self.facts(on: lead.meta)
-        guard lead.now >= self.due || isDisputed || !reports.hasPassed(lead.group) else {
-            return nil
-        }
+        let status = await self.status(on: lead.meta)
+        let isCovered = status.reachable.isSubset(of: reports.compared(in: lead.group))
+        guard lead.now >= self.due || status.isDisputed || !isCovered else { return nil }
         guard reports.begin() else {
             self.due = lead.now
             return nil
         }
-        let hasPassed = await self.compare(restFactor: Self.restFactor * voterCount)
-        reports.end(lead.group, hasPassed: hasPassed)
+        let compared = await self.compare(restFactor: Self.restFactor * status.voterCount)
+        reports.end(lead.group, compared: compared)
         self.due = lead.now + lead.timeUntilTurn(in: lead.settings.sweep.comparisonPeriod)
         return nil
     }
@@ -52,30 +51,42 @@ struct RowComparison: LeaderDuty {
     /// The next leader finds a disagreement again, if it lasts.
     func end() async { await self.forgetDisagreement(on: self.lead.meta) }
 
-    private func compare(restFactor: Int) async -> Bool {
+    /// Returns the replicas that have the same rows, or none if the comparison hasn't passed.
+    private func compare(restFactor: Int) async -> Set<NodeID> {
         let lead = self.lead
         var (rest, hasDissent) = (RowInterval.all, false)
+        var supporters: [Set<NodeID>] = []
         do {
             while !rest.isEmpty {
                 let witness = try await Witness.open(rest, of: lead.group, on: lead.meta)
                 await witness.run(restFactor: restFactor, until: lead.now + Self.viewLifetime)
                 _ = try witness.result?.get()
                 (rest, hasDissent) = (witness.unread, hasDissent || witness.hasDissent)
+                supporters.append(witness.supporters)
             }
         } catch {
             lead.logger.warning(
                 "cannot check the rows", ["group": "\(lead.group)", "reason": "\(error)"])
-            return false
+            return []
         }
-        guard !hasDissent else { return false }
+        guard !hasDissent else { return [] }
         await self.forgetDisagreement(on: lead.meta)
-        lead.logger.info("checked all rows", ["group": "\(lead.group)"])
-        return true
+        let compared = supporters.reduce(supporters[0]) { $0.intersection($1) }
+        let nodes = compared.sorted().map(\.description).joined(separator: ",")
+        lead.logger.info("checked all rows", ["group": "\(lead.group)", "nodes": nodes])
+        return compared
     }
 
-    private func facts(on meta: isolated MetaNode) -> (voterCount: Int, isDisputed: Bool) {
-        guard let driver = meta.groups[self.lead.group] else { return (1, false) }
-        return (max(1, driver.replica.members.voters.count), driver.rows.disagreement != nil)
+    /// - Returns: In `reachable`, the replicas that a comparison could cover now.
+    private func status(
+        on meta: isolated MetaNode
+    ) -> (voterCount: Int, reachable: Set<NodeID>, isDisputed: Bool) {
+        guard let driver = meta.groups[self.lead.group] else { return (1, [], false) }
+        let others = Witness.asksReplicas(of: driver.group, on: meta) ? driver.activeVoters : []
+        return (
+            max(1, driver.replica.members.voters.count), Set(others + [meta.node]),
+            driver.rows.disagreement != nil
+        )
     }
 
     private func forgetDisagreement(on meta: isolated MetaNode) {
@@ -88,8 +99,8 @@ package final class ComparisonReports: Sendable {
     package let passed: Counter
     package let disagreements: Counter
     private let isRunning = Atomic(false)
-    /// The groups whose last comparison by this process has passed.
-    private let groups = Mutex<Set<GroupID>>([])
+    /// The replicas that passed each group's last comparison by this process.
+    private let passing = Mutex<[GroupID: Set<NodeID>]>([:])
 
     init(_ registry: MetricsRegistry) {
         self.passed = registry.counter(
@@ -100,14 +111,14 @@ package final class ComparisonReports: Sendable {
             help: "Times that a witness contradicted a replica's rows. Must be 0.")
     }
 
-    func hasPassed(_ group: GroupID) -> Bool { self.groups.withLock { $0.contains(group) } }
+    func compared(in group: GroupID) -> Set<NodeID> { self.passing.withLock { $0[group] ?? [] } }
 
     /// Returns `false` if another comparison is running.
     func begin() -> Bool { !self.isRunning.exchange(true, ordering: .relaxed) }
 
-    func end(_ group: GroupID, hasPassed: Bool) {
-        if hasPassed { self.passed.add() }
-        self.groups.withLock { if hasPassed { $0.insert(group) } else { $0.remove(group) } }
+    func end(_ group: GroupID, compared: Set<NodeID>) {
+        if !compared.isEmpty { self.passed.add() }
+        self.passing.withLock { $0[group] = compared }
         self.isRunning.store(false, ordering: .relaxed)
     }
 }

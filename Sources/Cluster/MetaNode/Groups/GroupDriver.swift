@@ -109,6 +109,12 @@ final class GroupDriver {
             .max { ($0.match, $1.node) < ($1.match, $0.node) }?.node
     }
 
+    /// The voters, without those from which this replica, as their leader, hasn't heard lately.
+    var activeVoters: [NodeID] {
+        let silent = self.replica.status.peers.filter { !$0.isRecentlyActive }.map(\.node)
+        return self.replica.members.voters.filter { !silent.contains($0) }
+    }
+
     /// Whether no operation is in progress.
     var isQuiet: Bool {
         !self.isApplying && self.toApply.isEmpty && !self.copying.isBlockingApply

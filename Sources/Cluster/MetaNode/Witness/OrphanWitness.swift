@@ -5,12 +5,15 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Asks a witness before the leader takes a store's chunks for orphans.
+/// Asks a witness before the leader concludes that a chunk has no row.
 ///
-/// `MarkChunksForDeletion` dooms a chunk that has no row. If only the leader lacked the row, its
-/// mark would overwrite the true one on every other replica. For a sole voter, the command's own
-/// point lookup is the witness.
+/// `MarkChunksForDeletion` takes such a chunk for an orphan, and a recount gives it a row without
+/// holders. If only the leader lacked the row, either would overwrite the true one on every other
+/// replica. For a sole voter, the command's own point lookup is the witness.
 enum OrphanWitness {
+    /// A store waits for the outcome meanwhile, and gives up on its leader after a second.
+    private static let timeout = Duration.milliseconds(400)
+
     /// Returns once the commands may be proposed.
     ///
     /// - Throws: `GroupRefusal` unless this node leads, or a `CallFailure`. The store then reports
@@ -24,16 +27,29 @@ enum OrphanWitness {
             let mark = try CatalogCommand(decoding: command).operation.command
             reported += (mark as? MarkChunksForDeletion)?.chunks ?? []
         }
-        guard !reported.isEmpty,
-            await Witness.asksReplicas(of: group, on: meta), let state = meta.states[group]
+        do { try await self.confirmAbsence(among: reported, in: group, on: meta) } catch let
+            objection as Witness.Objection
+        {
+            throw CallFailure("\(objection)")
+        }
+    }
+
+    /// Returns once another replica agrees about those of the chunks that have no row here.
+    ///
+    /// - Throws: `GroupRefusal`, `Witness.Objection` or `StoreError`.
+    static func confirmAbsence(among chunks: [ChunkKey], in group: GroupID, on meta: MetaNode)
+        async throws
+    {
+        guard !chunks.isEmpty, await Witness.asksReplicas(of: group, on: meta),
+            let state = meta.states[group]
         else { return }
-        let absent = try await meta.environment.blocking(.metadata) { [reported] in
-            try reported.filter { try CatalogView(state.store).chunk($0.name, in: $0.slot) == nil }
+        let absent = try await meta.environment.blocking(.metadata) {
+            try chunks.filter { try CatalogView(state.store).chunk($0.name, in: $0.slot) == nil }
         }
         guard !absent.isEmpty else { return }
         let witness = try await Witness.open(
             absent.map(RowInterval.init(rowOf:)), of: group, on: meta)
-        await witness.run(restFactor: 0)
-        if case .failure(let objection) = witness.result { throw CallFailure("\(objection)") }
+        await witness.run(restFactor: 0, timeout: Self.timeout)
+        _ = try witness.result?.get()
     }
 }

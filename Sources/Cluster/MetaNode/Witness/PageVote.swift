@@ -64,7 +64,8 @@ package struct PageVote {
         if case .page(let page) = self.answers[node] { page } else { nil }
     }
 
-    private func supporters(of page: RowPage) -> [NodeID] {
+    /// Returns the nodes that have read this page.
+    package func supporters(of page: RowPage) -> [NodeID] {
         self.answers.keys.filter { self.page(of: $0) == page }
     }
 }

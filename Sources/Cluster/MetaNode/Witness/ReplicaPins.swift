@@ -8,23 +8,22 @@ import Primitives
 struct ReplicaPins {
     /// Longer than any pause of a `Witness`.
     static let idleTimeout = Duration.seconds(60)
-    private static let maxCount = 16
+    private static let maxCount = 64
 
-    /// In the order of their entries.
+    /// The least recently used comes first.
     private var pins: [(index: LogIndex, view: any OrderedSnapshot, used: Instant)] = []
 
     mutating func add(_ view: any OrderedSnapshot, at index: LogIndex, now: Instant) {
         self.pins.append((index, view, now))
-        // The oldest may belong to long scans, which a burst of short ones must not end.
-        guard self.pins.count > Self.maxCount else { return }
-        self.pins.remove(at: self.pins.count / 2)
+        if self.pins.count > Self.maxCount { self.pins.removeFirst() }
     }
 
     /// Returns the view as of an entry, and renews it.
     mutating func view(at index: LogIndex, now: Instant) -> (any OrderedSnapshot)? {
         guard let place = self.pins.firstIndex(where: { $0.index == index }) else { return nil }
-        self.pins[place].used = now
-        return self.pins[place].view
+        let view = self.pins.remove(at: place).view
+        self.pins.append((index, view, now))
+        return view
     }
 
     mutating func expire(at now: Instant) {

@@ -5,24 +5,26 @@ import IORuntime
 import OrderedStorage
 import PeerTransport
 import Primitives
+import Telemetry
 import Wire
 
 /// How replicas ask each other for pages of their rows, and what one does that is outvoted.
 enum RowPageCalls {
-    private static let callTimeout = Duration.seconds(10)
+    static let timeout = Duration.seconds(10)
     /// How long a follower waits until it has applied the entry that pins the view.
     private static let applyTimeout = Duration.seconds(2)
 
     /// Returns the answers of those nodes that respond.
     static func ask(
-        _ nodes: [NodeID], _ request: RowPageRequest, on meta: MetaNode
+        _ nodes: [NodeID], _ request: RowPageRequest, within timeout: Duration = Self.timeout,
+        on meta: MetaNode
     ) async -> [NodeID: RowPageResponse] {
         let call = PeerRequest(kind: MetaCallKind.rowPage, head: request.encoded)
         let responses = await nodes.concurrentMap { node -> RowPageResponse? in
             guard node != meta.node else { return await Self.answer(request, on: meta) }
             return await meta.peers.ask(
                 node, call, for: RowPageResponse.self,
-                deadline: meta.environment.now + Self.callTimeout)
+                deadline: meta.environment.now + timeout)
         }
         return Dictionary(uniqueKeysWithValues: zip(nodes, responses)).compactMapValues { $0 }
     }
@@ -58,7 +60,12 @@ enum RowPageCalls {
         return await meta.environment.blocking(.scan) {
             do throws(StoreError) {
                 return .page(try RowPage(of: request.intervals, in: view))
-            } catch { return .noView }
+            } catch {
+                meta.logger.warning(
+                    "cannot read the rows for a comparison",
+                    ["group": "\(request.group)", "reason": "\(error)"])
+                return .noView
+            }
         }
     }
 

@@ -50,6 +50,8 @@ final class Witness: Sendable {
         var result: Result<RowDigest, Objection>?
         var hasDissent = false
         var unread: [RowInterval] = []
+        /// The nodes that have had this replica's every page, or `nil` before the first vote.
+        var supporters: Set<NodeID>?
         var crossCheck: RowCrossCheck?
     }
 
@@ -109,6 +111,8 @@ final class Witness: Sendable {
     var pagesRead: UInt64 { self.progress.withLock { $0.pagesRead } }
     /// Whether any replica has read other rows than this one, even if it was outvoted.
     var hasDissent: Bool { self.progress.withLock { $0.hasDissent } }
+    /// The replicas that are known to have these rows, including this one.
+    var supporters: Set<NodeID> { self.progress.withLock { $0.supporters ?? [self.meta.node] } }
     /// What `run` has left for another view, because its time was up.
     var unread: [RowInterval] { self.progress.withLock { $0.unread } }
     /// The digest of the view's rows, or why there is none. It is `nil` until `run` has ended.
@@ -139,12 +143,15 @@ final class Witness: Sendable {
     ///
     /// - Parameters:
     ///   - restFactor: After a page, it rests this many times as long as that took here.
+    ///   - timeout: How long a replica may take for a page, before the others go on without it.
     ///   - end: When replicas stop voting, and leave the rest `unread`. A cross-check can't stop.
-    func run(restFactor: Int = 1, until end: Instant? = nil) async {
+    func run(
+        restFactor: Int = 1, timeout: Duration = RowPageCalls.timeout, until end: Instant? = nil
+    ) async {
         let result: Result<RowDigest, Objection>
         do throws(Objection) {
             if let pin {
-                result = .success(try await self.vote(at: pin, restFactor, until: end))
+                result = .success(try await self.vote(at: pin, restFactor, timeout, until: end))
             } else {
                 result = .success(try await self.crossCheck(restFactor))
             }
@@ -169,7 +176,7 @@ final class Witness: Sendable {
         }
     }
 
-    private func vote(at pin: LogIndex, _ restFactor: Int, until end: Instant?)
+    private func vote(at pin: LogIndex, _ restFactor: Int, _ timeout: Duration, until end: Instant?)
         async throws(Objection) -> RowDigest
     {
         var (rest, digest) = (self.intervals, RowDigest())
@@ -184,9 +191,9 @@ final class Witness: Sendable {
             }
             let (voters, active) = await self.voters(keeping: pin, on: self.meta)
             let asked = active.filter { !absent.contains($0) }
-            var answers = await RowPageCalls.ask(asked, request, on: self.meta)
-            // A node that hangs would otherwise delay every page.
-            absent.formUnion(asked.filter { answers[$0] == nil })
+            var answers = await RowPageCalls.ask(asked, request, within: timeout, on: self.meta)
+            // A node that hangs or lags would otherwise delay every page.
+            absent.formUnion(asked.filter { answers[$0] ?? .noView == .noView })
             answers[self.meta.node] = .page(own)
             let vote = PageVote(answers, voters: voters)
             if let opponent = vote.opponents(of: own).first {
@@ -205,6 +212,10 @@ final class Witness: Sendable {
                 continue
             }
             digest.add(own.digest)
+            let supporters = Set(vote.supporters(of: own))
+            self.progress.withLock {
+                $0.supporters = supporters.intersection($0.supporters ?? supporters)
+            }
             (rest, attempt) = (own.rest(of: rest), 1)
             if !rest.isEmpty { try await self.rest(time * restFactor) }
         }
@@ -218,10 +229,7 @@ final class Witness: Sendable {
     ) -> (all: [NodeID], active: [NodeID]) {
         guard let driver = meta.groups[self.state.group] else { return ([], []) }
         _ = driver.rows.pins.view(at: pin, now: meta.environment.now)
-        let status = driver.replica.status
-        let silent = status.peers.filter { !$0.isRecentlyActive }.map(\.node)
-        let voters = status.members.voters
-        return (voters, voters.filter { $0 != meta.node && !silent.contains($0) })
+        return (driver.replica.members.voters, driver.activeVoters.filter { $0 != meta.node })
     }
 
     /// Runs one step in the blocking pool, and also returns how long it took there.

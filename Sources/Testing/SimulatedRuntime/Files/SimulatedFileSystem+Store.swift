@@ -24,7 +24,7 @@ extension SimulatedFileSystem {
 
     /// Durably writes a store's contents into a new directory.
     ///
-    /// - Parameter isCorrupt: Whether the store has a corrupt pair, which a copy of its files keeps.
+    /// - Parameter isCorrupt: Whether the store has a corrupt pair, which the copy keeps.
     func writeStoreCheckpoint(
         _ contents: StoreContents, isCorrupt: Bool, in directory: String
     ) throws(FileError) {

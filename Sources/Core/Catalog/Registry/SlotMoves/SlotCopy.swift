@@ -66,6 +66,13 @@ public struct SlotCopy: Sendable {
             while !isFull(), let pair = try cursor.next() {
                 self.digest.add(pair, in: position.section.family)
                 try add(SlotRowName(section: position.section, key: pair.key))
+                // Only a write may explain another value. A lookup that fails to find the row
+                // would otherwise delete what the witness has confirmed.
+                if rows.last?.value != pair.value,
+                    try self.view.get(position.section.family, pair.key) != pair.value
+                {
+                    throw .corrupt("a lookup and a scan disagree on \(Hex.encode(pair.key))")
+                }
                 // Appending a zero byte gives the lowest key after this one.
                 self.position = SlotRowName(section: position.section, key: pair.key + [0])
             }
