@@ -82,7 +82,7 @@ struct WitnessScenarioTests {
         }
     }
 
-    @Test func `a sole voter lowers a count that is too high`() throws {
+    @Test func `a sole voter leaves a count that is too high`() throws {
         try Self.testbed(nodes: 1).run { testbed in
             let objects = try await Self.fill(testbed)
             let (meta, group) = (try #require(try testbed.node(0).meta), try testbed.dataGroup())
@@ -94,10 +94,9 @@ struct WitnessScenarioTests {
                 await meta.propose(raise, in: group)
             }
             expectEqual(outcome ?? nil, .chunks([.done]))
-            try await testbed.wait("it is lowered") { _ in
-                meta.dutyReports.recount.corrected.value == 1
-            }
-            try await testbed.expect(objects)
+            try await Self.expectNothingDeleted(of: objects, in: testbed)
+            #expect(meta.dutyReports.recount.skipped.value > 0)
+            await expectEqual(testbed.replicaDamage(), [])
         }
     }
 

@@ -13,7 +13,8 @@ import Telemetry
 /// as deltas, which stay valid if the state has changed since. A count that falls to zero leads to
 /// the usual deletion after the grace period. A count that rises also revives a chunk that was
 /// wrongly marked for deletion. A manifest that the scan has missed looks like counts that are too
-/// high, so those are lowered only after a second recount, of a view that has a `Witness`.
+/// high, so those are lowered only after a second recount, of a view that another replica
+/// confirms (`Witness`).
 ///
 /// A large group takes hours, so elections must neither postpone nor end a recount. It is due at
 /// fixed times, and a deposed leader finishes it. That node logs what it finds, but can correct it
@@ -85,6 +86,11 @@ struct ReferenceRecount: LeaderDuty {
             RowInterval.all, of: self.lead.group, on: self.lead.meta)
         await witness.run()
         _ = try witness.result?.get()
+        // A cross-check misses a manifest that no row names, such as a part of an S3 upload. That
+        // could cost a file, while a count that stays too high only costs space.
+        guard witness.supporters.count > 1 else {
+            throw Witness.Objection.unavailable("no other replica can be asked")
+        }
         let found = try await self.differences(in: witness.view, of: witness.state, witness)
         let lowered = found.corrections.filter { $0.delta < 0 }
         guard lowered.count <= Self.maxLowered else {

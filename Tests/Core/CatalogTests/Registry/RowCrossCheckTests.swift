@@ -50,6 +50,29 @@ import Testing
         }
     }
 
+    @Test func `a skipped part of an unfinished upload is found, whatever its number`() throws {
+        let (world, size) = (try DriveWorld(), CatalogLimits.blockBytes)
+        let plan = FileUpload.Plan(sizeBytes: 4 * size, partBytes: size)
+        let open = OpenFileUpload(plan, to: path("a"), in: ada.drive, by: ada)
+        guard case .fileUploadOpened(let upload) = try world.send(open) else {
+            throw DriveWorld.Refused()
+        }
+        let chunk = ChunkReference(
+            name: ChunkName(high: 77, low: 1), plainLength: UInt32(size),
+            sealedLength: UInt32(size) + 16, holders: [NodeID(1), NodeID(2), NodeID(3)])
+        let content = ObjectContent(
+            .chunks([chunk]), placedBy: LayoutVersion(1), sealedFor: world.sealedFor,
+            oldestSealed: world.group.time)
+        try world.send(
+            PutPart(
+                upload: UploadName(bucket: ada.drive, id: upload.id), number: unwrap(PartNumber(3)),
+                size: size, etag: tag("p"), source: .content(content)))
+        let rows = world.group.store.snapshot()
+        try expectNil(Self.finding(in: rows))
+        #expect(
+            try Self.finding(in: SkippingSnapshot(rows, CatalogFamilies.manifests, .all)) != nil)
+    }
+
     @Test func `pages add up to the same digest however the rows are divided`() throws {
         let store = MemoryStore(families: CatalogFamilies.all)
         var (batch, expected) = (WriteBatch(), RowDigest())

@@ -59,7 +59,7 @@ struct RowLinks {
             let bucket = try Tables.uploads.fields(ofKey: row.key).0
             self.counted = (bucket, UInt64(try Upload(decoding: row.value).weight))
         } else if kind === Tables.uploadProgress.kind {
-            // No row lists an upload's parts. Clients number them from 1, and each part names the
+            // No row lists an S3 upload's parts. Clients number them from 1, and each part names the
             // next, which finds those that were sent out of order.
             let (bucket, id) = try Tables.uploadProgress.fields(ofKey: row.key)
             let count = UInt16(clamping: try UploadProgress(decoding: row.value).revision)
@@ -120,6 +120,21 @@ struct RowLinks {
             let drive = try Tables.fileVersions.fields(ofKey: row.key).0
             let version = try FileVersion(decoding: row.value)
             self.name(Tables.manifests[drive, version.file.head.manifest])
+        } else if kind === Tables.fileUploads.kind {
+            let (drive, id) = try Tables.fileUploads.fields(ofKey: row.key)
+            for range in try FileUpload(decoding: row.value).received.ranges {
+                for number in range.lowerBound.rawValue...range.upperBound.rawValue {
+                    self.name(Tables.parts[drive, id.manifest, number])
+                }
+            }
+        } else if kind === Tables.thumbnails.kind {
+            let drive = try Tables.thumbnails.fields(ofKey: row.key).0
+            guard let head = try ThumbnailRow(decoding: row.value).head else { return }
+            self.name(Tables.manifests[drive, head.manifest])
+        } else if kind === Tables.derived.kind {
+            let drive = try Tables.derived.fields(ofKey: row.key).0
+            guard let head = try DerivedRow(decoding: row.value).head else { return }
+            self.name(Tables.manifests[drive, head.manifest])
         }
     }
 }
