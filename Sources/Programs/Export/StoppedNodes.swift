@@ -105,6 +105,15 @@ package struct StoppedNodes: ExportSource {
                     states[group, default: []].append(try open(path, GroupState.options, true))
                 } catch { self.report(.unreadable(path, reason: "\(error)")) }
             }
+            // A start moves a corrupt state here, and begins an empty one. If no other replica has
+            // refilled that, most rows are only here. If one has, this one doesn't matter.
+            for name in self.list(directory + "/damaged") {
+                guard let (group, _) = GroupState.parse(name: name) else { continue }
+                do {
+                    let state = try open("\(directory)/damaged/\(name)", GroupState.options, true)
+                    states[group, default: []].append(state)
+                } catch { continue }
+            }
         }
         for group in Set(states.keys).union(logs.flatMap(\.groups)).sorted() {
             self.report(.reading("the log of group \(group)"))

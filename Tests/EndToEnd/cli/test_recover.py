@@ -206,6 +206,30 @@ def test_a_flipped_bit_in_the_only_log_costs_only_later_changes(operator):
     assert operator.exported() == FILES
 
 
+def test_a_state_that_a_start_has_moved_away_is_exported(operator):
+    operator, ada = operator(nodes=1)
+    cluster, meta = operator.cluster, operator.data / "meta"
+    # With this much, the state is flushed and the log truncated, so that the log can't rebuild it.
+    for name in range(120):
+        ada.send("PUT", f"content/ada/filler-{name}", os.urandom(4000), status=201)
+    wait_for("a table", lambda: any(table.stat().st_size > 200_000 for table in meta.glob("state/*/*.sst")))
+    ada.send("PUT", "content/ada/filler-last", b"after the truncation", status=201)
+    cluster.kill(1, signal.SIGTERM)
+    cluster.processes[1].wait()
+    table = max(meta.glob("state/*/*.sst"), key=lambda path: path.stat().st_size)
+    intact = table.read_bytes()
+    table.write_bytes(intact[:-1] + bytes([intact[-1] ^ 1]))
+    cluster.start(1, wait=False)
+    moved = meta / "damaged" / table.parent.name / table.name
+    wait_for("the state is moved", moved.exists)
+    cluster.kill(1)
+    moved.write_bytes(intact)
+
+    operator.follow("A single node is damaged")
+
+    assert {name: content for name, content in operator.exported().items() if "filler" not in name} == FILES
+
+
 @pytest.mark.long
 def test_a_flipped_bit_in_an_applied_entry_costs_nothing(operator):
     operator, _ = operator(nodes=1)

@@ -65,6 +65,8 @@ struct RowComparison: LeaderDuty {
                 supporters.append(witness.supporters)
             }
         } catch {
+            // A leader that steps down or stops has nothing to report.
+            guard await lead.isLeading else { return [] }
             lead.logger.warning(
                 "cannot check the rows", ["group": "\(lead.group)", "reason": "\(error)"])
             return []

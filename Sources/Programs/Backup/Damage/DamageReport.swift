@@ -23,6 +23,8 @@ package struct DamageReport: Sendable {
     package let absent: [UInt32]
     /// The stores that still count as holders of chunks that they can't read.
     package let uncounted: [UInt32]
+    /// The details of `replica_damaged`. Files whose rows are damaged may be missing from the list.
+    package let damagedReplicas: [String]
     private let rows: LiveRows
 
     /// Scans the cluster for damaged files, and lists up to `limit` of them.
@@ -32,7 +34,10 @@ package struct DamageReport: Sendable {
     package init(of cluster: ClusterClient, skipping: [GroupID] = [], limit: Int) async throws {
         let rows = try await LiveRows(cluster, skipping: skipping)
         let epoch = cluster.groupTable?.epoch
-        let stores = await HealthMonitor(cluster).stores()
+        let status = await HealthMonitor(cluster).checkOnceConnected()
+        let stores = status.nodes.filter { $0.roles.contains("store") }
+        self.damagedReplicas = status.problems.filter { $0.check == .replicaDamaged }.flatMap(
+            \.details)
         func unusable(_ node: ClusterStatus.Member) -> [NodeReport.ChunkDisk] {
             node.report?.store?.disks.filter { $0.state == .offline || $0.state == .opening } ?? []
         }
@@ -146,9 +151,9 @@ package struct DamageReport: Sendable {
 }
 
 extension HealthMonitor {
-    /// Returns the stores. It asks twice, because the first call also has to connect.
-    func stores() async -> [ClusterStatus.Member] {
+    /// Returns the status. It asks twice, because the first call also has to connect.
+    func checkOnceConnected() async -> ClusterStatus {
         _ = await self.check()
-        return await self.check().nodes.filter { $0.roles.contains("store") }
+        return await self.check()
     }
 }

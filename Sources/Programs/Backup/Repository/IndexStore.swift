@@ -113,7 +113,9 @@ final class IndexStore: Sendable {
     /// run starts afresh.
     func reject(_ reason: String) -> BackupError {
         self.isKept.store(false, ordering: .relaxed)
-        return .storage("the index in \(self.disk?.directory ?? "memory") failed: \(reason)")
+        return .storage(
+            "the index in \(self.disk?.directory ?? "memory") failed, and the next run rebuilds it: \(reason)"
+        )
     }
 
     /// Returns the next few rows of a family, or none at its end.

@@ -38,7 +38,9 @@ struct RestoreSpace: Sendable {
     private static func stores(of cluster: ClusterClient) async -> [ClusterStatus.Member] {
         let end = cluster.loop.now + Self.startTimeout
         while true {
-            let stores = await HealthMonitor(cluster).stores()
+            let stores = await HealthMonitor(cluster).checkOnceConnected().nodes.filter {
+                $0.roles.contains("store")
+            }
             let areMeasured = stores.allSatisfy { node in
                 node.report?.store?.disks.contains { $0.state == .opening } == false
             }

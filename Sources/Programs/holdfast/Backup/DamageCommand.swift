@@ -71,6 +71,7 @@ enum DamageCommand {
         }
         for node in report.absent { ErrorLine.note("node \(node) or one of its disks is absent") }
         var problems = report.uncounted.map { "node \($0) has yet to report which chunks it lacks" }
+        problems += report.damagedReplicas.map { "incomplete: \($0)" }
         if !silent.isEmpty { problems.append("incomplete: no answer from \(silent.phrase)") }
         if report.chunkCount > 0 {
             problems.append(

@@ -1,3 +1,4 @@
+import Health
 import IORuntime
 import Primitives
 
@@ -15,20 +16,29 @@ extension MachineScenario.Fault {
         let cluster = run.cluster
         try await run.script("upload_tree")
         let leaders = await cluster.leaders().sorted { $0.key < $1.key }
-        for node in nodes {
-            // A graceful shutdown writes the state to tables. The node then gets its groups back.
-            _ = try await cluster.terminate(node)
-            for (group, leader) in leaders where leader == node {
-                try await run.script("flip_bit", cluster.directory(of: node), "\(group)")
+        try await withThrowingTaskGroup(of: Void.self) { supervisors in
+            defer { supervisors.cancelAll() }
+            for node in nodes {
+                // A graceful shutdown writes the state to tables. The node then leads again.
+                _ = try await cluster.terminate(node)
+                for (group, leader) in leaders where leader == node {
+                    try await run.script("flip_bit", cluster.directory(of: node), "\(group)")
+                }
+                try await run.start([node])
+                supervisors.addTask { try await Self.supervise(node, run) }
+                try await run.expect("node \(node) to be ready") {
+                    await run.status(of: node)?.ready == true
+                }
             }
-            try await run.start([node])
-            try await cluster.awaitReady([node])
-        }
-        try await run.holdfast(["backup", "create", "--to", cluster.plan.directory + "/backups"])
-        for (group, node) in leaders {
-            try await run.expect("node \(node) to replace group \(group)", within: .seconds(300)) {
-                try await run.log(of: node).split(separator: "\n").contains {
-                    $0.contains("snapshot installed") && $0.contains("group=\(group) ")
+            let backups = cluster.plan.directory + "/backups"
+            try await run.holdfast(["backup", "create", "--to", backups])
+            for (group, node) in leaders {
+                try await run.expect("node \(node) to rebuild \(group)", within: .seconds(300)) {
+                    try await run.log(of: node).split(separator: "\n").contains {
+                        // A start that finds the damage may rebuild the state from the log.
+                        ($0.contains("snapshot installed") || $0.contains("a damaged replica"))
+                            && $0.contains("group=\(group) ")
+                    }
                 }
             }
         }
@@ -52,5 +62,15 @@ extension MachineScenario.Fault {
         await restored.killAll()
         return "\(leaders.count) replicas were replaced; without two nodes, and after a restore, "
             + "the tree is complete"
+    }
+
+    /// Restarts a node that exits because a write has met the corrupt block, until it is cancelled.
+    private static func supervise(_ node: NodeID, _ run: MachineRun) async throws {
+        while true {
+            try await run.cluster.wait(for: .milliseconds(200))
+            guard await run.cluster.processID(of: node) == nil else { continue }
+            try await run.expectExit(of: node, status: 71, saying: "damaged")
+            try await run.start([node])
+        }
     }
 }

@@ -1,5 +1,6 @@
 import Catalog
 import OrderedStorage
+import Placement
 import Primitives
 import TestSupport
 import Testing

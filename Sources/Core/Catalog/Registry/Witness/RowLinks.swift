@@ -59,8 +59,8 @@ struct RowLinks {
             let bucket = try Tables.uploads.fields(ofKey: row.key).0
             self.counted = (bucket, UInt64(try Upload(decoding: row.value).weight))
         } else if kind === Tables.uploadProgress.kind {
-            // No row lists an S3 upload's parts. Clients number them from 1, and each part names the
-            // next, which finds those that were sent out of order.
+            // No row lists an S3 upload's parts. Clients number them from 1, and each part names
+            // the next, which finds those that were sent out of order.
             let (bucket, id) = try Tables.uploadProgress.fields(ofKey: row.key)
             let count = UInt16(clamping: try UploadProgress(decoding: row.value).revision)
             for number in 0..<min(count, PartNumber.max.rawValue) {
