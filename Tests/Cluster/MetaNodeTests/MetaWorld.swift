@@ -134,6 +134,7 @@ final class MetaWorld: Sendable {
             bootstrap: isBootstrapping && self.voters.contains(node) ? self.bootstrap : nil)
         settings.initialCommands = self.initialCommands
         settings.sweep = self.sweep
+        settings.bootstrapVersion = ClusterVersion.supported.upperBound
         settings.log.flushBytes = 8 << 10
         settings.log.entriesKept = 8
         settings.log.cachedBytes = 1 << 10

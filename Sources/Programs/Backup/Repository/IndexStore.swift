@@ -114,7 +114,7 @@ final class IndexStore: Sendable {
     func reject(_ reason: String) -> BackupError {
         self.isKept.store(false, ordering: .relaxed)
         return .storage(
-            "the index in \(self.disk?.directory ?? "memory") failed, and the next run rebuilds it: \(reason)"
+            "the index in \(self.disk?.directory ?? "memory") failed; try again: \(reason)"
         )
     }
 
