@@ -1,4 +1,4 @@
-"""Every build must open the cluster, backup and synced folder that each release has left in `Tests/Formats`.
+"""Every build must open the cluster, backup and synced folder that each release has left in `Tests/Formats/stored`.
 
 `REWRITE=1` records those of the program's own release, unless they exist.
 """
@@ -8,15 +8,13 @@ import json
 import os
 import random
 import signal
-import subprocess
-import time
 
 import pytest
 
 from cli.shell import Shell
 from s3.client import connect, create_locked_bucket, public_policy, set_default_retention
-from support.clock import shifted_clock
-from support.cluster import PIXEL, PROGRAM, ROOT, WEAK_HASHES, Client, Cluster, totp, wait_for
+from support.cluster import PIXEL, ROOT, WEAK_HASHES, Client, Cluster, totp, wait_for
+from support.recordings import STORED, confirm_upgrade, pack, program_release, unpacked
 
 pytestmark = pytest.mark.ci
 
@@ -96,9 +94,7 @@ def record(archive, directory):
         for node, number in enumerate([signal.SIGTERM, signal.SIGTERM, signal.SIGKILL, signal.SIGKILL], 1):
             cluster.kill(node, number)
             cluster.processes[node].wait(60)
-        (directory / "expected.json").write_text(json.dumps(expected | {"time": int(time.time())}, indent=1))
-        subprocess.run(["tar", "--create", "--xz", "--sparse", "--exclude=log", "--exclude=LOG*", "--exclude=socket",
-                        "--sort=name", "--file", archive, "--directory", directory, "."], check=True)
+        pack(archive, directory, expected)
 
 
 def assert_includes(actual, recorded, place):
@@ -113,18 +109,38 @@ def assert_includes(actual, recorded, place):
         assert actual == recorded, place
 
 
-def check(cluster, expected):
+def compare(cluster, expected):
+    """Reads all that `fill` has stored, and changes nothing."""
     ada, visitor = cluster.sign_in("ada", expected["password"]), Client(cluster)
     for path, response in expected["responses"].items():
         assert_includes(ada.send("GET", path), response, path)
-    for name, content in FILES.items():
+    for name, content in (FILES | {"edited": b"second", "deleted": b"x"}).items():
         assert ada.send("GET", f"content/ada/work/{name.lower()}") == content
+    versions = ada.send("GET", f"files/{ada.send('GET', 'files?path=ada/work/edited')['id']}/versions")["versions"]
+    assert [ada.send("GET", f"content/ada/work/edited?version_id={version['version_id']}")
+            for version in versions] == [b"first"]
     if expected.get("indexed"):
         find_by_content(ada)
     assert visitor.send("GET", expected["link"]) == FILES["coded.bin"]
     assert visitor.send("GET", expected["object"]) == FILES["compressed.txt"]
-    visitor.send("POST", "sessions", expected["bob"], status=201)
-    ada.send("PUT", "content/ada/new", os.urandom(100_000), status=201)
+    assert [user["username"] for user in ada.send("GET", "users")["users"]] == ["ada", "admin", "bob"]
+    assert [team["name"] for team in ada.send("GET", "teams")["teams"]] == ["crew"]
+    assert len(ada.send("GET", "me/links")["links"]) == 1
+    return ada
+
+
+def check(cluster, expected):
+    """Compares, and then uses the cluster."""
+    ada = compare(cluster, expected)
+    Client(cluster).send("POST", "sessions", expected["bob"], status=201)
+    [trashed] = ada.send("GET", "trash")["files"]
+    ada.send("POST", f"trash/{trashed['id']}/restore", {})
+    assert ada.send("GET", "content/ada/trashed") == b"x"
+    new = os.urandom(100_000)
+    ada.send("PUT", "content/ada/new", new, status=201)
+    assert ada.send("GET", "content/ada/new") == new
+    usage = wait_for("the count", lambda: (usage := ada.send("GET", "drives/ada/usage"))["complete"] and usage)
+    assert sum(row["files"] for row in usage["types"]) == len(FILES) + 4
 
 
 def check_sync(ada):
@@ -150,20 +166,18 @@ class SkippingCluster(Cluster):
             wait_for(f"node {node} waits", lambda: "Run 0.2.0 on all nodes" in self.readiness(node), seconds=60)
         Client(self).send("GET", "me", status=503)
         assert "Run 0.2.0 on all nodes" in self.admin("user", "add", "early", fails=True)
-        # It is refused until every node has announced its release.
-        confirm = [PROGRAM, "upgrade", "confirm", "--dir", self.directory]
-        wait_for("the confirmation", lambda: subprocess.run(confirm, capture_output=True).returncode == 0, seconds=60)
+        confirm_upgrade(self)
         for node in nodes:
             wait_for(f"node {node} is ready", lambda: self.is_ready(node), seconds=60)
 
 
 def check_release(archive, directory):
-    subprocess.run(["tar", "--extract", "--no-same-owner", "--file", archive, "--directory", directory], check=True)
-    expected = json.loads((directory / "expected.json").read_text())
-    # It is always an hour later, so nothing has expired.
-    with shifted_clock(directory, expected["time"] + 3_600 - int(time.time())):
-        kind = SkippingCluster if archive.name == "0.1.0.tar.xz" else Cluster
+    with unpacked(archive, directory) as expected:
+        kind = Cluster if archive.name >= "0.2.0" else SkippingCluster
         with kind(directory / "cluster", nodes=4) as cluster:
+            if kind is Cluster:
+                compare(cluster, expected)
+                confirm_upgrade(cluster)
             check(cluster, expected)
             assert Client(cluster).send("GET", "/" + expected["signed_url"].split("/", 3)[3]) == FILES["compressed.txt"]
             ada = Shell(cluster, directory / "home", "ada", expected["password"])
@@ -179,12 +193,12 @@ def check_release(archive, directory):
 
 def test_this_build_opens_what_every_release_has_stored(tmp_path_factory, monkeypatch):
     monkeypatch.delenv(WEAK_HASHES, raising=False)
-    version = subprocess.check_output([PROGRAM, "--version"], text=True).split()[1]
-    own = ROOT / f"Tests/Formats/{version}.tar.xz"
+    version = program_release()
+    own = STORED / f"{version}.tar.xz"
     if os.environ.get("REWRITE") == "1" and not own.exists():
         record(own, tmp_path_factory.mktemp("recording"))
     if not own.exists() and f"## {version} (unreleased)" not in (ROOT / "CHANGELOG.md").read_text():
         pytest.fail("record this release with REWRITE=1")
     # One after another, because they have the same ports.
-    for archive in sorted(own.parent.glob("*.tar.xz")):
+    for archive in sorted(STORED.glob("*[0-9].tar.xz")):
         check_release(archive, tmp_path_factory.mktemp("release"))
