@@ -9,8 +9,7 @@ import {Tab, World} from "./editing-world.mjs";
 async function runHistory(seed) {
     const world = new World("first\nsecond\nthird\n", seed);
     const hasOutsideWrites = seed % 3 !== 0;
-    world.isUpgraded = seed % 10 !== 1;
-    if (world.isUpgraded && seed % 4 === 0) world.scanMilliseconds = [300, 1_500, 6_000][world.below(3)];
+    if (seed % 4 === 0) world.scanMilliseconds = [300, 1_500, 6_000][world.below(3)];
     world.hasSpaceForStates = seed % 5 !== 2;
     world.lossRate = [0, 0.05, 0.3][world.below(3)];
     const tabs = [new Tab(world, "ada")];
@@ -70,7 +69,7 @@ async function runHistory(seed) {
     const lost = (characters, text) => characters.filter(character => !deleted.has(character) && !text.includes(character));
     assert.deepEqual(lost(typed, world.text + copies.join("")), []);
     assert.deepEqual(lost(outside, world.text), []);
-    if (!hasOutsideWrites && world.isUpgraded && world.hasSpaceForStates) {
+    if (!hasOutsideWrites && world.hasSpaceForStates) {
         assert.deepEqual(copies, []);
         assert.deepEqual(typed.filter(character => deleted.has(character) && world.text.includes(character)), []);
     }

@@ -34,7 +34,6 @@ export class World {
     /** The statuses with which `read`, `save` and `create` are refused. */
     refusals = {};
     lossRate = 0;
-    isUpgraded = true;
     /** How long a save stays unreadable, or null without virus scanning. */
     scanMilliseconds = null;
     savedAt = -Infinity;
@@ -96,7 +95,7 @@ export class World {
         this.#requireUninfected();
         if (this.time < this.savedAt + this.scanMilliseconds) throw Object.assign(problem(403), {kind: "not-scanned"});
         const {bytes, encoding, state, counts} = this;
-        return {etag: `"${counts.etag}"`, id: `v${counts.version}`, bytes, encoding, state, saveIDs: this.isUpgraded ? this.saveIDs : null,
+        return {etag: `"${counts.etag}"`, id: `v${counts.version}`, bytes, encoding, state, saveIDs: this.saveIDs,
             isScanned: this.scanMilliseconds !== null};
     }
 
@@ -108,7 +107,7 @@ export class World {
         if (encoding && encoding !== this.encoding.name) this.encoding = {name: encoding, source: "chosen"};
         this.counts.keeps += keeps;
         [this.bytes, this.savedAt] = [bytes, this.time];
-        if (this.isUpgraded) [this.state, this.saveIDs] = [state, [id, ...this.saveIDs].slice(0, 64)];
+        [this.state, this.saveIDs] = [state, [id, ...this.saveIDs].slice(0, 64)];
         if (!this.hasSpaceForStates) this.state = new Uint8Array();
         this.traffic.push(state);
         return `"${++this.counts.etag}"`;

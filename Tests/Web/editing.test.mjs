@@ -244,14 +244,3 @@ test("editors agree with the file after a peer's malformed messages", async () =
     assert.deepEqual([ada.shown, ben.shown, ada.state], [world.text, world.text, "saved"]);
 });
 
-test("before an upgrade is confirmed, a draft survives a reload, and undo survives a save", async () => {
-    const {world, ada} = await open("a", world => { world.isUpgraded = false; });
-    ada.type("b");
-    await world.run(3_000);
-    ada.session.refresh();
-    await world.run(1_000);
-    ada.session.undo();
-    ada.reload();
-    await world.run(3_000);
-    assert.deepEqual([world.text, world.copies.size, world.counts.member], ["a", 0, 0]);
-});

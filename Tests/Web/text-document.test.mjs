@@ -4,7 +4,7 @@ import test from "node:test";
 
 import {encodingGroups} from "../../Sources/Web/app/files/encoding-menu.js";
 import {convertToUTF8, encodeDocument, parseDocument} from "../../Sources/Web/app/files/text-document.js";
-import {decidedOrUTF8, decodeText} from "../../Sources/Web/app/files/text-encoding.js";
+import {decodeText} from "../../Sources/Web/app/files/text-encoding.js";
 
 /** Bytes are written as strings with one character each. */
 const bytesOf = text => Uint8Array.from(Buffer.from(text, "latin1"));
@@ -88,14 +88,4 @@ test("the menu has the server's encodings", () => {
     const source = readFileSync(new URL("../../Sources/Core/Formats/Words/TextEncoding.swift", import.meta.url), "utf8");
     const names = [...source.matchAll(/"""([^"]*)"""/g)].flatMap(([, table]) => table.split(",").map(entry => entry.match(/[\w-]+/)[0]));
     assert.deepEqual(Object.values(encodingGroups).join(" ").toLowerCase().split(" ").sort(), names.sort());
-});
-
-test("without the server's decision, only UTF-8 is read", async () => {
-    const read = (status, bytes, isComplete = true) => decidedOrUTF8(Promise.reject({status}), bytesOf(bytes), isComplete);
-    assert.deepEqual(await read(404, "\xc3\xa4"), {name: "utf-8", source: "guessed"});
-    assert.equal((await read(404, "a\xc3", false)).name, "utf-8");
-    assert.equal(await read(404, "a\0"), null);
-    await assert.rejects(read(404, "a\xc3"), {status: 422});
-    await assert.rejects(read(503, "a"), {status: 503});
-    assert.equal(await decidedOrUTF8(Promise.resolve(null), bytesOf("a"), true), null);
 });

@@ -3,10 +3,9 @@
 import {Problem, readContent, send} from "../api/client.js";
 import * as drive from "../api/drive.js";
 import {edgeURL} from "../api/edges.js";
-import {create, overwrite, readCurrent, readEncoding} from "../api/text-file.js";
+import {create} from "../api/text-file.js";
 import {ownDrivePath} from "../core/locations.js";
 import {userKey} from "../core/storage.js";
-import {decidedOrUTF8} from "../files/text-encoding.js";
 import {openSession, requestMilliseconds, requestOf, socketAt, versionOf} from "./browser.js";
 
 /** @param {Item} file */
@@ -23,10 +22,6 @@ export async function editFile(file) {
 /** @implements {Editing.Server} */
 export class AppServer {
     user = localStorage.getItem(userKey) ?? "";
-    /** Whether the cluster can only store the bytes, because its upgrade isn't confirmed. */
-    #isPlain = false;
-    /** Once it is, a plain save would look to the peers like a write from outside that has their text. */
-    #isConfirmed = false;
 
     /** @param {Item} file */
     constructor(file) {
@@ -50,28 +45,13 @@ export class AppServer {
     /** @returns {Promise<Editing.Version>} */
     async read() {
         this.#requireUser();
-        try {
-            const [reply] = await Promise.all([send("GET", `files/${this.id}/text`), this.updateFile()]);
-            [this.#isPlain, this.#isConfirmed] = [false, true];
-            return versionOf(reply);
-        } catch (error) {
-            // An edge of release 0.2.0 doesn't know the path. If the file is gone, the plain read fails too.
-            if (this.#isConfirmed || (error.status !== 501 && error.status !== 404)) throw error;
-        }
-        const {file, bytes, etag = ""} = await readCurrent(this.file);
-        const encoding = bytes ? await decidedOrUTF8(readEncoding({id: this.id}), bytes, true) : null;
-        [this.file, this.#isPlain] = [file, true];
-        return {etag, id: etag, bytes: bytes ?? new Uint8Array(), encoding, state: new Uint8Array(), saveIDs: null};
+        const [reply] = await Promise.all([send("GET", `files/${this.id}/text`), this.updateFile()]);
+        return versionOf(reply);
     }
 
     /** @param {Editing.Save} save */
     async save(save) {
         this.#requireUser();
-        if (this.#isPlain) {
-            const {file, etag} = await overwrite(this.file, save.bytes, save.encoding, save.etag);
-            this.file = file;
-            return etag ?? "";
-        }
         const {query, options} = requestOf(save);
         // The save's ID makes it safe to repeat at another edge.
         const {etag} = await readContent(`/v1/files/${this.id}/text?${query}`, response => response.json(),
@@ -83,8 +63,7 @@ export class AppServer {
     async create(name, bytes, encoding) {
         this.#requireUser();
         // A visitor may have typed some of it, and the original, which would show that, may be gone.
-        const query = this.#isPlain ? {} : {untrusted: true};
-        const createIn = folder => create(folder, name, bytes, encoding, query).catch(error => {
+        const createIn = folder => create(folder, name, bytes, encoding, {untrusted: true}).catch(error => {
             if (error.status !== 412) throw error;
         });
         await createIn(this.file.parent_id ?? ownDrivePath()).catch(error => {

@@ -32,14 +32,14 @@ export const epochDigits = 4;
  * @param {import("./shared-text.js").SharedText} old
  * @param {import("./session.js").Base} base the latest version that `old` contains
  * @param {TextDocument} theirs what the file has now
- * @param {{saveIDs: string[] | null, leftEpochs: Set<string>, now: number}} history
+ * @param {{saveIDs: string[], leftEpochs: Set<string>, now: number}} history
  * @returns {Editing.Change[] | null}
  */
 export function changesToCarry(old, {content, lastSave, time}, theirs, {saveIDs, leftEpochs, now}) {
-    const count = lastSave === null ? saveIDs?.length ?? -1 : saveIDs?.indexOf(lastSave) ?? -1;
+    const count = lastSave === null ? saveIDs.length : saveIDs.indexOf(lastSave);
     const knowsLastSave = count >= 0 && count < maxSaveIDs
         && now - time < maxBaseMilliseconds
-        && !saveIDs?.slice(0, count).some(id => leftEpochs.has(id.slice(0, epochDigits)));
+        && !saveIDs.slice(0, count).some(id => leftEpochs.has(id.slice(0, epochDigits)));
     // Choosing the former encoding again would revive the old epoch, in which a peer may still hold our changes.
     const canMerge = !old.hasInherited && theirs.encoding.name === content.encoding.name
         && (knowsLastSave || theirs.text === content.text);

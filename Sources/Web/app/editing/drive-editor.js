@@ -37,8 +37,8 @@ export async function createTextFile(folder, extension, feed) {
             .catch(error => { throw error.status === 412 ? new Error(`“${name}” already exists`) : error; }),
     });
     if (!created) return;
-    feed.publish({kind: "changed", file: created.file});
-    await editFile(created.file, feed);
+    feed.publish({kind: "changed", file: created});
+    await editFile(created, feed);
 }
 
 /** Offers the user's unsaved text for download, signs out, and removes it from this browser. Returns false if cancelled. */

@@ -63,8 +63,6 @@ export class EditingSession extends EventTarget {
         stale: false,
         /** `#base` is what a peer has announced, which is not enough to say "Saved". */
         hearsay: false,
-        /** The cluster's upgrade isn't confirmed, so there are no peers and no stored state. */
-        alone: false,
         /** No one has saved since we opened the file, so its version must be kept. */
         firstSave: true,
         kept: true, drafted: false, scanned: false, composing: false, closed: false,
@@ -88,7 +86,7 @@ export class EditingSession extends EventTarget {
         this.#timers = new Timers(clock);
         this.#draftKey = this.#drafts.keyOf(this.#randomDigits(16));
         const saved = parseVersion(this.#Y, version, this.#clock.now());
-        [this.#is.alone, this.#is.scanned] = [version.saveIDs === null, version.isScanned === true];
+        this.#is.scanned = version.isScanned === true;
         this.#begin(saved);
         this.#show([]);
         for (const draft of this.#drafts.list()) this.#restore(draft);
@@ -207,11 +205,7 @@ export class EditingSession extends EventTarget {
      * @param {Editing.Draft} draft
      */
     #restore(draft) {
-        let isRestored = draft.epoch === this.#shared.epoch && this.#shared.inherit(fromBase64(draft.state));
-        if (!isRestored && this.#is.alone && draft.etag === this.#base.etag && !this.#shared.isDirty) {
-            this.edit(changesBetween(this.text, draft.text));
-            isRestored = this.#shared.hasInherited = true;
-        }
+        const isRestored = draft.epoch === this.#shared.epoch && this.#shared.inherit(fromBase64(draft.state));
         if (!isRestored && draft.text !== this.content.text) return void this.#conflicts.push(draft);
         this.keepDraft();
         // The old draft goes only once ours is written, so that the text is in storage at every
@@ -235,19 +229,18 @@ export class EditingSession extends EventTarget {
         [this.#scanWait.count, this.#is.scanned] = [0, version.isScanned === true];
         const [saved, old, attempt] = [parseVersion(this.#Y, version, this.#clock.now()), this.#shared, this.#attempt];
         const {text} = saved.base.content;
-        this.#is.alone = version.saveIDs === null;
         // The peer's word was false, or is too old to check. Changes that we took for saved may be in no draft now.
-        if (this.#is.hearsay && !version.saveIDs?.includes(this.#base.lastSave ?? "")) old.inheritAll();
-        const newest = version.saveIDs?.find(id => id.startsWith(old.epoch.slice(0, epochDigits)));
+        if (this.#is.hearsay && !version.saveIDs.includes(this.#base.lastSave ?? "")) old.inheritAll();
+        const newest = version.saveIDs.find(id => id.startsWith(old.epoch.slice(0, epochDigits)));
         // A save whose response was lost may have succeeded. If so, its changes must not be carried
         // over again.
-        if (attempt && (this.#is.alone ? attempt.content.text === text : attempt.id === newest)) {
+        if (attempt && attempt.id === newest) {
             this.#markSaved(attempt.doc, {...this.#base, content: attempt.content, lastSave: attempt.id});
         }
-        const continues = saved.epoch === old.epoch && !this.#is.alone;
+        const continues = saved.epoch === old.epoch;
         if (continues) this.#markSaved(saved.doc, saved.base);
         // A hostile peer can send different text under the same item IDs to different members. The file decides.
-        if (continues ? !old.isDirty && old.text !== text : !this.#is.alone || text !== this.content.text) {
+        if (!continues || (!old.isDirty && old.text !== text)) {
             // Replacing the text would interrupt the input method.
             if (this.#is.composing) return void (this.#is.stale = true);
             this.#switchTo(saved, version.saveIDs);
@@ -257,7 +250,7 @@ export class EditingSession extends EventTarget {
         this.#emit("file");
     }
 
-    /** Moves to another epoch, by rules 1 to 3. @param {string[] | null} saveIDs */
+    /** Moves to another epoch, by rules 1 to 3. @param {string[]} saveIDs */
     #switchTo(saved, saveIDs) {
         const [old, leftEpochs] = [this.#shared, this.#leftEpochs];
         leftEpochs.add(old.epoch.slice(0, epochDigits));
@@ -404,7 +397,7 @@ export class EditingSession extends EventTarget {
     // Peers and timers
 
     #connect() {
-        const socket = !this.#is.alone && !this.#is.closed && this.#server.connect();
+        const socket = !this.#is.closed && this.#server.connect();
         if (!socket) return;
         const readSoon = () => {
             this.#is.stale = true;
@@ -453,7 +446,7 @@ export class EditingSession extends EventTarget {
         } else {
             this.#timers.cancel("save");
         }
-        if (!this.#peers && !this.#is.alone && !this.#timers.has("connect")) this.#connect();
+        if (!this.#peers && !this.#timers.has("connect")) this.#connect();
         const status = JSON.stringify(this.status);
         if (status === this.#lastStatus) return;
         this.#lastStatus = status;

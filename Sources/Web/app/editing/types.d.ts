@@ -27,10 +27,10 @@ declare namespace Editing {
 
     /** `after` starts a timer, and returns the function that cancels it. */
     type Clock = {now(): number, random(): number, after(milliseconds: number, task: () => void): () => void};
-    /** `encoding` is null for binary content, `state` may be empty, and `saveIDs` is null until an upgrade is confirmed. */
+    /** `encoding` is null for binary content, and `state` may be empty. */
     type Version = {
         etag: string, id: string, bytes: Uint8Array, encoding: import("../files/text-encoding.js").Encoding | null,
-        state: Uint8Array, saveIDs: string[] | null, isScanned?: boolean,
+        state: Uint8Array, saveIDs: string[], isScanned?: boolean,
     };
     type Save = {etag: string, id: string, bytes: Uint8Array, state: Uint8Array, keeps: boolean, encoding: string | null};
 

@@ -10,7 +10,7 @@ export function parseVersion(Y, /** @type {Editing.Version} */ {etag, id, bytes,
     if (!encoding || bytes.length > maxTextBytes) {
         throw Object.assign(new Error("It is too large, or isn’t valid text"), {status: 422});
     }
-    const [content, lastSave] = [parseDocument(bytes, encoding), saveIDs?.[0] ?? null];
+    const [content, lastSave] = [parseDocument(bytes, encoding), saveIDs[0] ?? null];
     let epoch = String.fromCharCode(...state.subarray(0, epochBytes));
     let doc = /^[0-9a-f]{16}$/.test(epoch) && documentOf(Y, state.subarray(epochBytes));
     if (!doc || textOf(doc) !== content.text) {

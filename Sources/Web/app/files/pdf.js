@@ -27,9 +27,8 @@ export async function createPDF(file, {readCached, locate, readPage, signal}) {
         // Known bug: ops/reference/known-bugs.md#titles-of-cached-pdfs
         // The type is fixed, so the content can't be treated as HTML.
         const src = cached ? `${objectURL(new Blob([cached], {type: "application/pdf"}), signal)}#filename=${name}`
-            // An edge of release 0.2.0 has no such URL. Any other reason for a 404 holds for the first page too.
-            : await locate(name).catch(error => error.status === 404 ? null : Promise.reject(error));
-        if (src) return element("iframe", {src, title: file.name});
+            : await locate(name);
+        return element("iframe", {src, title: file.name});
     }
     return createPages(file, await readPage(1), readPage, signal);
 }

@@ -28,30 +28,6 @@ export function decoderOf({name, upper_half}) {
 }
 
 /**
- * Returns the server's decision. An edge of release 0.2.0 makes none, and then only UTF-8 is read, which needs no guess.
- *
- * @param {Promise<Encoding | null>} decision
- * @param {Uint8Array | Promise<Uint8Array>} content
- * @param {boolean} isComplete false if the file goes on, so that its last character may be cut
- * @returns {Promise<Encoding | null>} null for binary content
- */
-export async function decidedOrUTF8(decision, content, isComplete) {
-    try {
-        return await decision;
-    } catch (error) {
-        if (/** @type {{status?: number}} */ (error).status !== 404) throw error;
-    }
-    const bytes = await content;
-    if (bytes.includes(0)) return null;
-    try {
-        new TextDecoder(utf8.name, {fatal: true}).decode(bytes, {stream: !isComplete});
-    } catch {
-        throw Object.assign(new Error("This text can be shown once the server’s upgrade is finished"), {status: 422});
-    }
-    return {...utf8, source: "guessed"};
-}
-
-/**
  * Returns the text to show.
  *
  * @param {Uint8Array} bytes

@@ -34,8 +34,7 @@ const failed = new WeakMap();
  * @param {Item} file
  */
 export function thumbnailPath(file, size) {
-    // Browsers keep a thumbnail for a year, so the URL must change when stored ones are replaced. Release 0.2.0 had
-    // `size` first, and its edges would refuse a further parameter.
+    // Browsers keep a thumbnail for a year, so the URL must change when stored ones are replaced.
     return `/v1/files/${file.id}/thumbnail${queryString({version_id: file.version_id, size})}`;
 }
 

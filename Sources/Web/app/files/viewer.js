@@ -11,7 +11,7 @@ import {browserShowsImage, hasThumbnail, mayHaveMorePages, viewerOf} from "./fil
 import {renderMarkdown} from "./markdown.js";
 import {noPreview, objectURL, reasonOf, showAllPages} from "./pdf.js";
 import {isBlocked} from "./scan.js";
-import {decidedOrUTF8, decodeText, maxTextBytes} from "./text-encoding.js";
+import {decodeText, maxTextBytes} from "./text-encoding.js";
 import {createMailView, createTextView, maxTextLines} from "./text-view.js";
 import {requireVideoTrack, unplayableVideo} from "./video.js";
 
@@ -161,10 +161,7 @@ export class Viewer {
         this.#dialog.dataset.kind = kind === "mail" ? "text" : kind ?? "none";
         try {
             if (kind === "pdf" || kind === "office") return put(await createDocument(file, this.#source, signal));
-            // An edge of release 0.2.0 can't render a mail, so its source is shown.
-            const mail = kind === "mail" && await this.#source.readPage(file, "text", {signal})
-                .catch((/** @type {{status?: number}} */ error) => error.status === 404 ? null : Promise.reject(error));
-            if (mail) return put(await createMailView(file, mail));
+            if (kind === "mail") return put(await createMailView(file, await this.#source.readPage(file, "text", {signal})));
             if (kind === "image" && await this.#showImage(file, put, signal)) return;
             const failure = kind === "video" || kind === "audio" ? await this.#play(kind, file, put, signal) : undefined;
             // An extension proves nothing: `.mts` is MPEG video or TypeScript.
@@ -252,8 +249,7 @@ export class Viewer {
         const isComplete = Number(file.size) <= maxTextBytes;
         const content = this.#source.read(file, {signal, headers: isComplete ? {} : {Range: `bytes=0-${maxTextBytes - 1}`}})
             .then(async (/** @type {Blob} */ blob) => new Uint8Array(await blob.arrayBuffer()));
-        const [bytes, encoding] =
-            await Promise.all([content, decidedOrUTF8(this.#source.readEncoding(file, {signal}), content, isComplete)]);
+        const [bytes, encoding] = await Promise.all([content, this.#source.readEncoding(file, {signal})]);
         if (encoding === null || signal.aborted) return null;
         this.#dialog.dataset.kind = "text";
         if (isComplete) this.#showActions(file, {isEditable: true});

@@ -31,7 +31,7 @@ export const source = {
     markdownURLs,
     read: async (file, options) => (await get(source.contentURL(file), options)).blob(),
     async readEncoding(file, {name, signal}) {
-        // With `thumbnail`, an edge of release 0.2.0 answers 404, instead of sending the file and counting a download.
+        // With `thumbnail`, a link that has got a download limit answers 404, instead of sending the file and counting a download.
         const encoding = await (await get(`${file.url}?detect&thumbnail${name ? `&encoding=${name}` : ""}`, {signal})).json();
         return encoding.name === null ? null : encoding;
     },

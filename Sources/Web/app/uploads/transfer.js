@@ -38,8 +38,7 @@ export function sendFile(file, path, {isNew, attempts, signal, onProgress}) {
 /**
  * Sends a file or part to an edge with PUT, compressed if that saves time, and returns the response's JSON.
  *
- * @param options `usesSession`: false for signed URLs, which also work on edges that don't accept the cookie;
- * `onResponse(request)`, to read headers
+ * @param options `usesSession`: false for signed URLs, which also work on edges that don't accept the cookie
  */
 export async function sendBytes(bytes, edge, path, options) {
     const plain = bytes instanceof Blob ? bytes : new Blob([bytes]);
@@ -58,7 +57,7 @@ export async function sendBytes(bytes, edge, path, options) {
 }
 
 function put(bytes, edge, path, options) {
-    const {headers = {}, usesSession = false, attempts, signal, onProgress, onResponse} = options;
+    const {headers = {}, usesSession = false, attempts, signal, onProgress} = options;
     return new Promise((resolve, reject) => {
         const request = new XMLHttpRequest();
         request.open("PUT", edge.origin + path);
@@ -84,7 +83,6 @@ function put(bytes, edge, path, options) {
         request.onloadend = () => {
             clearTimeout(timer);
             for (const source of signals) source.removeEventListener("abort", abort);
-            onResponse?.(request);
             const {status} = request;
             const json = parse(request.responseText);
             if (status >= 200 && status < 300) {
