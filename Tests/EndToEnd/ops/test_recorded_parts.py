@@ -10,16 +10,22 @@ import base64
 import hashlib
 import os
 import signal
+import struct
 
 import pytest
 
-from support.cluster import PIXEL, WEAK_HASHES, Cluster, wait_for
+from files.test_content_search import pdf
+from support.cluster import WEAK_HASHES, Cluster, wait_for
 from support.recordings import STORED, confirm_upgrade, pack, program_release, unpacked
 
 ARCHIVE = STORED / "0.2.0-parts.tar.xz"
 # Above the ports that other tests choose from, and beside those of the other recordings.
 BASE_PORT = 31_520
 PIECE_BYTES = 2 << 20
+PDF = pdf(b"BT /F 12 Tf 9 99 Td (Rechnungsnummer) Tj ET")
+# One gray pixel, in a format whose thumbnails have improved since.
+TIFF = b"II*\0\x0a\0\0\0\x80\0\x07\0" + b"".join(struct.pack("<HHII", tag, 3, 1, value) for tag, value in (
+    (256, 1), (257, 1), (258, 8), (262, 1), (273, 8), (278, 1), (279, 1))) + bytes(4)
 
 
 def content(text):
@@ -85,7 +91,7 @@ def forge(editor, folder, a, b, c):
 
 
 def hits(user, word):
-    return [file["name"] for file in user.send("GET", f"search?q={word}&content=true&order=relevance")["files"]]
+    return sorted(file["name"] for file in user.send("GET", f"search?q={word}&content=true&order=relevance")["files"])
 
 
 def lists(ada, ben):
@@ -123,14 +129,14 @@ def record(directory):
         ben.send("POST", "buckets", {"name": "backups"}, status=204)
         ben.send("POST", "access-keys", {}, status=201)
         files = {path: ben.send("PUT", f"content/{path}", body, status=201) for path, body in
-                 {"ben/a.txt": b"Rechnungsnummer", "ben/pixel.png": PIXEL, "archive/a": b"a"}.items()}
+                 {"ben/a.txt": b"Rechnungsnummer", "ben/b.pdf": PDF, "ben/pixel.tif": TIFF, "archive/a": b"a"}.items()}
         for file in files.values():
             ben.send("POST", f"files/{file['id']}/links", {}, status=201)
-        ben.send("GET", f"files/{files['ben/pixel.png']['id']}/thumbnail")
-        wait_for("the index", lambda: hits(ben, "Rechnungsnummer"), seconds=180)
+        ben.send("GET", f"files/{files['ben/pixel.tif']['id']}/thumbnail")
+        wait_for("the index", lambda: len(hits(ben, "Rechnungsnummer")) == 2, seconds=180)
         assert not hits(ben, "Rechnung")
         expected = {"passwords": {"ada": ada.password, "ben": ben.password}, "private": private, "current": current,
-                    "old": old, "unfinished": unfinished["id"], "pixel": files["ben/pixel.png"], "lists": lists(ada, ben)}
+                    "old": old, "unfinished": unfinished["id"], "pixel": files["ben/pixel.tif"], "lists": lists(ada, ben)}
         cluster.kill(1, signal.SIGTERM)
         cluster.processes[1].wait(60)
         pack(ARCHIVE, directory, expected)
@@ -179,7 +185,7 @@ def test_old_files_are_checked_indexed_and_counted(tmp_path, monkeypatch):
         check_stands_in_for_nothing(ada, expected["private"], expected["current"], "A", "B", "C")
         check_stands_in_for_nothing(ada, expected["private"], expected["old"], "K", "L", "M")
         assert lists(ada, ben) == expected["lists"]
-        assert hits(ben, "Rechnungsnummer") == ["a.txt"]
+        assert hits(ben, "Rechnungsnummer") == ["a.txt", "b.pdf"]
         confirm_upgrade(cluster)
 
         check_marks(ada, ben, expected["current"])
@@ -188,12 +194,13 @@ def test_old_files_are_checked_indexed_and_counted(tmp_path, monkeypatch):
         assert upload["missing"] == [[3, 4]]
         assert read(ada, finish(ada, upload, "UVWU", 1)) == "UVWU"
 
-        wait_for("the new terms", lambda: hits(ben, "Rechnung") == ["a.txt"], seconds=120)
-        ben.send("GET", f"files/{expected['pixel']['id']}/thumbnail?version_id={expected['pixel']['version_id']}")
-        assert ben.headers["Cache-Control"] != "private, no-cache"
+        wait_for("the new terms", lambda: hits(ben, "Rechnung") == ["a.txt", "b.pdf"], seconds=120)
+        thumbnail = "files/{id}/thumbnail?version_id={version_id}".format_map(expected["pixel"])
+        wait_for("the new thumbnail", lambda: ben.send("GET", thumbnail)
+                 and ben.headers["Cache-Control"] != "private, no-cache", seconds=120)
         usage = wait_for("the count", lambda: (usage := ben.send("GET", "drives/ben/usage"))["complete"] and usage)
         assert {row["type"]: row["bytes"] for row in usage["types"]} \
-            == {"document": len("Rechnungsnummer"), "image": len(PIXEL), "other": 3 * PIECE_BYTES}
+            == {"document": len("Rechnungsnummer"), "pdf": len(PDF), "image": len(TIFF), "other": 3 * PIECE_BYTES}
         largest = ada.send("GET", "drives/ada/usage/largest")["items"]
         assert "ada/shared/ABCEE" in [row["path"] for row in largest]
         assert lists(ada, ben) == expected["lists"]
