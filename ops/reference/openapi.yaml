@@ -1448,7 +1448,7 @@ paths:
     get:
       summary: Report what takes a drive's space. Managers of the whole drive only
       description: >-
-        `types` covers the files and the trash. Like all reports, it needs `holdfast upgrade confirm`
+        `types` covers the files and the trash
       parameters:
         - {name: name, in: path, required: true, schema: {type: string}}
         - {name: days, in: query, schema: {type: integer, minimum: 1, maximum: 366, default: 90}}
@@ -1955,7 +1955,7 @@ paths:
       description: >
         Returns the current version and its editing state, as they were at one instant. It requires the editor role,
         and is recorded as a read in the audit log. A file of more than 4 MiB is refused with 413. Visitors of an edit
-        link get the same from `/s/SECRET/PATH?text`. Until an upgrade is confirmed, this and the save are refused with 501.
+        link get the same from `/s/SECRET/PATH?text`.
         Both are refused with 403 `quarantined` if the file is infected. 403 `not-scanned` refuses only this, so repeat it.
         A state that can't be read is dropped, as by a save without one, which changes the ETag.
       responses:

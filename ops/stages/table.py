@@ -69,7 +69,7 @@ def stages_of(tier, logs):
             ("simulations", "simulated clusters under faults", compute), ("unit", "all other Swift suites", compute)]]
     fuzz_log = add("fuzz-log", "mutated commands of the recorded log", compute, [tests], run(
         "holdfast-fuzz --target wire.Catalog.CatalogCommand --seconds 3 --samples Tests/Core/CatalogTests/Recordings/log.txt"))
-    add("formats", "the recorded encodings", compute, [tests], run("holdfast-fuzz --formats Tests/Formats/messages.txt"))
+    add("formats", "the recorded encodings", compute, [tests], run("holdfast-fuzz --formats Tests/Formats"))
     if base == "short":
         tested = [clients, *swift]
         add("promises", "checks that each promise and module has had a test", compute, tested,

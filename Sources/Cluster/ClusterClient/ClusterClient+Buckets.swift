@@ -78,12 +78,6 @@ extension ClusterClient {
         return users.sorted { $0.user.name < $1.user.name }
     }
 
-    /// Returns all teams, sorted by name.
-    package func teams(deadline: Instant) async throws(ClusterError) -> [Team] {
-        let teams = try await self.gather(deadline: deadline) { TeamsQuery(after: $0) }
-        return teams.sorted { $0.name < $1.name }
-    }
-
     package func driveRules(deadline: Instant) async throws(ClusterError) -> DriveRules {
         guard let rules = try await self.query(DriveRulesQuery(), deadline: deadline).found else {
             throw .malformed("no rules for drives")
@@ -100,10 +94,9 @@ extension ClusterClient {
     package func query<Q: Query>(all queries: [Q], deadline: Instant) async
         -> [Result<QueryResult<Q.Answer>, ClusterError>]
     {
-        let all = Array(queries.enumerated())
-        let batches =
-            self.isKnownToHaveReached(.thirdRelease)
-            ? self.split(all) { $0.element.slot ?? Slot(rawValue: 0) } : all.map { (nil, [$0]) }
+        let batches = self.split(Array(queries.enumerated())) {
+            $0.element.slot ?? Slot(rawValue: 0)
+        }
         let results = await batches.concurrentMap(limit: Self.maxGroupsAtOnce) { group, batch in
             let results = await self.query(batch.map(\.element), in: group, deadline: deadline)
             return Array(zip(batch.map(\.offset), results))

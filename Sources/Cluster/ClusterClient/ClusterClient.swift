@@ -145,15 +145,8 @@ package final class ClusterClient: Sendable {
     package func hasReached(
         _ version: ClusterVersion, by deadline: Instant
     ) async throws(ClusterError) -> Bool {
-        if self.isKnownToHaveReached(version) { return true }
-        try await self.refreshTables(by: deadline)
-        return self.isKnownToHaveReached(version)
-    }
-
-    /// Like `hasReached`, but asks nobody, so it may be `false` for a few seconds too long. Use it
-    /// where the older format is still right.
-    package func isKnownToHaveReached(_ version: ClusterVersion) -> Bool {
-        version <= self.versions?.current ?? .first
+        if version > self.knownVersion ?? .first { try await self.refreshTables(by: deadline) }
+        return version <= self.knownVersion ?? .first
     }
 
     /// Returns whether every node runs a release that has a version. Nodes may then send each other
@@ -185,8 +178,8 @@ package final class ClusterClient: Sendable {
 
     /// What to do while `isWaitingForUpgrade`, for the operator.
     package static let upgradeAdvice =
-        "the cluster still has the version of release 0.1.0. Run 0.2.0 on all nodes and confirm "
-        + "that upgrade first, or install this release on all nodes and run "
+        "the cluster's version is older than that of release 0.3.0. Run 0.3.0 on all nodes and "
+        + "confirm that upgrade first, or install this release on all nodes and run "
         + "`holdfast upgrade confirm`"
 
     /// Throws `.unavailable` while `isWaitingForUpgrade`, unless the upgrade needs the command.

@@ -13,15 +13,13 @@ extension ClusterIndex {
 
     /// Adds entries before their rows are written, so that no reader can miss those.
     package func announce(_ entries: [GlobalEntry]) async throws(ClusterError) {
-        guard !entries.isEmpty, try await self.cluster.hasReached(.thirdRelease, by: self.deadline)
-        else { return }
+        guard !entries.isEmpty else { return }
         try await self.send(entries, to: { $0.list.slot }) { AnnounceEntries($0) }
     }
 
     /// Adds entries after their rows were written, so that the client's next listing has them. It
     /// doesn't fail, since the rows' notices follow anyway.
     package func expedite(_ entries: [GlobalEntry]) async {
-        guard self.cluster.isKnownToHaveReached(.thirdRelease) else { return }
         let end = min(self.deadline, self.cluster.environment.now + Self.briefTimeout)
         do throws(ClusterError) {
             try await self.cluster.index(deadline: end).announce(entries)
@@ -35,12 +33,12 @@ extension ClusterIndex {
         try await self.send(notices, to: { $0.entry.list.slot }) { RecordIndexNotices($0) }
     }
 
-    /// Returns whether every group has given all its rows their entries.
-    package func isScanned() async throws(ClusterError) -> Bool {
+    /// Returns whether the build of every group is at one of these stages.
+    package func isEveryBuild(at stages: IndexBuild.Stage...) async throws(ClusterError) -> Bool {
         try await self.cluster.gatherPages(deadline: self.deadline, onlyFirst: true) { _ in
             IndexBuildQuery()
         }
-        .allSatisfy { [.scanned, .complete].contains($0.first?.stage) }
+        .allSatisfy { $0.contains { stages.contains($0.stage) } }
     }
 
     /// Makes every group add the entries of its rows again. Until then, the index is incomplete.

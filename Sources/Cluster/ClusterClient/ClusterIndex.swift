@@ -6,14 +6,16 @@ import Wire
 /// Lists rows that are spread over the groups, through the `GlobalIndex`.
 ///
 /// A list is read in two steps: its keys from one group, and then their rows, with one query for
-/// each group that has any. While the index is incomplete, all groups are asked instead. Either
-/// way, a listing is complete or fails.
+/// each group that has any. While the index is being built, that waits until the deadline, so a
+/// listing is complete or fails.
 ///
 /// A value serves one operation, all of whose calls share its deadline. Methods throw as
 /// `ClusterClient.query` does.
 package struct ClusterIndex: Sendable {
     let cluster: ClusterClient
     let deadline: Instant
+
+    private static let buildPoll: Duration = .milliseconds(200)
 
     // MARK: What an owner has
 
@@ -22,15 +24,8 @@ package struct ClusterIndex: Sendable {
         async throws(ClusterError) -> [Bucket]
     {
         let lists = owners.flatMap { owner in kinds.map { IndexList($0, of: owner) } }
-        var buckets = try await self.rows(in: lists, Self.listedBucket, where: Self.isOwned)
-        if buckets == nil {
-            buckets = []
-            for owner in owners {
-                buckets? += try await self.gather { BucketsQuery(owner: owner, after: $0) }
-                    .filter { kinds.contains($0.isDrive ? .drives : .buckets) }
-            }
-        }
-        return (buckets ?? []).sorted { $0.name < $1.name }
+        return try await self.rows(in: lists, Self.listedBucket, where: Self.isOwned)
+            .sorted { $0.name < $1.name }
     }
 
     private static func listedBucket(_ key: [UInt8]) -> BucketQuery? {
@@ -47,15 +42,11 @@ package struct ClusterIndex: Sendable {
     package func accessKeys(of owners: [OwnerID], isOneEnough: Bool = false)
         async throws(ClusterError) -> [AccessKey]
     {
-        let keys = try await self.rows(
+        try await self.rows(
             in: owners.map { IndexList(.accessKeys, of: $0) }, isOneEnough: isOneEnough,
             { AccessKeyID(String(repairing: $0)).map { AccessKeyQuery($0) } },
-            where: { $0.owner == $1.owner })
-        if let keys { return keys.sorted { ($0.owner, $0.id) < ($1.owner, $1.id) } }
-        let wanted = Set(owners)
-        return try await self.cluster.accessKeys(deadline: self.deadline).filter {
-            wanted.contains($0.owner)
-        }
+            where: { $0.owner == $1.owner }
+        ).sorted { ($0.owner, $0.id) < ($1.owner, $1.id) }
     }
 
     /// Returns whether a new user or team of this name would get another's access: through access
@@ -67,38 +58,28 @@ package struct ClusterIndex: Sendable {
             in: lists, isOneEnough: true,
             { BucketName(String(repairing: $0)).map { BucketQuery($0) } },
             where: { $1.kind == .policies ? $0.grantees.contains(name) : Self.isOwned($0, by: $1) })
-        if let buckets { return !buckets.isEmpty }
-        guard try await self.buckets(of: [name], in: [.buckets]).isEmpty else { return true }
-        return try await !self.gather { BucketsQuery(owner: nil, after: $0, grantee: name) }.isEmpty
+        return !buckets.isEmpty
     }
 
     /// Returns a user's webhooks, oldest first.
     package func webhooks(of user: UserName) async throws(ClusterError) -> [Webhook] {
-        var webhooks = try await self.rows(
+        try await self.rows(
             in: [IndexList(.webhooks, of: user.owner)],
             { (try? WebhookID(decoding: $0)).map { WebhookQuery($0) } },
-            where: { webhook, _ in webhook.creator == user })
-        if webhooks == nil {
-            webhooks = try await self.gather { WebhooksQuery(of: user, after: $0) }
-        }
-        return (webhooks ?? []).sorted { ($0.created, $0.id.number) < ($1.created, $1.id.number) }
+            where: { webhook, _ in webhook.creator == user }
+        ).sorted { ($0.created, $0.id.number) < ($1.created, $1.id.number) }
     }
 
     /// Returns one page of the share links in all drives. The query's limit must be positive.
     package func shareLinks(_ query: ClusterShareLinksQuery) async throws(ClusterError)
         -> Page<NamedShareLink, KeySuffix>
     {
-        if let creator = query.creator,
-            let page = try await self.pages(
-                [
-                    IndexQuery(
-                        IndexList(.shareLinks, of: creator.owner), after: query.after,
-                        limit: query.limit)
-                ],
+        if let creator = query.creator {
+            let list = IndexList(.shareLinks, of: creator.owner)
+            return try await self.pages(
+                [IndexQuery(list, after: query.after, limit: query.limit)],
                 { NamedShareLinkQuery(at: $0) },
-                where: { named, _ in named.link.creator == creator })?.first
-        {
-            return page
+                where: { named, _ in named.link.creator == creator })[0]
         }
         let pages = try await self.cluster.gatherPages(deadline: self.deadline, onlyFirst: true) {
             _ in query
@@ -122,42 +103,30 @@ package struct ClusterIndex: Sendable {
     package func users(after: UserName?, limit: Int) async throws(ClusterError)
         -> Page<ListedUser, UserName>
     {
-        let page = try await self.page(of: .users, after: after, limit: limit) {
+        try await self.page(of: .users, after: after, limit: limit) {
             ListedUserQuery($0)
         } where: {
             !$0.user.isRemoved
         }
-        if let page { return page }
-        let all = try await self.cluster.users(deadline: self.deadline).filter {
-            !$0.user.isRemoved
-        }
-        return Self.page(of: all, by: \.user.name, after: after, limit: limit)
     }
 
     /// Returns a page of the teams that weren't removed, by name. It may be short.
     package func teams(after: UserName?, limit: Int) async throws(ClusterError) -> Page<
         Team, UserName
     > {
-        let page = try await self.page(of: .teams, after: after, limit: limit) {
+        try await self.page(of: .teams, after: after, limit: limit) {
             TeamQuery($0)
         } where: {
             !$0.isRemoved
         }
-        if let page { return page }
-        let all = try await self.cluster.teams(deadline: self.deadline).filter { !$0.isRemoved }
-        return Self.page(of: all, by: \.name, after: after, limit: limit)
     }
 
     /// Returns the administrators who weren't removed, by name. Some may be disabled.
     package func administrators() async throws(ClusterError) -> [User] {
-        var users = try await self.rows(
+        try await self.rows(
             in: [IndexList(.administrators)],
             { UserName(String(repairing: $0)).map { UserQuery($0) } },
-            where: { _, _ in true })
-        if users == nil {
-            users = try await self.cluster.users(deadline: self.deadline).map(\.user)
-        }
-        return (users ?? []).filter { $0.isAdministrator && !$0.isRemoved }
+            where: { user, _ in user.isAdministrator && !user.isRemoved })
     }
 
     /// The users and teams that match what someone has typed.
@@ -186,11 +155,9 @@ package struct ClusterIndex: Sendable {
         }
     }
 
-    /// Searches the directory. Returns `nil` while the index is incomplete: see `everybody`.
-    package func search(_ query: DirectoryQuery) async throws(ClusterError) -> Matches? {
-        guard try await self.mayHave([IndexList(.directory)]),
-            let names = try await self.cluster.query(query, deadline: self.deadline).found
-        else { return nil }
+    /// Searches the directory.
+    package func search(_ query: DirectoryQuery) async throws(ClusterError) -> Matches {
+        let names = try await self.read([query])[0]
         return Matches(
             users: try await self.find(names.users.map { ListedUserQuery($0) }).compactMap { $0 },
             teams: try await self.find(names.teams.map { TeamQuery($0) }).compactMap { $0 },
@@ -198,50 +165,29 @@ package struct ClusterIndex: Sendable {
         ).matching(query)
     }
 
-    /// Returns all users and teams, from all groups.
-    package func everybody() async throws(ClusterError) -> Matches {
-        Matches(
-            users: try await self.cluster.users(deadline: self.deadline),
-            teams: try await self.cluster.teams(deadline: self.deadline))
-    }
-
     // MARK: Reading lists
 
     private func page<Q: Query>(
         of kind: IndexList.Kind, after: UserName?, limit: Int, _ lookup: (UserName) -> Q,
         where isListed: (Q.Answer) -> Bool
-    ) async throws(ClusterError) -> Page<Q.Answer, UserName>? {
+    ) async throws(ClusterError) -> Page<Q.Answer, UserName> {
         let query = IndexQuery(
             IndexList(kind), after: after.map { KeySuffix(Array($0.text.utf8)) }, limit: limit)
-        let pages = try await self.pages(
+        let page = try await self.pages(
             [query], { UserName(String(repairing: $0)).map(lookup) },
-            where: { row, _ in isListed(row) })
-        return pages?.first.map {
-            Page($0.items, next: $0.next.flatMap { UserName(String(repairing: $0.bytes)) })
-        }
-    }
-
-    private static func page<Row>(
-        of sorted: [Row], by name: (Row) -> UserName, after: UserName?, limit: Int
-    )
-        -> Page<Row, UserName>
-    {
-        let rest = Array(sorted.drop { row in after.map { name(row) <= $0 } ?? false })
-        return Page(
-            Array(rest.prefix(limit)), next: rest.count > limit ? name(rest[limit - 1]) : nil)
+            where: { row, _ in isListed(row) })[0]
+        return Page(page.items, next: page.next.flatMap { UserName(String(repairing: $0.bytes)) })
     }
 
     /// Returns the rows of all pages of the lists. See `pages`.
     private func rows<Q: Query>(
         in lists: [IndexList], isOneEnough: Bool = false, _ lookup: ([UInt8]) -> Q?,
         where isListed: (Q.Answer, IndexList) -> Bool
-    ) async throws(ClusterError) -> [Q.Answer]? {
+    ) async throws(ClusterError) -> [Q.Answer] {
         var queries = lists.map { IndexQuery($0, limit: isOneEnough ? 4 : CatalogLimits.listPage) }
         var rows: [Q.Answer] = []
         while !queries.isEmpty {
-            guard let pages = try await self.pages(queries, lookup, where: isListed) else {
-                return nil
-            }
+            let pages = try await self.pages(queries, lookup, where: isListed)
             rows += pages.joined()
             queries = zip(queries, pages).filter { $1.hasMore && ($1.isEmpty || !isOneEnough) }.map
             {
@@ -251,8 +197,7 @@ package struct ClusterIndex: Sendable {
         return rows
     }
 
-    /// Reads a page of each list, and the rows that it points to. Returns `nil` if the index is
-    /// incomplete.
+    /// Reads a page of each list, and the rows that it points to.
     ///
     /// - Parameters:
     ///   - lookup: Returns the query for the row of an entry's key.
@@ -260,10 +205,8 @@ package struct ClusterIndex: Sendable {
     private func pages<Q: Query>(
         _ queries: [IndexQuery], _ lookup: ([UInt8]) -> Q?,
         where isListed: (Q.Answer, IndexList) -> Bool
-    ) async throws(ClusterError) -> [Page<Q.Answer, KeySuffix>]? {
-        guard try await self.mayHave(queries.map(\.list)) else { return nil }
-        let keys = try await self.find(queries).compactMap { $0 }
-        guard keys.count == queries.count else { return nil }
+    ) async throws(ClusterError) -> [Page<Q.Answer, KeySuffix>] {
+        let keys = try await self.read(queries)
         let lookups = keys.enumerated().flatMap { place, page in
             page.compactMap { lookup($0.bytes) }.map { (place: place, query: $0) }
         }
@@ -276,24 +219,22 @@ package struct ClusterIndex: Sendable {
         return pages
     }
 
-    /// Returns `false` if the lists can't exist yet.
-    private func mayHave(_ lists: [IndexList]) async throws(ClusterError) -> Bool {
-        if self.cluster.groupTable == nil {
-            try await self.cluster.refreshTables(by: self.deadline)
+    /// Returns the answers to queries for lists, which have none while their group builds them.
+    private func read<Q: Query>(_ queries: [Q]) async throws(ClusterError) -> [Q.Answer] {
+        while true {
+            let answers = try await self.find(queries).compactMap { $0 }
+            if answers.count == queries.count { return answers }
+            let building = ClusterError.unavailable("the global index is being built")
+            guard self.cluster.environment.now + Self.buildPoll < self.deadline else {
+                throw building
+            }
+            do { try await self.cluster.loop.sleep(for: Self.buildPoll) } catch { throw building }
         }
-        return self.cluster.isKnownToHaveReached(.thirdRelease)
-            && lists.allSatisfy { self.cluster.group(owning: $0.slot) != nil }
     }
 
     private func find<Q: Query>(_ queries: [Q]) async throws(ClusterError) -> [Q.Answer?] {
         try await self.cluster.query(all: queries, deadline: self.deadline).map {
             (result) throws(ClusterError) in try result.get().found
         }
-    }
-
-    private func gather<Q: Query, Row, Cursor>(_ query: @escaping @Sendable (Cursor?) -> Q)
-        async throws(ClusterError) -> [Row] where Q.Answer == GroupPage<Row, Cursor>
-    {
-        try await self.cluster.gather(deadline: self.deadline, query)
     }
 }

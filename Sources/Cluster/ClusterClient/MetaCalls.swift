@@ -16,7 +16,7 @@ package enum MetaCallKind {
     package static let mayLeave: UInt16 = 0x0113
     /// `SharedProposals`, in both directions.
     package static let proposeShared: UInt16 = 0x0114
-    /// A `HistoryRequest`. Since release 0.3.0, like the next two.
+    /// A `HistoryRequest`.
     package static let history: UInt16 = 0x0115
     /// A `HoldingsBatch` of chunks that a store is about to delete. The answer has one byte for
     /// whether the node has set aside any replica, then one for each chunk: 1 if it must be kept.

@@ -53,7 +53,7 @@ import Wire
     package var pause: Duration = .zero
 }
 
-/// A call to the leader that has a file's channel. It needs `ClusterVersion.thirdRelease`.
+/// A call to the leader that has a file's channel.
 @Wire package struct RelayCall: LeaderCall {
     package typealias Answer = RelayAnswer
     package static let kind = MetaCallKind.relay

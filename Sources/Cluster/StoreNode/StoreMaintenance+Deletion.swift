@@ -136,12 +136,8 @@ extension StoreMaintenance {
     func askMetaNodes(about chunks: [ChunkKey], in group: GroupID) async
         -> [(answer: [UInt8]?, hasSetAside: Bool)]
     {
-        // Older releases don't know the call, and would count as silent for as long as they run. A
-        // node of unknown version is asked.
-        let versions = self.cluster.versions
         let nodes = self.cluster.nodes.filter { $0.roles.contains(.meta) && !$0.isRemoved }
-            .map(\.id).filter { versions?.newest(of: $0) ?? .thirdRelease >= .thirdRelease }
-            .sorted()
+            .map(\.id).sorted()
         let answers = await nodes.concurrentMap {
             await self.ask($0, MetaCallKind.keptChunks, about: chunks, in: group)
         }

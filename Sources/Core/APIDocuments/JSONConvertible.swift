@@ -172,12 +172,10 @@ public protocol PagedDocument: APIDocument {
     var nextCursor: String? { get }
 }
 
-/// A response that consists of one page of a list. A server of release 0.2.0 sends the list without
-/// `next_cursor`.
+/// A response that consists of one page of a list.
 public struct DocumentPage<Element: ListedDocument>: CustomJSON, PagedDocument {
     public let elements: [Element]
     public let nextCursor: String?
-    private var omitsCursor = false
 
     public init(_ elements: [Element], nextCursor: String?) {
         self.elements = elements
@@ -190,12 +188,10 @@ public struct DocumentPage<Element: ListedDocument>: CustomJSON, PagedDocument {
             cursor == JSONValue.null || cursor.text != nil
         else { return nil }
         self.init(list.elements, nextCursor: cursor.text)
-        self.omitsCursor = json.names?.contains("next_cursor") != true
     }
 
     public var json: JSONValue {
-        if self.omitsCursor { return DocumentList(self.elements).json }
-        return [Element.listName: self.elements.json, "next_cursor": self.nextCursor.json]
+        [Element.listName: self.elements.json, "next_cursor": self.nextCursor.json]
     }
 }
 

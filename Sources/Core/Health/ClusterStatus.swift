@@ -35,7 +35,7 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
     public var moves: [Move]?
     /// The group that is being founded for a split.
     public var newGroup: Group?
-    /// The long operations, or `nil` from a node of release 0.1.0.
+    /// The long operations.
     public var operations: [LongOperation]?
     /// The checks that fail, in the order of `HealthCheck`.
     public var problems: [HealthProblem] = []

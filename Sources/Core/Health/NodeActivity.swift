@@ -1,7 +1,7 @@
 import Primitives
 import Wire
 
-/// What only one node knows about the progress of long operations. Since release 0.2.0.
+/// What only one node knows about the progress of long operations.
 @Wire public struct NodeActivity: WireMessage, Codable, Equatable {
     private static let maxCount = 4_096
     private static let maxTextBytes = 256
@@ -31,13 +31,13 @@ import Wire
     @Limit(Self.maxTextBytes) public var geoIPProblem: String?
     /// Whether the store has pending copies, and no space for any of them.
     public var isRepairOutOfSpace = false
-    /// The details of `setting_ignored`. It needs the cluster version of release 0.3.0.
+    /// The details of `setting_ignored`.
     @Limit(Self.maxCount, Self.maxTextBytes) public var ignoredSettings: [String]?
-    /// The names of the replicas that the node has set aside. Since release 0.3.0.
+    /// The names of the replicas that the node has set aside.
     @Limit(Self.maxCount, Self.maxTextBytes) public var setAside: [String]?
-    /// The files that await a virus scan in the groups that the node leads. Since release 0.3.0.
+    /// The files that await a virus scan in the groups that the node leads.
     public var pendingScans: UInt64?
-    /// What is wrong with this edge's virus scanner. Since release 0.3.0.
+    /// What is wrong with this edge's virus scanner.
     @Limit(Self.maxTextBytes) public var scannerProblem: String?
 
     @Wire public struct Scrub: WireMessage, Codable, Equatable {

@@ -45,9 +45,9 @@ import Wire
     @Limit(Self.maxTextBytes) public var signOnProblem: String?
     /// Why an oversized group can't be split, if this node leads group 0.
     @Limit(Self.maxTextBytes) public var splitProblem: String?
-    /// The event loop that one step has recently occupied for a second. Since release 0.2.0.
+    /// The event loop that one step has recently occupied for a second.
     @Limit(Self.maxTextBytes) public var stalledLoop: String?
-    /// The progress of its long operations, once the cluster has the version of release 0.2.0.
+    /// The progress of its long operations.
     public var activity: NodeActivity?
 
     @Wire public struct PeerLink: WireMessage, Codable, Equatable {
@@ -125,12 +125,12 @@ import Wire
         public var chunksCoded: UInt64 = 0
         public var bytesCoded: UInt64 = 0
         public var codedDiskBytes: UInt64 = 0
-        /// The version of the layout by which one group has counted. Since release 0.2.0.
+        /// The version of the layout by which one group has counted.
         public var layout: UInt64?
-        /// The new chunks that may not be on their homes. Since release 0.2.0.
+        /// The new chunks that may not be on their homes.
         public var chunksUnplaced: UInt64?
         /// A lower bound of the pending copies whose chunks have three others, such as those that
-        /// were written while a home was down. Since release 0.2.0.
+        /// were written while a home was down.
         public var copiesMoving: UInt64?
 
         /// The disk space that three copies of the coded chunks would take in addition.

@@ -20,7 +20,7 @@ public struct SyncRules: Equatable, Sendable {
     private static let folderMetadataRules = IgnoreRules(
         Array(Self.folderMetadata.joined(separator: "\n").utf8))
     /// Ends a path in `excludedPaths` that is synced although a folder above it is excluded. No
-    /// item can have this name, so release 0.2.0 just excludes the whole folder.
+    /// item can have this name.
     public static let inclusionSuffix = "/."
     /// Names that only programs choose, unlike `*.tmp`. The ignore file can negate them.
     private static let defaultPatterns = [

@@ -80,13 +80,13 @@ enum SyncStateFormat {
         case conflict = 7
         /// The ID of the file from which this device last removed a content, by that one's hash.
         case displaced = 8
-        /// A `MovedContents.Move`, by the ID of its target. Release 0.1.0 ignores these rows.
+        /// A `MovedContents.Move`, by the ID of its target.
         case moved = 9
-        /// The `DeletionGuard`. Release 0.2.0 ignores this row.
+        /// The `DeletionGuard`.
         case deletionGuard = 10
-        /// The ID of one of `CrossedMoves.folders`, without a value. Release 0.2.0 ignores these.
+        /// The ID of one of `CrossedMoves.folders`, without a value.
         case movedFolder = 11
-        /// One of `CrossedMoves.origins`, by the item's ID. Release 0.2.0 ignores these rows.
+        /// One of `CrossedMoves.origins`, by the item's ID.
         case origin = 12
     }
 
@@ -154,7 +154,6 @@ enum SyncStateFormat {
         writer.writeOptional(entry.remoteStamp, self.write)
         writer.writeOptional(entry.incoming, self.write)
         writer.writeArray(entry.sent, self.write)
-        // Release 0.2.0 ignores what follows.
         entry.recheck?.encode(into: &writer)
         return writer.bytes
     }

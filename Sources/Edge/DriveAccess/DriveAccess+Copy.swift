@@ -17,8 +17,7 @@ import Primitives
 ///   the one from before the copy. An edit that the copy may have missed keeps it in place.
 /// - It goes to the trash, so whatever the copy lacks can still be restored.
 /// - Its links are revoked before it is deleted, so that restoring it never revives them. A link
-///   that is created meanwhile counts as an edit. Until an upgrade from release 0.2.0 is
-///   confirmed, they are revoked afterwards, as that release does.
+///   that is created meanwhile counts as an edit.
 /// - Each step runs with the mover's own permissions.
 ///
 /// For example, ada moves plan.txt, whose change number is 500, over a file in a team's drive.
@@ -141,15 +140,9 @@ extension DriveAccess {
         let (drive, path) = (self.drive(source.drive, for: subject), ItemPath(from: source.number))
         // The links may take many commands, and the edge may die after any of them. A source that
         // stays without its links is safer than one in the trash that still has them.
-        let revokesFirst = try await self.objects.metadata.hasReached(
-            .thirdRelease, deadline: self.stepDeadline)
-        if revokesFirst {
-            try await drive.checkLocks(toRemove: path)
-            try await self.revokeLinks(belowMoved: source, by: subject, beforeDeleting: change)
-        }
+        try await drive.checkLocks(toRemove: path)
+        try await self.revokeLinks(belowMoved: source, by: subject, beforeDeleting: change)
         try await drive.delete(path, precondition: .change(change))
-        // Nodes of release 0.2.0 only revoke the links to what is deleted.
-        if !revokesFirst { try await self.revokeLinks(belowMoved: source, by: subject) }
     }
 
     /// Revokes the links into a move's source. Without `change`, it does nothing unless the subject

@@ -78,11 +78,6 @@ package final class DriveAccess: Sendable {
     /// authorization limits it.
     var asSystem: DriveAccess { self.shared ?? self }
 
-    /// The state of content that is stored from now on.
-    var newHashState: HashState {
-        self.objects.metadata.cluster.isKnownToHaveReached(.thirdRelease) ? .sound : .unchecked
-    }
-
     /// The deadline for a step of a long operation, such as one file of a copy, that starts now.
     var stepDeadline: Instant { self.environment.now + Self.stepTimeout }
 
@@ -174,14 +169,12 @@ package final class DriveAccess: Sendable {
     ///
     /// - Parameter inquirer: The user who gets the report. Without one, it reveals what a 404
     ///   hides, and must reach only the operator.
-    /// - Throws: `DriveRefusal.noSuchDrive`; `.noSuchItem` unless the inquirer manages the item; or
-    ///   `AccessError.upgradeRequired`.
+    /// - Throws: `DriveRefusal.noSuchDrive`, or `.noSuchItem` unless the inquirer manages the item.
     package func explain(
         _ path: ItemPath, in drive: BucketName, for subject: Subject,
         to action: DriveAction = .read,
         inquirer: Subject? = nil, deadline: Instant
     ) async throws -> ItemAccessReport {
-        try await self.objects.metadata.require(.thirdRelease, deadline: deadline)
         let query = ItemAccessQuery(action, path, in: drive, for: subject, inquirer: inquirer)
         return try await self.query(query, deadline: deadline)
     }
@@ -328,7 +321,7 @@ package final class DriveAccess: Sendable {
         declared.wantsSHA256 = true
         let body = try await bodies.write(
             source, declared, for: destination, on: loop, deadline: deadline)
-        let file = try self.describe(body, attributes: upload.attributes, details: upload.details)
+        let file = self.describe(body, attributes: upload.attributes, details: upload.details)
         let subject = try await sender.current(deadline: body.commitDeadline)
         func put(_ content: FileContent, as upload: Upload) -> PutFile {
             var put = PutFile(
@@ -453,17 +446,15 @@ extension DriveAccess {
     /// written.
     ///
     /// - Parameter details: Those of the original, if the body is from another drive or a backup.
-    /// - Throws: `.upgradeRequired` if the original is damaged, but can't be marked yet.
     func describe(
         _ body: WrittenBody, attributes: ObjectAttributes, details original: FileDetails
-    ) throws -> NewFile {
+    ) -> NewFile {
         var details = original
         details.contentHash = original.contentHash ?? body.contentHash
         details.partListHash = nil
-        details.hashState = self.newHashState
+        details.hashState = .sound
         // A copy keeps a wrong hash. With the right one, it would pass for an ordinary file.
         if original.hashState == .damaged || details.contentHash != body.contentHash {
-            if details.hashState != .sound { throw AccessError.upgradeRequired(.thirdRelease) }
             details.hashState = .damaged
         }
         return NewFile(

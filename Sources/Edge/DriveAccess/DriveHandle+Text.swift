@@ -60,7 +60,7 @@ extension DriveHandle {
         let deadline = max(body.commitDeadline, self.access.objects.callDeadline)
         var details = FileDetails()
         details.encoding = save.encoding
-        let file = try self.access.describe(body, attributes: ObjectAttributes(), details: details)
+        let file = self.access.describe(body, attributes: ObjectAttributes(), details: details)
         let subject = try await sender.current(deadline: deadline)
         let outcome: DriveOutcome = try await bodies.submit(
             referencing: row, in: bucket, on: loop, deadline: deadline

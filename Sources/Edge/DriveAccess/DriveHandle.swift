@@ -103,13 +103,10 @@ package struct DriveHandle {
         }
     }
 
-    /// Returns why the drive would refuse any file of `bytes` at or below a path, or `nil` if it
-    /// wouldn't.
-    package func refusalOfUpload(of bytes: UInt64 = 0, to path: ItemPath) async throws
-        -> DriveRefusal?
-    {
+    /// Returns why the drive would refuse any file at or below a path, or `nil` if it wouldn't.
+    package func refusalOfUpload(to path: ItemPath) async throws -> DriveRefusal? {
         try await self.query(
-            UploadPreflightQuery(for: bytes, at: path, in: self.name, by: self.subject)
+            UploadPreflightQuery(for: 0, at: path, in: self.name, by: self.subject)
         ).refusal
     }
 
@@ -297,9 +294,6 @@ package struct DriveHandle {
     package func setDetails(
         _ details: FileDetails, of path: ItemPath, precondition: ItemPrecondition
     ) async throws -> LocatedItem {
-        if details.encoding != nil {
-            try await self.access.objects.metadata.require(.thirdRelease, deadline: self.deadline())
-        }
         let acceptsFolder = details == FileDetails(isOwnerOnly: details.isOwnerOnly)
         return try await self.change(
             SetFileMetadata(

@@ -60,19 +60,6 @@ package struct DriveJobs: Sendable {
         source.item.isFolder && self.subject.scope == nil ? .whileAwaited : .never
     }
 
-    /// Refuses a folder that won't fit, as long as the cluster may have nodes of release 0.2.0.
-    /// Until then `FailedCopy` must leave a partial copy in the trash, where it would displace old
-    /// versions of other files.
-    private func checkSpace(for folder: Item, at target: ItemPath, in drive: BucketName)
-        async throws
-    {
-        let (metadata, deadline) = (self.drives.objects.metadata, self.drives.stepDeadline)
-        guard try await !metadata.hasReached(.thirdRelease, deadline: deadline) else { return }
-        let refusal = try await self.drives.drive(drive, for: self.subject)
-            .refusalOfUpload(of: folder.bytes, to: target)
-        if refusal == .quotaExceeded { throw DriveRefusal.quotaExceeded }
-    }
-
     private func prepare(
         _ source: LocatedItem, in drive: BucketName, to target: ItemPath,
         in targetDrive: BucketName, isMove: Bool, createsParents: Bool
@@ -102,9 +89,6 @@ package struct DriveJobs: Sendable {
             throw DriveRefusal.nameTaken
         } catch DriveRefusal.noSuchItem {
             // The name is free.
-        }
-        if source.item.isFolder {
-            try await self.checkSpace(for: source.item, at: target, in: targetDrive)
         }
         try await self.authorize()
         if drive != targetDrive {
@@ -304,7 +288,8 @@ package struct DriveJobs: Sendable {
         _ job: inout DriveJob, _ record: JobRecord, _ skipped: inout SkippedFiles
     ) async throws -> ItemNumber {
         let place = ItemPath(from: job.target.number, [job.name])
-        // The previous edge may have died between deleting the source and revoking its links.
+        // A job that release 0.2.0 has stored may have deleted its source, but not yet revoked its
+        // links.
         if record.isResumed, job.isMove {
             try await self.drives.revokeLinks(belowMoved: job.source, by: try await self.current())
         }

@@ -259,11 +259,7 @@ package struct DriveSearch: Sendable {
                 query.drive, deadline: self.groupDeadline(deadline))
             let key = WordKey(bucket)
             query.tokens = key.tokens(of: snippets.words.terms)
-            if self.drives.objects.metadata.cluster.isKnownToHaveReached(.thirdRelease) {
-                query.alternatives = snippets.words.alternatives.map {
-                    TokenChoice(key.tokens(of: $0))
-                }
-            }
+            query.alternatives = snippets.words.alternatives.map { TokenChoice(key.tokens(of: $0)) }
         }
         let end = self.drives.environment.now + self.indexingTimeout
         var page = try await self.drives.query(query, deadline: self.groupDeadline(deadline))

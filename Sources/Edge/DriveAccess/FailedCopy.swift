@@ -132,10 +132,8 @@ package struct FailedCopy {
     /// Returns all old versions of a file, or `nil` if some may be missing.
     ///
     /// If ben moves a file into the copy from his drive, its old versions are hidden even from this
-    /// drive's owner, but would be deleted with the rest. Older releases can't list those.
+    /// drive's owner, but would be deleted with the rest.
     private func allVersions(of file: Item, in drive: DriveHandle) async throws -> [FileVersion]? {
-        let (metadata, deadline) = (self.drives.objects.metadata, self.drives.stepDeadline)
-        guard try await metadata.hasReached(.thirdRelease, deadline: deadline) else { return nil }
         var query = FileVersionsQuery(
             of: ItemPath(from: file.number), in: drive.name, for: drive.subject)
         query.includesHidden = true

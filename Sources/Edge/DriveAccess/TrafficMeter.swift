@@ -104,10 +104,9 @@ package final class TrafficMeter: Sendable {
         }
     }
 
-    /// Commits all counts. Before `ClusterVersion.thirdRelease`, it discards them.
+    /// Commits all counts.
     package func flush(on loop: any EventLoop, by deadline: Instant) async {
         let state = self.state.withLock { exchange(&$0, with: State()) }
-        guard self.cluster.isKnownToHaveReached(.thirdRelease) else { return }
         self.reportedTenants.withLock { reported in
             reported.formUnion(state.tenants.keys)
             if reported.count > Self.maxReportedTenants { reported = [] }

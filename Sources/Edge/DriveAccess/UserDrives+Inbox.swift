@@ -36,7 +36,6 @@ extension UserDrives {
     /// that such a group has queued.
     private func announcements(bypassCache: Bool) async -> [Inbox.Entry] {
         let access = self.access.asSystem
-        guard access.objects.metadata.cluster.isKnownToHaveReached(.thirdRelease) else { return [] }
         let deadline = min(self.deadline, access.environment.now + Self.announcementTimeout)
         do {
             let inbox = try await access.announcements.value(

@@ -42,19 +42,6 @@ extension UserDrives {
     package func shares(of items: [DriveItem]) async throws -> FoundShares {
         var found = FoundShares()
         guard !items.isEmpty else { return found }
-        guard self.isUpgraded else {
-            // 0.2.0 can only list. A single item is worth reading the older shares too.
-            let wanted = Set(items)
-            found.shares = try await self.shares(
-                .listed, includesRevoked: true,
-                pageSize: items.count == 1 ? Self.completeLimit : CatalogLimits.listPage
-            ).filter {
-                wanted.contains($0.notice.item)
-                    // `ItemNumber.none` asks for any item of its drive.
-                    || wanted.contains(DriveItem(ItemNumber.none, in: $0.notice.item.drive))
-            }
-            return found
-        }
         let batches = items.batches(of: ItemSharesQuery.maxItems)
         let queries = self.subject.recipients.flatMap { recipient in
             batches.map { ItemSharesQuery(of: $0, with: recipient, for: self.subject.user) }

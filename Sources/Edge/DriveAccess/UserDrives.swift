@@ -30,11 +30,6 @@ package struct UserDrives: Sendable {
         return copy
     }
 
-    /// Whether all nodes have the queries and indexes of `ClusterVersion.thirdRelease`.
-    var isUpgraded: Bool {
-        self.access.objects.metadata.cluster.isKnownToHaveReached(.thirdRelease)
-    }
-
     /// Returns the answer to each query, or `nil` where a drive has refused it.
     package func answers<Q: Query>(to queries: [Q]) async throws -> [Q.Answer?] {
         try await self.access.query(all: queries, deadline: self.deadline).map {
@@ -155,16 +150,9 @@ package struct UserDrives: Sendable {
     package func wholeDrives() async throws -> [BucketName] {
         let user = self.subject.user
         var drives = try await [user.drive] + self.teamDrives()
-        let shares: [Share]
-        if self.isUpgraded {
-            let index = self.access.objects.metadata.cluster.index(deadline: self.deadline)
-            drives += try await index.buckets(of: [user.owner], in: [.drives]).map(\.name)
-            shares = try await self.acceptedShares()
-        } else {
-            // Listing the user's buckets would need every group. A transferred drive is also a
-            // share, although it may be unanswered.
-            shares = try await self.shares(.listed)
-        }
+        let index = self.access.objects.metadata.cluster.index(deadline: self.deadline)
+        drives += try await index.buckets(of: [user.owner], in: [.drives]).map(\.name)
+        let shares = try await self.acceptedShares()
         drives += shares.map(\.notice.item).filter { $0.number == .root }.map(\.drive)
         return drives.inPageOrder(own: user.drive)
     }

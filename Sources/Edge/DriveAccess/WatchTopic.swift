@@ -50,27 +50,14 @@ package struct WatchedItem: Sendable {
 }
 
 extension UserDrives {
-    /// Whether all leaders announce items and accounts. Those of 0.2.0 announce only drives.
-    package var hasNarrowTopics: Bool {
-        self.access.objects.metadata.cluster.isKnownToHaveReached(.thirdRelease)
-    }
-
     /// The topics of the user's shares, team drives and notifications.
     package var accountTopics: [WatchTopic] {
-        guard self.hasNarrowTopics else { return WatchTopic.all(in: self.subject.user.drive) }
         let names = [self.subject.user] + self.subject.teams.map(\.team)
         return names.map { WatchTopic(.account(of: $0), of: $0.drive) }
     }
 
     /// Reads items for a listener, with one call to each group, and returns them in order.
     package func watched(_ items: [DriveItem]) async throws -> [WatchedItem] {
-        guard self.hasNarrowTopics else {
-            return try zip(items, await self.find(items)).map { item, result in
-                WatchedItem(
-                    state: try Self.found(result).map { ItemWatch.State(of: $0) },
-                    topics: WatchTopic.all(in: item.drive))
-            }
-        }
         let queries = items.map { ItemWatchQuery($0, for: self.subject) }
         let results = await self.access.query(all: queries, deadline: self.deadline)
         return try zip(items, results).map { item, result in

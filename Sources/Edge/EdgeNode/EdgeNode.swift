@@ -163,7 +163,7 @@ package final class EdgeNode: Sendable {
 
     /// Handles a message from another node, ignoring unknown kinds.
     package func receive(_ message: [UInt8], kind: UInt16) {
-        // A leader of an older release still assigns jobs.
+        // A leader that serves the older version still assigns jobs.
         guard !self.cluster.isWaitingForUpgrade else { return }
         switch EdgeMessageKind(rawValue: kind) {
         case .clientUsage: self.limits.receive(message)

@@ -22,12 +22,11 @@ extension FilesRequest {
 
     /// Parses the field or parameter `compression`, by which a client says how it has compressed
     /// the file that it uploads.
-    func declaredCompression(_ text: String?) async throws -> String? {
+    func declaredCompression(_ text: String?) throws -> String? {
         guard let text else { return nil }
         guard (1...FileDetails.maxCompressionBytes).contains(text.utf8.count),
             text.utf8.allSatisfy({ (0x21...0x7e).contains($0) })
         else { throw Refusal.invalid("compression", "compression must be a name such as gzip") }
-        try await self.drives.objects.metadata.require(.thirdRelease, deadline: self.deadline)
         return text
     }
 

@@ -34,8 +34,8 @@ struct RequestedPage<Element, Cursor: WireMessage> {
 
     /// Throws 400 if the client would take this page for the whole list.
     ///
-    /// Release 0.2.0 sent all users, teams and webhooks at once. Its `team delete --if-needed`, or
-    /// a script, would conclude that whatever isn't on the first page doesn't exist.
+    /// A script that expects all users, teams or webhooks at once would conclude that whatever
+    /// isn't on the first page doesn't exist.
     func requireWholeOrExpected() throws {
         guard self.next != nil, !self.isExpected else { return }
         throw Refusal.invalid(

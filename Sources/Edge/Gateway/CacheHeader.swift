@@ -15,6 +15,6 @@ package enum CachePath {
     package static let report = "/_/report"
     /// Returns 204, which keeps a connection open.
     package static let ping = "/_/ping"
-    /// Takes a `DenialList` by POST. An edge of release 0.2.0 responds with 404.
+    /// Takes a `DenialList` by POST.
     package static let denials = "/_/denials"
 }

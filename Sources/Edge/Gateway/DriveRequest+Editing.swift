@@ -138,7 +138,6 @@ extension DriveRequest {
     }
 
     private func findEdited(at path: ItemPath, in name: BucketName) async throws -> EditedFile {
-        try await self.drives.objects.metadata.require(.thirdRelease, deadline: self.deadline)
         let edited = try await self.query(EditingQuery(path, in: name, for: try self.subject))
         guard edited.file.role >= .editor else { throw DriveRefusal.forbidden }
         try edited.file.scan?.requireUninfected()

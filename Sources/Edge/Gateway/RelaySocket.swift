@@ -54,7 +54,7 @@ package final class RelaySocket {
     /// Upgrades a request to the WebSocket of a file's channel, which outlives the call.
     ///
     /// - Throws: A `DriveRefusal` unless the request may write the file, 400 if it isn't a
-    ///   handshake, 429 if too many arrive, or `AccessError.upgradeRequired`.
+    ///   handshake, or 429 if too many arrive.
     package static func open(
         _ file: DriveItem, as member: RelayMember, for request: any DriveRequest, _ gateway: Gateway
     ) async throws {
@@ -62,7 +62,6 @@ package final class RelaySocket {
         try await gateway.admitListener(exchange)
         let subject = try request.subject
         let item = try await drives.requireEditing(file, by: subject, deadline: request.deadline)
-        try await drives.objects.metadata.require(.thirdRelease, deadline: request.deadline)
         if member.user == nil {
             // The drive must know before any user's browser can get, and save, the visitor's text.
             let visit = AdmitVisitor(to: ItemPath(from: file.number), in: file.drive, by: subject)

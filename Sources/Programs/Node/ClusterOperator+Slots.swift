@@ -82,7 +82,6 @@ extension ClusterOperator {
     /// Makes all groups rebuild the global index in the background.
     package func rebuildIndex() async throws {
         try await self.refreshTables()
-        guard self.cluster.isKnownToHaveReached(.thirdRelease) else { return }
         try await self.mappingErrors {
             try await self.cluster.index(deadline: self.deadline).rebuild()
         }

@@ -234,7 +234,8 @@ package struct ClusterOperator: Sendable {
         }
     }
 
-    /// Raises the cluster's version to the newest that this program supports.
+    /// Raises the cluster's version to the newest that this program supports, and returns once
+    /// every group has it.
     ///
     /// - Returns: The cluster's version.
     /// - Throws: `OperatorError.refused` with the nodes that last ran an older release.
@@ -242,13 +243,37 @@ package struct ClusterOperator: Sendable {
         _ = try await self.nodes()
         let newest = ClusterVersion.supported.upperBound
         switch try await self.proposeToSystem(RaiseClusterVersion(to: newest)) {
-        case .clusterVersion(let version): return version
+        case .clusterVersion(let version):
+            try await self.setVersionOfGroups(to: version)
+            return version
         case .nodesBehind(let nodes):
             let names = nodes.map { "node \($0)" }.joined(separator: ", ")
-            let how = self.cluster.isWaitingForUpgrade ? " with release 0.2.0" : ""
+            let how =
+                self.cluster.isWaitingForUpgrade
+                ? " with the release that the others ran before" : ""
             throw OperatorError.refused(
                 "cluster version \(newest) is not supported by \(names); start the new release "
                     + "on every node, or remove those that are lost\(how)")
+        }
+    }
+
+    private func setVersionOfGroups(to version: ClusterVersion) async throws {
+        var done: Set<GroupID> = []
+        // A split may add a group meanwhile.
+        while true {
+            try await self.refreshTables()
+            guard let group = self.cluster.dataGroups.first(where: { !done.contains($0) })
+            else { return }
+            do {
+                _ = try await self.cluster.propose(
+                    SetGroupVersion(to: version), in: group, deadline: self.deadline
+                ).get()
+            } catch {
+                throw OperatorError.cluster(
+                    "the cluster has version \(version), but group \(group) doesn't answer, and "
+                        + "will take it once it does; see `holdfast status`")
+            }
+            done.insert(group)
         }
     }
 

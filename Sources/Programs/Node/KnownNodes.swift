@@ -188,7 +188,6 @@ package final class KnownNodes: Sendable {
     ) throws(FileError) {
         try self.writing.withLock { _ throws(FileError) in
             let state = self.state.withLock { $0 }
-            // They have a file of their own, which release 0.2.0 doesn't read.
             let formerPath = identityDirectory + "/" + NodeIdentity.File.formerNames
             if try files.exists(formerPath) || !state.formerNames.isEmpty {
                 let lines = state.formerNames.map { "\($0.node.rawValue) \($0.name)\n" }

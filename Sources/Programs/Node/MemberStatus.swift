@@ -195,7 +195,6 @@ final class MemberStatus: AdminSource {
         report.spaceWarningPercent = self.startup.options.disk.warningPercent
         report.isBackupFailing = self.backupState.withLock { $0.hasFailed }
         report.groups = await self.meta?.replicaReports() ?? []
-        self.addSetAsideReplicas(to: &report)
         report.hasLostChunks =
             self.store?.hasUnreportedLosses == true
             || self.lossesShownUntil.withLock { $0 }.map { self.startup.loop.now < $0 } == true
@@ -220,25 +219,13 @@ final class MemberStatus: AdminSource {
         return report
     }
 
-    /// Release 0.2.0 can't read their names. Until the upgrade is confirmed, a replica therefore
-    /// says that it differs from itself, which fails `replica_damaged`.
-    private func addSetAsideReplicas(to report: inout NodeReport) {
-        let names = self.meta?.setAside.names ?? []
-        if self.cluster.isKnownToHaveReached(.thirdRelease) {
-            report.activity?.setAside = names.isEmpty ? nil : names
-            return
-        }
-        let groups = names.compactMap { SetAsideReplicas.group(of: $0)?.rawValue }
-        for index in report.groups.indices where groups.contains(report.groups[index].group) {
-            report.groups[index].differsFrom.append(self.cluster.node.rawValue)
-        }
-    }
-
     private var activity: NodeActivity {
         var activity = NodeActivity()
         if let meta = self.meta {
             activity = meta.dutyReports.activity.withLock { $0 }
             activity.snapshotBytes = meta.counters.snapshots.bytesReceived.value
+            let setAside = meta.setAside.names
+            activity.setAside = setAside.isEmpty ? nil : setAside
         }
         activity.stalls = self.stalls.withLock { $0 }
         let backup = self.backupState.withLock { $0 }
@@ -248,9 +235,7 @@ final class MemberStatus: AdminSource {
         activity.geoIPProblem = geoIPProblem.map(NodeReport.text)
         activity.scannerProblem = self.edge?.scannerProblem.map(NodeReport.text)
         let ignored = self.ignoredSettings.withLock { $0 }
-        if !ignored.isEmpty, self.cluster.isKnownToHaveReached(.thirdRelease) {
-            activity.ignoredSettings = ignored.map(NodeReport.text)
-        }
+        if !ignored.isEmpty { activity.ignoredSettings = ignored.map(NodeReport.text) }
         activity.indexing = self.store?.indexing ?? []
         self.maintenance?.describe(in: &activity)
         return activity

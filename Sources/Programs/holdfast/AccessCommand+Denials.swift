@@ -32,8 +32,8 @@ extension AccessCommand {
         if !silent.isEmpty, id == nil || records.isEmpty || records.last?.cause != nil {
             let nodes = silent.map { "node \($0)" }.joined(separator: ", ")
             throw CommandError.failed(
-                "no answer from \(nodes), which may know more; see `holdfast status`. Edges of "
-                    + "release 0.2.0 record no denials", code: .unavailable)
+                "no answer from \(nodes), which may know more; see `holdfast status`",
+                code: .unavailable)
         }
         guard let id, records.isEmpty else { return }
         throw CommandError(

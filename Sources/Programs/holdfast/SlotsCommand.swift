@@ -44,7 +44,7 @@ enum SlotsCommand {
         Verb(
             "reindex", "[--dir DIR]",
             help: "rebuild the lists of users, and of each user's buckets, keys and links, in "
-                + "the background. Until then, requests for them ask every group"
+                + "the background. Until then, requests for them wait or fail"
         ) { call in
             try await call.cluster().rebuildIndex()
             OutputLine.write("the groups are rebuilding the index")

@@ -23,15 +23,12 @@ package enum IndexChecker {
 
     private static func check(_ cluster: ClusterClient, deadline: Instant) async throws -> [String]
     {
-        guard cluster.isKnownToHaveReached(.thirdRelease) else { return [] }
         let index = cluster.index(deadline: deadline)
         var violations: [String] = []
         for user in try await cluster.users(deadline: deadline).map(\.user) where !user.isRemoved {
             let query = DirectoryQuery(
                 user.name.text, kinds: [.user, .disabledUser], limit: CatalogLimits.usersPage)
-            guard let found = try await index.search(query) else {
-                return ["the index is incomplete"]
-            }
+            let found = try await index.search(query)
             if !found.users.contains(where: { $0.user.name == user.name }) {
                 violations.append("the directory lacks \(user.name)")
             }

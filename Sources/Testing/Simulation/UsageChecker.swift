@@ -24,7 +24,6 @@ package enum UsageChecker {
 
     private static func check(_ cluster: ClusterClient, deadline: Instant) async throws -> [String]
     {
-        guard cluster.isKnownToHaveReached(.thirdRelease) else { return [] }
         let buckets = try await cluster.gather(deadline: deadline) {
             BucketsQuery(owner: nil, after: $0)
         }

@@ -19,7 +19,7 @@ enum HoldfastFuzz {
           --seconds N    processor time in total (default: a fixed number of inputs)
           --input HEX    run only this input
           --samples FILE start from the hexadecimal words of FILE that a target accepts, too
-          --formats FILE only check that every message is encoded as FILE records
+          --formats DIR  only check that every message is encoded as DIR records
           --cost         instead, judge the processor time and memory of hostile requests
           --sample NAME  with --cost, only this FILE or FILE:LINE of Tests/Fuzzing/requests
           --attack N     with --cost and --sample, only this attack
@@ -39,9 +39,15 @@ enum HoldfastFuzz {
                 ])
             do throws(OptionError) {
                 let options = try parser.parse(ProgramEnvironment.arguments)
-                let path = options.value("formats") ?? options.value("samples")
-                guard let text = await Self.contents(of: path, environment) else {
-                    return Self.usageError("cannot read \(path ?? "")")
+                let recordings = options.value("formats").map { directory in
+                    ["stored", "wire"].map { "\(directory)/\($0)/messages.txt" as String? }
+                }
+                var text: [UInt8] = []
+                for path in recordings ?? [options.value("samples")] {
+                    guard let contents = await Self.contents(of: path, environment) else {
+                        return Self.usageError("cannot read \(path ?? "")")
+                    }
+                    text += contents
                 }
                 if options.isGiven("formats") { return Self.check(RecordedMessages(text)) }
                 let samples = text.split { $0 <= 32 }.compactMap {

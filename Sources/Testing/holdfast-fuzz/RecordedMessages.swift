@@ -4,12 +4,6 @@ import Primitives
 /// Samples of every `WireMessage`, which hold its encoding fixed: rows, log entries, calls between
 /// nodes and backups. A line has the cluster version that introduced a type, its name and samples.
 struct RecordedMessages {
-    /// The recorded types that were never stored, and that only processes older than the previous
-    /// release send.
-    private static let retired: Set<String> = [
-        "wire.Catalog.DeduplicatedChunksQuery", "wire.Catalog.FoundChunks",
-    ]
-
     /// The samples by type name, or `nil` for one that isn't hexadecimal.
     private let samples: [String: [[UInt8]?]]
 
@@ -22,7 +16,7 @@ struct RecordedMessages {
 
     /// Describes each type that has changed or gone, and returns the line of each that is new.
     func differences(from codecs: [MessageCodec]) -> [String] {
-        let gone = Set(self.samples.keys).subtracting(codecs.map(\.name) + Self.retired).sorted()
+        let gone = Set(self.samples.keys).subtracting(codecs.map(\.name)).sorted()
         return gone.map { "removed: \($0)" }
             + codecs.compactMap { codec in
                 guard let samples = self.samples[codec.name] else {

@@ -16,7 +16,7 @@ import Testing
         let kinds = CallTable.kinds.map { "kind \(String($0, radix: 16))" }
         let messages = MetaCallFormatTests.samples.map { "\($0.name): \(Hex.encode($0.bytes))" }
         try FormatManifest.check(
-            "calls", formats: kinds + messages, added: Self.added,
+            "wire/calls", formats: kinds + messages, added: Self.added,
             newest: (ClusterVersion.supported.upperBound.rawValue, ClusterVersion.newestRelease))
     }
 }

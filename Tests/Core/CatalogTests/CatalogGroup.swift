@@ -177,6 +177,34 @@ extension CatalogGroup {
         try self.store.write(undo, .unlogged)
     }
 
+    /// Gives the first row of a table a shape that no command writes. Returns the row's family.
+    @discardableResult
+    func rewriteRow<Row: WireMessage>(inTable table: UInt8, _ change: (inout Row) -> Void) throws
+        -> Family
+    {
+        let family = CatalogFamilies.rows
+        let cursor = self.store.snapshot().scan(family, KeyRange(start: [table], end: [table + 1]))
+        let pair = unwrap(try cursor.next())
+        var (row, batch) = (try Row(decoding: pair.value), WriteBatch())
+        change(&row)
+        batch.put(family, pair.key, row.encoded)
+        try self.store.write(batch, .unlogged)
+        return family
+    }
+
+    /// Releases claims as an edge does: one command finds them, and the next one names them.
+    func revokeClaims(of holder: UserName, in drive: BucketName, keeping teams: [Membership]?)
+        throws
+    {
+        var revoke = RevokeClaims(of: holder, in: drive, keeping: teams, only: [])
+        guard
+            case .claimsSpared(let ids)? = try self.send(revoke)?.read(
+                as: RevokeClaims.Outcome.self)
+        else { return }
+        revoke.only = ids
+        try self.send(revoke)
+    }
+
     /// Runs a complete reference scan.
     func recount<Count: ReferenceCounting>(_ count: Count) throws -> Count {
         var walk = ReferenceScan()

@@ -69,8 +69,6 @@ struct CatalogModel {
     var uploadNames: [UploadName] = []
     /// Chunks that have a row, by slot.
     var chunks: [Slot: [ChunkName: ChunkReference]] = [:]
-    var macs: [Slot: [ChunkFingerprint: ChunkName]] = [:]
-    private var macsOfChunks: [Slot: [ChunkName: ChunkFingerprint]] = [:]
 
     /// Applies an operation and returns the expected result. Anything it creates gets `version` and
     /// `time`.
@@ -381,12 +379,6 @@ struct CatalogModel {
         }
         for chunk in chunks where self.chunks[slot]?[chunk.name] == nil {
             self.chunks[slot, default: [:]][chunk.name] = chunk
-        }
-        for entry in content.deduplication.entries {
-            let name = chunks[Int(entry.position)].name
-            guard self.macsOfChunks[slot]?[name] == nil else { continue }
-            self.macsOfChunks[slot, default: [:]][name] = entry.mac
-            self.macs[slot, default: [:]][entry.mac] = name
         }
         return .success(chunks)
     }

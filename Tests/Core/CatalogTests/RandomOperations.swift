@@ -12,9 +12,6 @@ struct RandomOperations {
     /// A sealing time that is always too old for a new chunk.
     static let longAgo = Timestamp(milliseconds: -100_000_000)
     static let chunkNumbers: Range<UInt64> = 0..<200
-    static let macs: [ChunkFingerprint] = (0..<40).map {
-        unwrap(ChunkFingerprint(bytes: Array(repeating: $0, count: ChunkFingerprint.sizeBytes)))
-    }
 
     mutating func number(_ range: ClosedRange<Int>) -> Int {
         Int.random(in: range, using: &self.random)
@@ -137,13 +134,7 @@ struct RandomOperations {
         for place in 0..<UInt16(self.number(0...3)) {
             let number = UInt64.random(in: Self.chunkNumbers, using: &self.random)
             chunks.append(chunk(number, length: self.once(in: 40) ? 50 : 100))
-            switch self.number(0...3) {
-            case 0: deduplication.shared.append(place)
-            case 1:
-                deduplication.entries.append(
-                    .init(position: place, mac: self.one(of: Self.macs)))
-            default: break
-            }
+            if self.once(in: 4) { deduplication.shared.append(place) }
         }
         // Simulate unavailable homes, which leaves the chunks for the leader to place.
         let isAtHome = (chunks.first?.name.low ?? 1) % 3 != 0

@@ -163,9 +163,9 @@ class SkippingCluster(Cluster):
     def start(self, *nodes, wait=True):
         super().start(*nodes, wait=False)
         for node in nodes:
-            wait_for(f"node {node} waits", lambda: "Run 0.2.0 on all nodes" in self.readiness(node), seconds=60)
+            wait_for(f"node {node} waits", lambda: "Run 0.3.0 on all nodes" in self.readiness(node), seconds=60)
         Client(self).send("GET", "me", status=503)
-        assert "Run 0.2.0 on all nodes" in self.admin("user", "add", "early", fails=True)
+        assert "Run 0.3.0 on all nodes" in self.admin("user", "add", "early", fails=True)
         confirm_upgrade(self)
         for node in nodes:
             wait_for(f"node {node} is ready", lambda: self.is_ready(node), seconds=60)
@@ -173,7 +173,7 @@ class SkippingCluster(Cluster):
 
 def check_release(archive, directory):
     with unpacked(archive, directory) as expected:
-        kind = Cluster if archive.name >= "0.2.0" else SkippingCluster
+        kind = Cluster if archive.name >= "0.3.0" else SkippingCluster
         with kind(directory / "cluster", nodes=4) as cluster:
             if kind is Cluster:
                 compare(cluster, expected)

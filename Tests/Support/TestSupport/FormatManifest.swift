@@ -12,17 +12,15 @@ package enum FormatManifest {
     /// - Parameters:
     ///   - formats: All formats. Those that aren't in `added` belong to the first version.
     ///   - added: The formats that each later version introduced.
-    ///   - retired: The recorded lines of formats that were never stored, and that only processes
-    ///     older than the previous release send. Their tags stay reserved.
     ///   - newest: The newest version, and the release that introduced it.
     package static func check(
-        _ name: String, formats: [String], added: [UInt16: [String]], retired: [String] = [],
+        _ name: String, formats: [String], added: [UInt16: [String]],
         newest: (version: UInt16, release: String)
     ) throws {
         let path = "Tests/Formats/\(name).txt"
         let first = Set(formats).subtracting(added.values.joined()).map { "1 \($0)" }
         let later = added.flatMap { version, formats in formats.map { "\(version) \($0)" } }
-        let lines = Set(first + later + retired)
+        let lines = Set(first + later)
         let recorded = Set(try Checkout.text(path).split(separator: "\n"))
         let changes = lines.symmetricDifference(recorded.map(String.init)).sorted()
 

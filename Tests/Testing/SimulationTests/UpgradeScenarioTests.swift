@@ -1,6 +1,7 @@
 import Catalog
 import ClusterClient
 import IORuntime
+import MetaNode
 import Node
 import ObjectAccess
 import Primitives
@@ -40,7 +41,9 @@ struct UpgradeScenarioTests {
                     }
                 }
             }
+            try await expectEqual(testbed.groupVersions(), [Self.old])
             await expectNil(testbed.refusal(of: admin))
+            try await expectEqual(testbed.groupVersions(), [Self.new])
             for machine in cluster.machines {
                 #expect(try await testbed.allowsNewFormats(through: machine))
             }
@@ -87,7 +90,7 @@ struct UpgradeScenarioTests {
 
     @Test(.ci) func `a cluster that skipped a release waits for the confirmation`() throws {
         var settings = SimulatedClusterSettings()
-        (settings.nodeCount, settings.release) = (3, .bucketTags)
+        (settings.nodeCount, settings.release) = (3, .release02)
         try Testbed(seed: 72, settings).run(within: .seconds(900)) { testbed in
             let (cluster, admin) = (testbed.cluster, testbed.cluster.makeOperator())
             let (name, body) = (try key("old"), bytes(20_000))
@@ -99,6 +102,10 @@ struct UpgradeScenarioTests {
                 cluster.restart(machine)
                 try await testbed.simulator.loop.sleep(for: .seconds(15))
                 #expect(cluster.node(on: machine)?.cluster.isWaitingForUpgrade == true)
+                for group in admin.cluster.dataGroups {
+                    let leader = await cluster.leader(of: group)
+                    #expect(leader !== machine)
+                }
             }
             #expect(cluster.running.isEmpty)
 
@@ -110,7 +117,7 @@ struct UpgradeScenarioTests {
                     return "accepted"
                 } catch { return "\(error)" }
             }
-            #expect(backup.contains("Run 0.2.0 on all nodes"))
+            #expect(backup.contains("Run 0.3.0 on all nodes"))
 
             await expectNil(testbed.refusal(of: admin))
             try await testbed.wait("all serve") { $0.cluster.running.count == 3 }
@@ -118,9 +125,21 @@ struct UpgradeScenarioTests {
         }
     }
 
+    @Test func `groups take the version by themselves if the confirmation is interrupted`() throws {
+        var settings = SimulatedClusterSettings()
+        (settings.nodeCount, settings.release) = (1, Self.old)
+        try Testbed(seed: 72, settings).run { testbed in
+            try await testbed.replace(testbed[0], with: Self.new)
+            let outcome = await testbed.cluster.submit(RaiseClusterVersion(to: Self.new))
+            #expect(outcome == .clusterVersion(Self.new))
+            try await testbed.simulator.loop.sleep(for: .seconds(10))
+            try await expectEqual(testbed.groupVersions(), [Self.new])
+        }
+    }
+
     @Test func `a node without peers goes to the previous release's version by itself`() throws {
         var settings = SimulatedClusterSettings()
-        (settings.nodeCount, settings.release) = (1, .bucketTags)
+        (settings.nodeCount, settings.release) = (1, .release02)
         try Testbed(seed: 72, settings).run(within: .seconds(900)) { testbed in
             let (name, body) = (try key("old"), bytes(20_000))
             try await testbed.retry { await $0.put(name, body, through: testbed[0]) }
@@ -147,6 +166,25 @@ extension Testbed {
             _ = try await self.cluster.operate { try await admin.confirmUpgrade() }
             return nil
         } catch { return "\(error)" }
+    }
+
+    /// Returns the versions that the leaders of the data groups have stored.
+    fileprivate func groupVersions() async throws -> Set<ClusterVersion> {
+        var versions: Set<ClusterVersion> = []
+        for group in try self.node(0).cluster.dataGroups {
+            var found = await self.cluster.leader(of: group)
+            while found == nil {
+                try await self.simulator.loop.sleep(for: .milliseconds(100))
+                found = await self.cluster.leader(of: group)
+            }
+            let leader = try #require(found)
+            let state = try #require(self.cluster.node(on: leader)?.meta?.states[group])
+            versions.insert(
+                try await leader.environment.blocking(.metadata) { () throws -> ClusterVersion in
+                    try CatalogView(state.store.snapshot()).clusterVersion()
+                })
+        }
+        return versions
     }
 
     /// Returns whether an edge lets a request use the newest formats.

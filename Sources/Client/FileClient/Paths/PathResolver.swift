@@ -46,13 +46,6 @@ package struct PathResolver {
         guard self.names.contains(named.bucket) || self.opened.contains(named.bucket) else {
             return named
         }
-        if !isAbsolute {
-            // 0.2.0 lists drives that the user hasn't accepted too.
-            let shares = try await self.drives.sharedWithMe().filter {
-                $0.file.path == named.bucket
-            }
-            guard shares.allSatisfy({ $0.state == "accepted" }) else { throw .ambiguousPath(text) }
-        }
         named.home = .sharedDrive
         return Self.normalized(named)
     }

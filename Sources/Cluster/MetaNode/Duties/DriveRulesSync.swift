@@ -44,14 +44,13 @@ struct DriveRulesSync: LeaderDuty {
             let set = SetRetention(days: rules.retentionDays)
             _ = await self.lead.propose([AnyCommand(set)], isUrgent: true)
         }
-        let isConfirmed = self.lead.cluster.isKnownToHaveReached(.thirdRelease)
         let coverage = Coverage(
-            revision: Coverage.usableRevision(isConfirmed: isConfirmed),
-            indexesText: rules.searchesContents, checksHashes: isConfirmed, scan: rules.scan)
+            revision: Coverage.currentRevision, indexesText: rules.searchesContents,
+            checksHashes: true, scan: rules.scan)
         let initial = try await self.lead.read { (view) throws(StoreError) in
             try view.coverageOfNewDrives()
         }
-        if isConfirmed, let initial, initial != coverage {
+        if let initial, initial != coverage {
             _ = await self.lead.propose([AnyCommand(CoverNewDrives(with: coverage))])
         }
         return try await self.coverDrives(with: coverage) ? Self.busyPause : nil

@@ -48,7 +48,7 @@ struct IndexBuilder: LeaderDuty {
     private static let rowsPerStep = 250
 
     private let lead: LeaderContext
-    /// Doubles while the build is complete, fails, or waits for the upgrade or for other groups.
+    /// Doubles while the build is complete, fails, or waits for other groups.
     private var pause = Backoff(from: .milliseconds(25), upTo: .seconds(5))
 
     init(_ lead: LeaderContext) { self.lead = lead }
@@ -59,7 +59,6 @@ struct IndexBuilder: LeaderDuty {
     }
 
     mutating func step() async throws(StoreError) -> Duration? {
-        guard self.lead.cluster.isKnownToHaveReached(.thirdRelease) else { return nil }
         // One snapshot, so that whatever the scan misses was written with a notice.
         let found = try await self.lead.read { (view) throws(StoreError) -> Progress in
             let build = try view.indexBuild()
@@ -89,7 +88,8 @@ struct IndexBuilder: LeaderDuty {
             try await index.record(scan.notices)
             return build.advanced(to: scan.stage)
         }
-        guard build.stage == .scanned, try await index.isScanned() else { return nil }
+        guard build.stage == .scanned, try await index.isEveryBuild(at: .scanned, .complete)
+        else { return nil }
         return build.advanced(to: .complete)
     }
 }

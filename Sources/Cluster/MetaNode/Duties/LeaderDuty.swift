@@ -77,6 +77,7 @@ package struct LeaderContext: Sendable {
             self.start(Placer(self))
             self.start(ReferenceRecount(self))
             self.start(RowExpiry(self))
+            self.start(GroupVersionSync(self))
             self.start(DriveRulesSync(self))
             self.start(UsageSampling(self))
             self.start(JobRecovery(self))

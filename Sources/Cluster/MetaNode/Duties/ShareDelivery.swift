@@ -109,10 +109,6 @@ struct NotificationDelivery: DeliveryQueue {
             return try await cluster.index(deadline: self.deadline).administrators().map(\.name)
         }
         guard notification.kind != .configChanged else {
-            // An edge of the previous release doesn't show announcements.
-            guard cluster.isKnownToHaveReached(.thirdRelease) else {
-                return try await cluster.users(deadline: self.deadline).map(\.user.name)
-            }
             // Administrators can undo the change, so they get their own copy, which is mailed.
             let administrators = try await cluster.index(deadline: self.deadline).administrators()
             return [UserName.everyone] + administrators.map(\.name)

@@ -319,20 +319,22 @@ struct SlotMover: LeaderDuty {
     }
 
     /// Ends the gap. It passes on the old group's state that protects the rows: its clock, so that
-    /// they keep their ages, its backup hold, its retired stores, and its build of the global
-    /// index.
+    /// they keep their ages, its backup hold, its retired stores, its build of the global index,
+    /// and its version.
     private func adopt(_ move: SlotMove, above floor: UInt64) async throws {
         let found = try await self.lead.read { (view) throws(StoreError) in
             (
                 try view.clock(), try view.backupHold(), try view.repairLedger().holderRule,
-                try view.indexBuild()
+                try view.indexBuild(), try view.clusterVersion()
             )
         }
-        guard let (clock, hold, holderRule, indexBuild) = found else { throw MoveError.over }
+        guard let (clock, hold, holderRule, indexBuild, version) = found else {
+            throw MoveError.over
+        }
         let result = try await self.propose(
             AdoptSlots(
                 slots: move.slots, epoch: move.adoption, versionFloor: floor, clock: clock,
-                hold: hold, holderRule: holderRule, indexBuild: indexBuild),
+                hold: hold, holderRule: holderRule, indexBuild: indexBuild, version: version),
             in: move.to, timeout: self.settings.gapTimeout)
         guard result == .slotsAdopted(move.adoption) else { throw MoveError.refused(result) }
     }

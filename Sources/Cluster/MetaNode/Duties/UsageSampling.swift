@@ -5,7 +5,8 @@ import OrderedStorage
 import Primitives
 
 /// Goes over the group's drives, samples those whose sizes have changed, and delivers the samples
-/// to the administrators' reports. It also counts the files of drives from earlier releases.
+/// to the administrators' reports. It also counts the files that are older than their drive's
+/// count.
 ///
 /// It proposes nothing for a drive that hasn't changed, and reads nothing while the group is idle.
 struct UsageSampling: LeaderDuty {
@@ -25,7 +26,6 @@ struct UsageSampling: LeaderDuty {
 
     mutating func step() async throws(StoreError) -> Duration? {
         let (lead, last) = (self.lead, self.lastDrive)
-        guard lead.cluster.isKnownToHaveReached(.thirdRelease) else { return nil }
         // `sampledAt` stays `nil` if this step fails, so that the next pass isn't skipped as idle.
         var start = self.sampledAt.take()
         if last == nil {

@@ -12,21 +12,12 @@ import Wire
 
 /// The calls that a meta node serves, for other nodes and for its own process.
 extension MetaNode {
-    /// The calls for which a leader composes commands itself, in this release's formats. It must
-    /// not do that for an edge of a release that can't read them.
-    private static let composingKinds: [UInt16] = [
-        MetaCallKind.signIn, MetaCallKind.signOn, MetaCallKind.userCommand,
-    ]
-
     /// Handles a call whose kind `caller` may send. A malformed or unknown call is refused.
     ///
     /// - Parameter forwarder: The voter that forwarded the call, if any.
     package nonisolated func answer(
         _ request: PeerRequest, from caller: Caller, via forwarder: Caller? = nil
     ) async -> PeerReply {
-        if Self.composingKinds.contains(request.kind), self.cluster.isWaitingForUpgrade {
-            return .refused(code: MetaCallRefusal.state, message: ClusterClient.upgradeAdvice)
-        }
         let (peer, relay) = (caller.node, self.services.relay)
         do {
             switch request.kind {

@@ -40,7 +40,9 @@ extension MetaNode {
         let isReluctant =
             self.clockWatch.isOff || self.links.mustYield || self.phase == .draining
             || self.logQueue.isSlow(at: self.environment.now)
-        let isBarred = driver.isFenced || self.logQueue.isHung(at: self.environment.now)
+        // Its commands would write rows that the cluster's version doesn't have yet.
+        let isTooNew = group != .system && self.cluster.isWaitingForUpgrade
+        let isBarred = driver.isFenced || self.logQueue.isHung(at: self.environment.now) || isTooNew
         let candidacy: Candidacy = isBarred ? .barred : isReluctant ? .reluctant : .eager
         self.step(group, .candidacy(candidacy))
     }

@@ -27,7 +27,7 @@ package enum HistoryCheck {
         /// It ends before the entry, which is normal for a follower and impossible for a leader.
         case behind
         case differs
-        /// It has no replica, runs release 0.2.0, or has truncated its log and shows no difference.
+        /// It has no replica, or has truncated its log and shows no difference.
         case unknown
 
         /// - Parameter own: Further anchors of the asker's committed entries.
@@ -140,10 +140,7 @@ package enum HistoryCheck {
     private static func ask(
         _ voter: NodeID, _ request: HistoryRequest, _ services: MetaServices
     ) async -> HistoryResponse? {
-        if let release = services.cluster.versions?.newest(of: voter), release < .thirdRelease {
-            return .unknown
-        }
-        return await services.peers.ask(
+        await services.peers.ask(
             voter, PeerRequest(kind: MetaCallKind.history, head: request.encoded),
             for: HistoryResponse.self, deadline: services.environment.now + Self.callTimeout)
     }

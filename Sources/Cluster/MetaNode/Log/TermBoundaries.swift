@@ -20,8 +20,7 @@ struct TermBoundary {
     let place: Place
     let anchor: LogAnchor
 
-    /// The boundaries follow the entries of all groups in the family `log`, where release 0.2.0
-    /// doesn't look.
+    /// The boundaries follow the entries of all groups in the family `log`.
     static func keys(of group: GroupID) -> KeyRange {
         KeyRange(prefix: RaftLogTables.key(GroupID(.max)) + RaftLogTables.key(group))
     }

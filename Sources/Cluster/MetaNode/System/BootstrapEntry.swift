@@ -71,6 +71,10 @@ struct BootstrapEntry: Sendable {
         var operations: [AnyCommand] = self.bootstrap.groupTable.slots
             .filter { $0.group == self.group }
             .map { AnyCommand(AdoptSlots(slots: $0.slots, epoch: Epoch(1), versionFloor: floor)) }
+        if version > .release03 { operations.append(AnyCommand(SetGroupVersion(to: version))) }
+        // The group has no rows yet that the global index could lack.
+        let build = IndexBuild.start(after: nil).advanced(to: .complete)
+        operations.append(AnyCommand(SetIndexBuild(build, replacing: nil)))
         for command in [AnyCommand(CreateAccessKey(key))] + self.initialCommands {
             if let slot = command.slot, self.bootstrap.groupTable.group(owning: slot) == self.group
             {

@@ -52,8 +52,8 @@ import Wire
         let old = tree.drive.derived.coverage
         let isNewer = self.coverage.revision > old.revision
         tree.drive.derived.coverage = old.updated(to: self.coverage)
-        if self.coverage.checksHashes, tree.drive.census == nil {
-            // The drive is older than `CoverNewDrives`, so it was created without a census.
+        if tree.drive.census == nil {
+            // Releases up to 0.2.0 have stored drives without one.
             var left = Self.maxCounted
             try tree.census.resume(&left)
         }
@@ -74,7 +74,7 @@ import Wire
 }
 
 /// Sets the `Coverage` with which a group's drives are created. Without it, a new drive would go
-/// unscanned until the leader's next pass. It needs `ClusterVersion.thirdRelease`.
+/// unscanned until the leader's next pass.
 @Wire public struct CoverNewDrives: Command {
     public static let rules = CommandRules(
         tag: 47, scope: .dataGroups, proposer: .leader, isIdempotent: true)

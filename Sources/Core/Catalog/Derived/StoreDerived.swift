@@ -30,7 +30,7 @@ import Wire
         let key = Tables.derived[self.drive, self.manifest, self.kind]
         let old = try entry.view.get(key)
         if let old, old.derivation.failure == nil {
-            // An edge may not know yet that the upgrade is confirmed.
+            // Two edges may derive it concurrently, or one may have older decoders.
             guard isCorrection || self.derivation.revision > old.derivation.revision else {
                 return .thumbnailStored
             }

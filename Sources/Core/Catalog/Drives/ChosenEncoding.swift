@@ -2,8 +2,7 @@ import Formats
 import Primitives
 import Wire
 
-/// The character encoding that a user has chosen for a text file. It needs
-/// `ClusterVersion.thirdRelease`.
+/// The character encoding that a user has chosen for a text file.
 @Wire public struct ChosenEncoding: WireMessage, Equatable {
     /// A `TextEncoding.name`.
     @Label("_") @Limit(TextEncoding.maxNameBytes) public let name: String

@@ -45,7 +45,7 @@ extension ConfigSection {
     public var links = LinkRules()
     public var retentionDays: UInt16 = CatalogLimits.defaultRetentionDays
     public var searchesContents = true
-    /// `nil` if scanning was never configured. It needs `ClusterVersion.thirdRelease`.
+    /// `nil` if scanning was never configured.
     public var scan: ScanPolicy?
     /// The scanner's address, while scanning is on.
     @Limit(ConfigField.maxTextBytes) public var clamd: String?

@@ -63,11 +63,10 @@ import Wire
 
     /// Whether a sync client has chosen the source by its content hash, to save an upload.
     ///
-    /// If that is refused, the client uploads the file. The command has no flag for this case,
-    /// because clients of release 0.2.0 send none. It is recognized by having both a version and
-    /// details, which only sync clients send. They also send both for a conflict copy, which is
-    /// recognized by its name. That copy must preserve the version even if it is damaged or
-    /// withheld.
+    /// If that is refused, the client uploads the file. The API has no flag for this case. It is
+    /// recognized by having both a version and details, which only sync clients send. They also
+    /// send both for a conflict copy, which is recognized by its name. That copy must preserve the
+    /// version even if it is damaged or withheld.
     private var standsInForUpload: Bool {
         self.version != nil && self.details != nil
             && self.target.names.last?.description.containsBytes(" (conflict, ") != true

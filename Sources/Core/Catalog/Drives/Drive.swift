@@ -51,7 +51,7 @@ import Wire
     var rewindHorizon: Timestamp?
     /// What edges have reported for the drive and its owner's buckets.
     public internal(set) var uploadVolume: UploadVolume?
-    var derived = DerivedState()
+    package var derived = DerivedState()
 
     /// Thumbnails, texts, editing states, and PDFs with grids, may each use the quota, and at least
     /// this much.

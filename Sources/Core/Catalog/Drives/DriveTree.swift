@@ -63,7 +63,7 @@ public final class DriveTree {
         entry.invalidate(.bucket(name))
         var drive = Drive(quotaBytes: quotaBytes)
         drive.derived.coverage = try entry.view.coverageOfNewDrives()
-        if drive.derived.coverage.checksHashes { drive.derived.census = FileCensus() }
+        drive.derived.census = FileCensus()
         entry.put(Tables.drives[name], drive)
         try entry.tree(of: name)?.write(
             Item(

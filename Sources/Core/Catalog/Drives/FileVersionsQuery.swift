@@ -14,7 +14,7 @@ import Wire
     public private(set) var includesReaders = false
     public var after: KeySuffix?
     /// Whether to add the versions that the subject may not read, to find out what a deletion would
-    /// destroy. They must not be shown to anyone. It needs `ClusterVersion.thirdRelease`.
+    /// destroy. They must not be shown to anyone.
     public var includesHidden = false
 
     public func answer(

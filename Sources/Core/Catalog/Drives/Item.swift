@@ -268,14 +268,13 @@ extension UInt64 {
     /// Whether the hashes above, and those of the file's parts, are right.
     public var hashState: HashState = .unchecked
     /// How the client has compressed the content, such as `gzip`. The drive stores and serves it as
-    /// it is. It needs `ClusterVersion.thirdRelease`.
+    /// it is.
     @Limit(Self.maxCompressionBytes) public var compression: String?
     /// See `StoredFile.hashProgress`, for a file without a declared fingerprint.
     public internal(set) var hashProgress: HashProgress?
     /// How a text is decoded, or `nil` if that is left to `DecodedText`.
     public var encoding: ChosenEncoding?
-    /// Whether the uploader has asked that virus scanning treat the content as a stranger's. It
-    /// needs `ClusterVersion.thirdRelease`.
+    /// Whether the uploader has asked that virus scanning treat the content as a stranger's.
     public var isUntrusted = false
 
     public static let maxSenderBytes = 100

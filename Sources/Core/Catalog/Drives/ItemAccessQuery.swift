@@ -14,8 +14,7 @@ public enum DriveAction: UInt8, CaseIterable, WireMessage {
     case share = 5
 }
 
-/// Reports whether a subject may do something to an item, and why. It needs
-/// `ClusterVersion.thirdRelease`.
+/// Reports whether a subject may do something to an item, and why.
 ///
 /// The verdict comes from the checks that the real query or command makes. Locks and quotas aren't
 /// permissions, and don't count. Without an `inquirer`, the answer is only for the operator.

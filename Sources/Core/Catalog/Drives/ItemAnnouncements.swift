@@ -8,8 +8,7 @@ import Primitives
 // write to `private/a` announces the contents of `a` and `private`, and wakes no listener of
 // `shared`. Deleting `work` announces its placement, which wakes those of `work/shared`.
 //
-// Commands can't see the cluster's version, and release 0.2.0 can't decode a new kind of
-// invalidation. So these are `Invalidation.file` with numbers that no item has.
+// Log entries store these as `Invalidation.file`, with numbers that no item has.
 
 extension Invalidation {
     /// The item, or anything below it, has changed. For the root, use `drive`.

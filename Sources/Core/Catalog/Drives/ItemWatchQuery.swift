@@ -2,8 +2,7 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Returns what a listener knows about an item, and the items whose changes concern it. It needs
-/// `ClusterVersion.thirdRelease`.
+/// Returns what a listener knows about an item, and the items whose changes concern it.
 @Wire public struct ItemWatchQuery: SubjectQuery {
     public static let rules = QueryRules(tag: 164, mayAnswerFromMemory: true)
 

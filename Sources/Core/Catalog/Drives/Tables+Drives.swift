@@ -96,7 +96,7 @@ extension Tables {
 
     // MARK: Background work
 
-    /// The coverage with which new drives begin. It needs `ClusterVersion.thirdRelease`.
+    /// The coverage with which new drives begin.
     static let coverage = Table<NoKey, Coverage>(0x36, paidBy: .cluster)
     static let workCursors = Table<Key2<InBucket, WorkKind>, WorkCursor>(
         0xb0, section: 49, paidBy: .each(drives, WorkKind.allCases.count), restore: .unchanged,

@@ -95,6 +95,7 @@ public enum CommandTable {
         RecordIndexNotices.self,
         ConfirmIndexNotices.self,
         SetIndexBuild.self,
+        SetGroupVersion.self,
 
         // Mail.
         QueueMail.self,

@@ -18,6 +18,7 @@ extension RowSchema: TableRegistry {
         Tables.nodes.kind, Tables.enrollments.kind, Tables.urlKeys.kind, Tables.backupStatus.kind,
         Tables.restore.kind, Tables.formerLayout.kind, Tables.acme.kind, Tables.coverage.kind,
         Tables.indexBuild.kind, Tables.globalIndex.kind, Tables.indexNotices.kind,
+        Tables.groupVersion.kind,
         // Objects.
         Tables.buckets.kind, Tables.bucketsByOwner.kind, Tables.bucketTags.kind, Tables.usages.kind,
         Tables.charges.kind, Tables.revokedURLs.kind, Tables.lifecycleScans.kind,

@@ -9,20 +9,17 @@ import Wire
 @Wire public struct ClusterVersion: WireMessage, Hashable, Comparable, CustomStringConvertible {
     /// The base formats.
     public static let first = Self(1)
-    /// Adds `BucketTags`. It is a separate version for the upgrade test.
-    public static let bucketTags = Self(2)
-    /// Adds the formats of release 0.2.0.
-    public static let secondRelease = Self(3)
-    /// Adds the formats of release 0.3.0.
-    public static let thirdRelease = Self(4)
-    /// Adds the formats of release 0.4.0.
+    // Each of these is the newest version of the release in its name.
+    public static let release01 = Self(2)
+    public static let release02 = Self(3)
+    public static let release03 = Self(4)
     public static let release04 = Self(5)
 
     /// The versions of a cluster whose data this release can open, and whose logs it can replicate.
     public static let supported = Self.first...Self.release04
     /// The oldest version at which this release serves. It has no code for running beside older
     /// releases, so below this version a node only waits for the version to be raised.
-    public static let oldestServed = Self.secondRelease
+    public static let oldestServed = Self.release03
     /// The release that introduced the newest version. Once it is published, that can't change.
     public static let newestRelease = "0.4.0"
 

@@ -23,10 +23,7 @@ import Wire
         let beginsDrain = self.layout.nodes.contains {
             $0.state == .draining && current?.descriptor(of: $0.id)?.state == .active
         }
-        // Release 0.1.0 saves no layout for a drain. Its commands in a log must apply as they did.
-        let versions = try VersionTable.stored(in: entry.view) ?? VersionTable()
-        let savesForDrain = beginsDrain && versions.current >= .secondRelease
-        if let current, !current.hasSilentNodes, self.layout.hasSilentNodes || savesForDrain {
+        if let current, !current.hasSilentNodes, self.layout.hasSilentNodes || beginsDrain {
             entry.put(Tables.formerLayout.key, current)
         }
         entry.put(Tables.layout.key, self.layout)

@@ -4,6 +4,7 @@ import Primitives
 extension Tables {
     // MARK: Every group
 
+    static let groupVersion = Table<NoKey, ClusterVersion>(0x37, paidBy: .cluster)
     static let backupHold = Table<NoKey, BackupHold>(0x16, paidBy: .cluster)
     static let masterKeys = Table<NoKey, MasterKeys>(0x08, paidBy: .cluster)
 

@@ -17,8 +17,8 @@ public struct WordQuery: Sendable {
     /// How much of a snippet may precede the match, which a phone must still show.
     private static let leadBytes = 40
 
-    /// The `Words.basicTerms`, for the filters and nodes of release 0.2.0: at most `maxTerms`, and
-    /// none if there are no words.
+    /// The `Words.basicTerms`, which find the filters that release 0.2.0 has stored: at most
+    /// `maxTerms`, and none if there are no words.
     public let terms: [[UInt8]]
     /// Every matching text has one of the `Words.terms` in each of these lists. Together they have
     /// at most `maxTerms`.

@@ -2,7 +2,7 @@
 ///
 /// A word has three kinds of term, all without case and accents. "Häusern" in a German text has:
 ///
-/// - its English stem, "hausern", which release 0.2.0 stored alone;
+/// - its English stem, "hausern", which is also its basic term;
 /// - its stem in the text's other languages, "haus";
 /// - some of its beginnings, "haus" and "hauser".
 ///
@@ -21,7 +21,8 @@ public enum Words {
         }
     }
 
-    /// Returns the terms as release 0.2.0 has them: only English stems, and Thai undivided.
+    /// Returns the terms that are in the filters that release 0.2.0 has stored: only English stems,
+    /// and Thai undivided.
     public static func basicTerms(in text: [UInt8]) -> [[UInt8]] {
         Self.terms(from: Tokenizer(text, isBasic: true)) { _ in [] }
     }

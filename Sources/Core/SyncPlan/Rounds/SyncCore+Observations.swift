@@ -129,7 +129,8 @@ extension SyncCore {
         var isByUmask = stamp.map { $0.isOwnerOnly || self.isCopy } ?? false
         if entry.isFolder, let stamp, stamp.changed != LocalStamp.folderWithMode {
             isByUmask = isByUmask || self.options.createsPrivateFolders
-            // After a rollback, 0.1.0 has cleared the local flag, which must not open the folder.
+            // A state that release 0.1.0 has stored lacks the local flag, which must not open the
+            // folder.
             if entry.synced?.attributes.isOwnerOnly == true { isByUmask = false }
         }
         new.isOwnerOnly = item.stamp.isOwnerOnly && (new.isOwnerOnly || !isByUmask)

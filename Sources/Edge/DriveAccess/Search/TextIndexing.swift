@@ -33,9 +33,8 @@ enum TextIndexing {
         guard stored == .missing || (format.text == .plain && chosen != nil) else { return true }
         let key = WordKey(try await drives.open(item.drive, deadline: drives.stepDeadline))
         let version = file.head.manifest.version
-        let revision = drives.derivationRevision
         let indexed: @Sendable ([UInt8]) -> DerivedContent = { text in
-            var content = Self.content(indexing: text, of: version, revision: revision, key)
+            var content = Self.content(indexing: text, of: version, key)
             content.encoding = chosen
             return content
         }
@@ -112,13 +111,11 @@ enum TextIndexing {
         }
     }
 
-    /// Returns a result with the filter of a text. Until the upgrade is confirmed, it has the terms
-    /// that nodes of release 0.2.0 look for.
-    private static func content(
-        indexing text: [UInt8], of version: VersionID, revision: UInt16, _ key: WordKey
-    ) -> DerivedContent {
-        let isBasic = revision == Coverage.usableRevision(isConfirmed: false)
-        let tokens = key.tokens(of: isBasic ? Words.basicTerms(in: text) : Words.terms(in: text))
+    /// Returns a result with the filter of a text.
+    private static func content(indexing text: [UInt8], of version: VersionID, _ key: WordKey)
+        -> DerivedContent
+    {
+        let (tokens, revision) = (key.tokens(of: Words.terms(in: text)), Coverage.currentRevision)
         // A backup may have this content's earlier filter, so the salt differs from that one's too.
         let salt = version.history ^ version.position ^ StableHash.mix(UInt64(revision))
         let filter = tokens.isEmpty ? [] : WordFilter(tokens: tokens, salt: salt).bytes

@@ -9,8 +9,6 @@ package enum DecodeError: Error, Equatable {
     case lacksResources
     /// The process worked for long, and then timed out or was killed; or the file kills edges.
     case timedOut
-    /// The cluster doesn't have the version that can store the result yet.
-    case upgrading
 
     /// Parses the word with which the decoding process refuses a file.
     init(refusal word: ArraySlice<UInt8>) {
@@ -35,14 +33,13 @@ package enum DecodeError: Error, Equatable {
         case .missing: "An administrator needs to install software to preview this file"
         case .lacksResources: "The server lacks memory or space for this file, or it is damaged"
         case .timedOut: "This file took too long to open"
-        case .upgrading: "This file can be previewed once the server's upgrade is complete"
         }
     }
 
     var verdict: WorkVerdict {
         switch self {
         case .failed: .impossible
-        case .missing, .lacksResources, .upgrading: .blocked
+        case .missing, .lacksResources: .blocked
         case .timedOut: .failed
         }
     }

@@ -20,12 +20,6 @@ extension DriveAccess {
     static let attemptPollInterval: Duration = .milliseconds(20)
     private static let derivedChunkBytes = 4 << 20
 
-    /// The revision of results that are derived from now on. It never decreases.
-    var derivationRevision: UInt16 {
-        Coverage.usableRevision(
-            isConfirmed: self.objects.metadata.cluster.isKnownToHaveReached(.thirdRelease))
-    }
-
     /// Returns the stored result for `file`, or `nil` if it has no bytes. If it is missing, runs
     /// `job` on `source`, and stores what `finish` returns for the output, or the failure.
     ///
@@ -79,7 +73,7 @@ extension DriveAccess {
         on loop: any EventLoop, failure: DecodeFailure? = nil
     ) async throws {
         let derivation = Derivation(
-            revision: content.revision ?? self.derivationRevision, failure: failure,
+            revision: content.revision ?? Coverage.currentRevision, failure: failure,
             isTruncated: content.isTruncated, filter: content.filter, encoding: content.encoding)
         let chunks = stride(from: 0, to: content.bytes.count, by: Self.derivedChunkBytes).map {
             Array(content.bytes[$0...].prefix(Self.derivedChunkBytes))

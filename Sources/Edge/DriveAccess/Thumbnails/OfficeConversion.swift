@@ -38,8 +38,6 @@ package enum OfficeConversion {
         of file: FoundObject, in drive: BucketName, _ drives: DriveAccess, on loop: any EventLoop,
         startingBy deadline: Instant
     ) async throws -> FoundObject {
-        guard try await drives.objects.metadata.hasReached(.thirdRelease, deadline: deadline)
-        else { throw DecodeError.upgrading }
         // Component 3 is Calc too, but writes a grid instead of a PDF.
         let job = DecoderJob(name: "office", number: 3, needs: .calc, outputBytes: Self.outputBytes)
         let grid = try await drives.derive(

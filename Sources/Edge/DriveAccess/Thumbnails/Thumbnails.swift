@@ -76,7 +76,7 @@ extension DriveAccess {
         let obstacle = result.error?.failure == nil ? result.error : nil
         let details = result.details
         let derivation = Derivation(
-            revision: self.derivationRevision, failure: result.error?.failure,
+            revision: Coverage.currentRevision, failure: result.error?.failure,
             isProvisional: obstacle != nil)
         if let obstacle {
             let known = MediaDetailsQuery(of: query.path, in: query.drive, for: query.subject)

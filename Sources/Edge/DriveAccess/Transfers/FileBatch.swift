@@ -273,7 +273,7 @@ extension DriveAccess {
                 let body = try written.get()
                 // A body this small becomes a multipart upload only after a long wait for memory.
                 guard case .row(let row) = body.content else { throw OverloadError(.uploadMemory) }
-                var new = try self.describe(
+                var new = self.describe(
                     body, attributes: file.attributes, details: file.details)
                 new.checksums += file.checksums
                 return PutFiles.File(

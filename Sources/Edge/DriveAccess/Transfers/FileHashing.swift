@@ -7,8 +7,8 @@ import Telemetry
 
 /// Reads a stored file to compute its fingerprint, in turns that any edge can continue.
 ///
-/// No edge sees all parts of an upload in order, so only a second read gives its SHA-256. If
-/// release 0.2.0 may have stored the file, the same read checks the hashes that it has. See
+/// No edge sees all parts of an upload in order, so only a second read gives its SHA-256. If the
+/// file is `HashState.unchecked`, the same read checks the hashes that it has. See
 /// ops/design/fingerprints.md.
 package struct FileHashing: Sendable {
     /// While this edge receives uploads, background work pauses this many times as long as it runs.
@@ -39,9 +39,7 @@ package struct FileHashing: Sendable {
             let object = found.object?.ignoringVerdict,
             file.details.hashState != .damaged
         else { return true }
-        let mayMark = try await self.drives.objects.metadata.hasReached(
-            .thirdRelease, deadline: self.drives.stepDeadline)
-        let isCheck = file.mayBeForged && mayMark
+        let isCheck = file.mayBeForged
         guard file.head.sha256 == nil || isCheck else { return true }
 
         var hasher = ResumableHasher(file, checksContentHash: isCheck)
@@ -62,7 +60,7 @@ package struct FileHashing: Sendable {
         }
         let isDone = reader.remainingBytes == 0
         var record = RecordFileHash(isDone ? hasher.finished : hasher.saved, of: item)
-        if isDone, mayMark { record.verdict = .sound }
+        if isDone { record.verdict = .sound }
         if isDone, isCheck, try await !self.hasTrueHashes(file, hasher, item, reader) {
             record.verdict = .damaged
         }

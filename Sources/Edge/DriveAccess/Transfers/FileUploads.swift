@@ -38,7 +38,7 @@ package struct FileUploads: Sendable {
         createsParents: Bool, base: FileUpload.Base? = nil, deadline: Instant
     ) async throws -> FileUpload {
         var plan = plan
-        plan.details.hashState = self.drives.newHashState
+        plan.details.hashState = .sound
         var open = OpenFileUpload(
             plan, to: path, in: drive, by: subject, createsParents: createsParents)
         open.base = base
@@ -306,7 +306,7 @@ package struct FileUploads: Sendable {
         try await self.drives.preflight(for: &target, deadline: self.drives.objects.callDeadline)
         var details = target.details
         // These parts were all sent. Only a planned upload can reuse any.
-        details.hashState = self.drives.newHashState
+        details.hashState = .sound
         let (file, blocks) = try await parts.describe(
             attributes: target.attributes, details: details, verified: checksums, self.drives,
             on: loop)

@@ -96,7 +96,6 @@ package struct Fingerprints: Sendable {
 
     /// Returns the matches in the user's own drive, including `FingerprintMatches.all`.
     package func ownFiles(_ sha256: [UInt8], deadline: Instant) async throws -> FingerprintMatches {
-        try await self.drives.objects.metadata.require(.thirdRelease, deadline: deadline)
         let query = FingerprintQuery(
             sha256, in: self.subject.user.drive, for: self.subject, listsAll: true)
         return try await self.drives.objects.metadata.query(query, deadline: deadline).found

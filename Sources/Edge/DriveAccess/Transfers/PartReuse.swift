@@ -66,9 +66,7 @@ struct PartReuse {
             }
         }
         // The index would lead to older versions of a damaged base, which share its chunks.
-        if self.drives.newHashState == .sound, !self.wasRefused {
-            try await self.keepAnnouncedParts()
-        }
+        if !self.wasRefused { try await self.keepAnnouncedParts() }
         return self.upload
     }
 

@@ -90,12 +90,7 @@ package struct UploadParts {
         // Only blocks that span parts had to be read. A result without any is cheap to compute
         // again, and would take the place of an expensive one in the small cache.
         drives.uploadHashes.forget(key) { $0.spanning.all.isEmpty }
-        guard var hashes else { return Hashes() }
-        // Release 0.2.0 can't read the names.
-        for index in hashes.spanning.all.indices where drives.newHashState != .sound {
-            hashes.spanning.all[index].digest.chunkNames = nil
-        }
-        return hashes
+        return hashes ?? Hashes()
     }
 
     /// Returns the `FileDetails.partListHash` to record, or `nil` if the file is small, a part

@@ -17,11 +17,6 @@ extension Accounts {
     package func change(_ section: ConfigSection, _ changes: [String: String]) async throws {
         // The command checks this too, but can't carry values that are too long.
         if let problem = section.problem(with: changes) { throw problem }
-        if section.name == ConfigSection.scanning.name,
-            try await !self.cluster.hasReached(.thirdRelease, by: self.deadline)
-        {
-            throw ConfigProblem("clamd", "This can be changed once the upgrade is confirmed")
-        }
         let field = section.secretField?.name
         let secret = field.flatMap { changes[$0] } ?? ""
         // A new secret must not be among the plain values. An empty one stays there, since that is

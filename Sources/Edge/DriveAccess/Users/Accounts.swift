@@ -111,10 +111,7 @@ package struct Accounts: Sendable {
         let query = DirectoryQuery(
             text.prefix(bytes: CatalogLimits.userLabelBytes), kinds: [.user, .disabledUser],
             limit: limit)
-        let found =
-            if let found = try await self.index.search(query) { found } else {
-                try await self.index.everybody().matching(query)
-            }
+        let found = try await self.index.search(query)
         return (found.users, found.isTruncated)
     }
 

@@ -52,15 +52,9 @@ extension UserImport {
     private static func existing(_ names: [UserName], in accounts: Accounts) async throws
         -> [UserName: ListedUser]
     {
-        let (cluster, deadline) = (accounts.cluster, accounts.deadline)
-        let users: [ListedUser]
-        if cluster.isKnownToHaveReached(.thirdRelease) {
-            let results = await cluster.query(
-                all: names.map { ListedUserQuery($0) }, deadline: deadline)
-            users = try results.compactMap { try $0.get().found }
-        } else {
-            users = try await cluster.users(deadline: deadline)
-        }
+        let results = await accounts.cluster.query(
+            all: names.map { ListedUserQuery($0) }, deadline: accounts.deadline)
+        let users = try results.compactMap { try $0.get().found }
         return Dictionary(users.map { ($0.user.name, $0) }) { one, _ in one }
     }
 

@@ -82,19 +82,12 @@ enum ContentOperations {
         upload.createsParents = try request.flag("parents")
         upload.details.isExecutable = try request.choice("executable")
         upload.details.isOwnerOnly = try request.choice("owner_only")
-        upload.details.compression = try await request.declaredCompression(
+        upload.details.compression = try request.declaredCompression(
             request.parameter("compression"))
-        // These two details are stored in formats that older nodes can't read.
-        if let encoding = try RequestValue.encoding(request.parameter("encoding")) {
-            let metadata = request.drives.objects.metadata
-            try await metadata.require(.thirdRelease, deadline: request.deadline)
-            upload.details.encoding = ChosenEncoding(encoding.name)
+        upload.details.encoding = try RequestValue.encoding(request.parameter("encoding")).map {
+            ChosenEncoding($0.name)
         }
-        if try request.flag("untrusted") {
-            let metadata = request.drives.objects.metadata
-            try await metadata.require(.thirdRelease, deadline: request.deadline)
-            upload.details.isUntrusted = true
-        }
+        if try request.flag("untrusted") { upload.details.isUntrusted = true }
         upload.details.modifiedNanoseconds = try RequestValue.time(
             request.parameter("modified_at"), "modified_at")
         let stored = try await request.perform(as: .editor, on: file) {

@@ -124,9 +124,9 @@ private final class ChangeView {
         // With other teams, the user's role may differ anywhere.
         let changes = teams == self.teams ? changes : .all
         // A share that isn't accepted is never read, so any change of the account may be its own.
-        let isAnnounced = user.hasNarrowTopics && changes.mayAffect(self.accountTopics)
+        let isAnnounced = changes.mayAffect(self.accountTopics)
         var items = known.map(\.item)
-        if changes.mayAffect(self.accountTopics) { items = try await self.readAccount(request) }
+        if isAnnounced { items = try await self.readAccount(request) }
         self.teams = teams
 
         let before = Dictionary(known.map { ($0.item, $0) }) { first, _ in first }
@@ -157,13 +157,7 @@ private final class ChangeView {
             self.inbox = try await request.query(InboxQuery(of: subject.user))
         }
         if let only { return [only] }
-        // A leader of 0.2.0 doesn't announce accounts, so only the list shows a pending share.
-        let shares: [Share]
-        if user.hasNarrowTopics {
-            shares = try await user.acceptedShares()
-        } else {
-            shares = try await user.shares()
-        }
+        let shares = try await user.acceptedShares()
         if self.followsAccount { self.shares = shares }
         let drives = [subject.user.drive] + (try await user.teamDrives())
         let items = drives.map { DriveItem(.root, in: $0) } + shares.map(\.notice.item)

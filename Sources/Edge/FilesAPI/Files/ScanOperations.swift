@@ -14,7 +14,6 @@ enum ScanOperations {
         .notFound, code: "no-such-finding", "There is no such finding, or its verdict has changed")
 
     static func listFindings(_ request: FilesRequest) async throws {
-        try await self.requireUpgrade(request)
         let verdict = request.parameter("verdict") ?? "infected"
         guard verdict == "infected" || verdict == "not_scanned" else {
             throw Refusal.invalid("verdict", "verdict must be infected or not_scanned")
@@ -35,7 +34,6 @@ enum ScanOperations {
     }
 
     static func release(_ request: FilesRequest) async throws {
-        try await self.requireUpgrade(request)
         guard let id = try? FindingID(cursor: request.captures[0]),
             try await request.accounts.release(ReleaseFinding(id, by: try request.subject))
         else { throw Self.noSuchFinding }
@@ -43,13 +41,8 @@ enum ScanOperations {
     }
 
     static func rescan(_ request: FilesRequest) async throws {
-        try await self.requireUpgrade(request)
         try await request.accounts.requestRescan()
         await request.respond(.noContent)
-    }
-
-    private static func requireUpgrade(_ request: FilesRequest) async throws {
-        try await request.drives.objects.metadata.require(.thirdRelease, deadline: request.deadline)
     }
 }
 

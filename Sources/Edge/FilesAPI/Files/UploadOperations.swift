@@ -26,7 +26,7 @@ enum UploadOperations {
     static func create(_ request: FilesRequest, _ body: Requests.NewUpload) async throws {
         var wanted = try UploadRequest(body, request)
         wanted.plan.details.fingerprint = try request.declaredFingerprint(body.fingerprint)
-        wanted.plan.details.compression = try await request.declaredCompression(body.compression)
+        wanted.plan.details.compression = try request.declaredCompression(body.compression)
         let (target, subject) = (wanted.target, try request.subject)
         try await request.checkRestoreGeneration(wanted.restoreGeneration, of: target.drive)
         let (uploads, loop) = (request.uploads, request.exchange.loop)

@@ -97,7 +97,6 @@ enum UsageOperations {
     private static func managedDrive(_ request: FilesRequest) async throws -> BucketName {
         guard let drive = BucketName(request.captures[0]) else { throw DriveRefusal.noSuchDrive }
         try await GrantOperations.checkManager(of: FileReference(drive, ItemPath()), request)
-        try await self.requireReports(request)
         return drive
     }
 
@@ -116,7 +115,6 @@ enum UsageOperations {
                 name.owner, deadline: request.deadline)
             candidates = user == nil ? [.team(name), .drive(name.drive)] : [.drive(name.drive)]
         }
-        try await self.requireReports(request)
         var history: UsageHistory?
         for series in candidates where history == nil {
             let query = UsageHistoryQuery(
@@ -146,7 +144,6 @@ enum UsageOperations {
         guard kind == "users" || order == "storage" else {
             throw Refusal.invalid("order", "Only users can be ordered by traffic")
         }
-        try await self.requireReports(request)
         let today = UsageDay.number(at: request.drives.clusterTime)
         let columns = "name owner quota_bytes \(Self.sizeColumns) last_active"
         try await self.respond(
@@ -173,10 +170,6 @@ enum UsageOperations {
     }
 
     // MARK: Parameters and responses
-
-    private static func requireReports(_ request: FilesRequest) async throws {
-        try await request.drives.objects.metadata.require(.thirdRelease, deadline: request.deadline)
-    }
 
     private static func dayCount(_ request: FilesRequest) throws -> Int {
         try request.number("days", in: 1...Int(UsageDay.maxDays), default: Self.defaultDays)

@@ -45,10 +45,6 @@ enum VersionOperations {
         guard let hash = FilesRequest.fingerprint(request.captures[1]) else {
             throw Refusal.invalid("hash", "hash must be a content hash, in hexadecimal")
         }
-        let metadata = request.drives.objects.metadata
-        guard try await metadata.hasReached(.thirdRelease, deadline: request.deadline) else {
-            throw DriveRefusal.noSuchItem
-        }
         let save = try await request.query(
             ReplacedSaveQuery(hash, of: file.path, in: file.drive, for: try request.subject))
         await request.respond(.ok, ReplacedSaveDocument(versionID: save.version.description))

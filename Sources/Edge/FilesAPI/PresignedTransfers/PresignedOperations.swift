@@ -75,7 +75,7 @@ enum PresignedOperations {
         var plan = FileUpload.Plan(sizeBytes: size, partBytes: FileUploads.partBytes(for: size))
         plan.attributes.contentType = try RequestValue.mediaType(metadata.type, "type")
         plan.details.fingerprint = try request.declaredFingerprint(metadata.fingerprint)
-        plan.details.compression = try await request.declaredCompression(metadata.compression)
+        plan.details.compression = try request.declaredCompression(metadata.compression)
         try await self.open(plan, named: metadata.name, hashes: nil, request)
     }
 
@@ -84,10 +84,6 @@ enum PresignedOperations {
     static func announce(_ request: FilesRequest, _ body: Requests.UploadInParts) async throws {
         let announcement = try Announcement(body)
         var plan = announcement.plan
-        if plan.mode == .uneven {
-            try await request.drives.objects.metadata.require(
-                .thirdRelease, deadline: request.deadline)
-        }
         plan.attributes.contentType = try RequestValue.mediaType(body.mimeType, "mimeType")
         let declared = try request.declaredFingerprint(body.fingerprint)
         plan.details.fingerprint =
@@ -95,7 +91,7 @@ enum PresignedOperations {
         guard plan.details.fingerprint == declared ?? plan.details.fingerprint else {
             throw Refusal.invalid("id", "id and fingerprint are the same SHA-256. Send only one")
         }
-        plan.details.compression = try await request.declaredCompression(body.compression)
+        plan.details.compression = try request.declaredCompression(body.compression)
         try await self.open(plan, named: body.name, hashes: announcement.hashes, request)
     }
 
@@ -211,7 +207,7 @@ enum PresignedOperations {
         var upload = DriveAccess.Upload(to: target.path, in: target.drive, by: try request.subject)
         upload.createsParents = true
         upload.declared = declared
-        upload.details.compression = try await request.declaredCompression(
+        upload.details.compression = try request.declaredCompression(
             request.parameter("compression"))
         upload.precondition = try request.precondition()
         let item = try await request.store(body, upload).item

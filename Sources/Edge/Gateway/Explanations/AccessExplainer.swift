@@ -46,11 +46,10 @@ package struct AccessExplainer: Sendable {
     /// Answers a question.
     ///
     /// - Throws: 400 if the action doesn't fit the path; for a user, 404 unless they manage the
-    ///   item and own the key; or `AccessError.upgradeRequired`.
+    ///   item and own the key.
     package func answer(_ question: AccessQuestion, deadline: Instant) async throws
         -> AccessExplanationDocument
     {
-        try await self.drives.objects.metadata.require(.thirdRelease, deadline: deadline)
         do {
             let permissions = try await self.drives.objects.buckets.open(
                 question.start.drive, deadline: deadline, bypassCache: true

@@ -83,8 +83,6 @@ package final class UserAuthenticator: Sendable {
             return .success(found)
         }
         // The session doesn't work. A second query finds out why, for the operator's `Denial`.
-        // Older leaders don't have that query.
-        guard self.cluster.isKnownToHaveReached(.thirdRelease) else { return nil }
         return try await self.directory.find(EndedSessionQuery(token, in: slot), deadline: deadline)
             .map { .failure(.ended(.session, of: $0.user.text, $0.end)) }
     }

@@ -61,9 +61,6 @@ import Primitives
     private let policies = UserDirectory.settingCache(of: AccountPolicy.self)
     private let brands = UserDirectory.settingCache(of: PageBrand.self)
     private let configs = UserDirectory.settingCache(of: ClusterConfig.self)
-    /// All users and teams, for suggestions while the global index is incomplete.
-    private let everybody = TTLCache<Key, ClusterIndex.Matches>(
-        lifetime: UserDirectory.lifetime, refreshAge: UserDirectory.lifetime, maxEntries: 1)
     private let displayNames = TTLCache<UserName, String>(
         lifetime: UserDirectory.lifetime, maxStaleAge: UserDirectory.maxPolicyAge,
         maxEntries: 10_000)
@@ -222,12 +219,7 @@ import Primitives
             let own = try await self.find(all: teams.map { TeamQuery($0.team) }, deadline: deadline)
             return ClusterIndex.Matches(users: [], teams: own).matching(query)
         }
-        let index = self.cluster.index(deadline: deadline)
-        if let found = try await index.search(query) { return found }
-        let all = try await self.everybody.value(.all, in: self.environment, deadline: deadline) {
-            try await index.everybody()
-        }
-        return (all ?? ClusterIndex.Matches(users: [], teams: [])).matching(query)
+        return try await self.cluster.index(deadline: deadline).search(query)
     }
 
     /// Bypasses the cache, so that a new user can be found at once.

@@ -209,8 +209,9 @@ import WebDAV
 
     /// Refuses the desktop client's "Leave this share" unless it is for the share itself.
     ///
-    /// The client offers it for every item that was last listed with the flag `S`, which 0.1.0 also
-    /// set inside a share. It sends a `DELETE`, which would delete the owner's item.
+    /// The client offers it for every item that was last listed with the flag `S`, which its own
+    /// database may still have for an item inside a share. It sends a `DELETE`, which would delete
+    /// the owner's item.
     static func checkLeaving(_ path: DAVPath, _ head: RequestHead) throws {
         let (quirks, headers) = (ClientQuirks(head), head.headers)
         // The sync engine deletes without this header.

@@ -85,14 +85,9 @@ package struct Metadata: Sendable {
         return answer
     }
 
-    /// Returns whether the cluster has reached a version, so that its formats may be used.
-    package func hasReached(_ version: ClusterVersion, deadline: Instant) async throws -> Bool {
-        try await self.cluster.hasReached(version, by: deadline)
-    }
-
     /// Throws `.upgradeRequired` unless the cluster has reached a version.
     package func require(_ version: ClusterVersion, deadline: Instant) async throws {
-        guard try await self.hasReached(version, deadline: deadline) else {
+        guard try await self.cluster.hasReached(version, by: deadline) else {
             throw AccessError.upgradeRequired(version)
         }
     }

@@ -19,10 +19,10 @@ struct BodyUpload {
     private var pendingDigests: OneShot<BodyDigests>?
     private var chunks = StoredChunks()
     private var rows: ImplicitUpload?
-    /// The chunks of the block that is arriving, or `nil` if its digest may not name them.
+    /// The chunks of the block that is arriving, or `nil` if the bucket has no block digests.
     ///
     /// The names keep the digest from being trusted in a file that reuses only some of these
-    /// chunks: see `FileBlocks`. They need `ClusterVersion.thirdRelease`.
+    /// chunks: see `FileBlocks`.
     private var blockChunks: [ChunkName]?
 
     init(
@@ -37,8 +37,7 @@ struct BodyUpload {
         self.digests = BodyDigests(
             for: declared, hasBlocks: destination.bucket.bucket.hasBlockDigests,
             at: destination.position)
-        let mayName = writer.cluster.isKnownToHaveReached(.thirdRelease)
-        self.blockChunks = destination.bucket.bucket.hasBlockDigests && mayName ? [] : nil
+        self.blockChunks = destination.bucket.bucket.hasBlockDigests ? [] : nil
     }
 
     private var bucket: OpenBucket { self.destination.bucket }

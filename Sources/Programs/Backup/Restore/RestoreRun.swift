@@ -96,7 +96,7 @@ package struct RestoreRun: Sendable {
         for range in vacant {
             let adopt = AdoptSlots(
                 slots: range.slots, epoch: restore.epoch, versionFloor: plan.versionFloor,
-                clock: survey.clock)
+                clock: survey.clock, version: max(survey.clusterVersion, .release03))
             guard case .slotsAdopted = try await self.propose(adopt, in: range.group) else {
                 throw BackupError.restoreRefused(.slotsBusy)
             }
@@ -106,6 +106,7 @@ package struct RestoreRun: Sendable {
         if totals.damagedChunks > 0 || earlier != nil {
             totals.omittedFiles = try await self.removeDamagedFiles(of: plan)
         }
+        try await self.awaitIndex()
         _ = try await self.record(isFinished: true)
         return totals
     }
@@ -222,6 +223,17 @@ package struct RestoreRun: Sendable {
     }
 
     // MARK: The cluster
+
+    /// Waits until the groups have added the restored rows to the global index, which lists need.
+    private func awaitIndex() async throws {
+        while true {
+            do throws(ClusterError) {
+                let index = self.cluster.index(deadline: self.deadline)
+                if try await index.isEveryBuild(at: .complete) { return }
+            } catch { throw BackupError.cluster(error) }
+            try await self.cluster.loop.sleep(for: .milliseconds(200))
+        }
+    }
 
     /// Refuses a backup whose rows the cluster's nodes might not be able to read.
     private func require(_ version: ClusterVersion) async throws {

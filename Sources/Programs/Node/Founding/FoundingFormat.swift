@@ -15,7 +15,7 @@ private let maxFieldBytes: Int = EnrollmentExchange.responseLimitBytes
     @Tag(2) case identity(IdentityRequest)
     /// Asks a member for `authority/`.
     @Tag(3) case authority
-    /// Asks a member whether this listed name is its own. Release 0.2.0 doesn't answer.
+    /// Asks a member whether this listed name is its own.
     @Tag(4) @Limit(CatalogLimits.addressBytes) case confirm(name: String)
 }
 

@@ -39,14 +39,7 @@ import Primitives
             switch answer {
             case .empty(let state): empty.append((name, state))
             case .member(let cluster): members.append((name, cluster))
-            case .unconfirmedMember(let cluster):
-                // One stale name could lead to another cluster, but hardly most of them.
-                let agreeing = self.answers.count { $0 == answer || $0 == .member(cluster) }
-                if agreeing > self.peers.count / 2 {
-                    members.append((name, cluster))
-                } else {
-                    silent.append("\(name) (it doesn't confirm its name; upgrade it)")
-                }
+            case .unconfirmedMember: silent.append("\(name) (it doesn't confirm its name)")
             case .unavailable(let reason): silent.append("\(name) (\(reason))")
             case .files: silent.append("\(name) (unexpected answer)")
             }

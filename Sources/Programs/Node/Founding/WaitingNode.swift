@@ -120,8 +120,7 @@ final class WaitingNode: Sendable {
     /// Asks a listed peer for its state.
     ///
     /// A stale DNS record may lead to a member of another cluster, so a member is also asked to
-    /// confirm that the name is its own. That is a second request, which release 0.2.0 doesn't
-    /// answer. Without a confirmation, the first answer stands.
+    /// confirm that the name is its own. That is a second request.
     private func state(of peer: SocketAddress) async -> FoundingAnswer {
         let answer = await self.send(.state(name: peer.description), to: peer)
         guard case .unconfirmedMember = answer,

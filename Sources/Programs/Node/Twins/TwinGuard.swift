@@ -191,9 +191,6 @@ struct TwinGuard: Sendable {
                 node, PeerRequest(kind: NodeCallKind.names, head: []),
                 deadline: self.startup.loop.now + Self.callTimeout)
             answer.running = try NameAnswer(decoding: response.head).name
-        } catch CallError.refused {
-            // Release 0.2.0 doesn't know the call, but is evidently running.
-            answer.running = answer.recorded
         } catch {
             // No process of that node answers.
         }

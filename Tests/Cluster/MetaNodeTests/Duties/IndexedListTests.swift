@@ -14,16 +14,15 @@ import Testing
 /// The lists that the global index serves stay the same through whatever happens to it.
 @Suite struct IndexedListTests {
     private static func run(
-        release: ClusterVersion = .thirdRelease,
         _ test: @escaping @Sendable (_ ada: APIClient, _ ben: APIClient) async throws -> Void
     ) throws {
         var settings = SimulatedClusterSettings()
-        (settings.nodeCount, settings.release, settings.hasAllSlots) = (1, release, true)
+        (settings.nodeCount, settings.hasAllSlots) = (1, true)
         try Testbed(settings).run { testbed in
             let (ada, ben) = (
                 try await APIClient(testbed, "ada"), try await APIClient(testbed, "ben")
             )
-            if release == .thirdRelease { try await Self.expectComplete(testbed) }
+            try await Self.expectComplete(testbed)
             try await ada.expect(201, "POST teams", ["name": "crew"])
             try await ada.expect(204, "PUT teams/crew/members/ben", ["role": "manager"])
             try await ada.expect(201, "POST teams/crew/drives", ["name": "archive"])
@@ -57,22 +56,6 @@ import Testing
     private static func expectComplete(_ testbed: Testbed) async throws {
         expectEqual(
             try await IndexChecker.violations(of: testbed.cluster, through: [testbed[0]]), [])
-    }
-
-    @Test(.ci) func `what release 0.2.0 has stored is listed before and after the upgrade`() throws
-    {
-        try Self.run(release: .secondRelease) { ada, ben in
-            ada.testbed.cluster.install(.thirdRelease, on: ada.testbed[0])
-            try await ada.testbed.restartEveryNode()
-            try await ada.eventually {
-                await ada.testbed.cluster.submit(RaiseClusterVersion(to: .thirdRelease))
-                    == .clusterVersion(.thirdRelease)
-            }
-            for _ in 0..<20 {
-                try await ada.wait(.milliseconds(700))
-                try await Self.expectLists(ada, ben)
-            }
-        }
     }
 
     @Test(.ci) func `lists stay complete while their slots move`() throws {

@@ -46,7 +46,7 @@ struct HistoryCheckTests {
         expectEqual(verdict(.differs, .same, leads: true), .confirmed, "the leader is wrong")
         expectEqual(verdict(.same, .differs, leads: true), .confirmed)
         expectEqual(verdict(.unknown, .behind, leads: true), .confirmed)
-        expectEqual(verdict(.unknown, .unknown, leads: false), .confirmed, "release 0.2.0")
+        expectEqual(verdict(.unknown, .unknown, leads: false), .confirmed, "no replicas")
         expectEqual(verdict(nil, nil, leads: false), .open)
     }
 }

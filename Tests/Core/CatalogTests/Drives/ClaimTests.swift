@@ -86,14 +86,14 @@ import Testing
         try self.grant(.editor, to: crew)
         try self.open(size: 10, by: member)
         try self.open(size: 1, by: Subject(ada))
-        try self.world.send(RevokeClaims(of: member.user, in: ada.drive, keeping: member.teams))
+        try self.world.group.revokeClaims(of: member.user, in: ada.drive, keeping: member.teams)
         try expectEqual(self.world.group.drive(ada.drive)?.reservedBytes, 11)
         switch ending {
         case .revoked: try self.grant(nil, to: crew)
         case .demoted: try self.grant(.viewer, to: crew)
         case .leftTeam, .disabled:
             let teams: [Membership]? = ending == .leftTeam ? [] : nil
-            try self.world.send(RevokeClaims(of: member.user, in: ada.drive, keeping: teams))
+            try self.world.group.revokeClaims(of: member.user, in: ada.drive, keeping: teams)
         case .purged:
             try self.world.change(self.world.delete(path("in")))
             try self.world.change(PurgeItem(self.folder, in: ada.drive, by: ada))

@@ -245,12 +245,12 @@ import Testing
         try self.grant(.editor, to: user("crew"))
         try self.lock("top/in/a", by: member)
         try self.lock("top/b", 2)
-        try self.world.send(RevokeClaims(of: member.user, in: self.drive, keeping: member.teams))
-        try self.world.send(RevokeClaims(of: self.bob, in: self.drive, keeping: []))
+        try self.world.group.revokeClaims(of: member.user, in: self.drive, keeping: member.teams)
+        try self.world.group.revokeClaims(of: self.bob, in: self.drive, keeping: [])
         try expectEqual(self.locks().count, 2)
-        try self.world.send(RevokeClaims(of: member.user, in: self.drive, keeping: []))
+        try self.world.group.revokeClaims(of: member.user, in: self.drive, keeping: [])
         try expectEqual(self.locks().map(\.holder), [self.bob])
-        try self.world.send(RevokeClaims(of: self.bob, in: self.drive, keeping: nil))
+        try self.world.group.revokeClaims(of: self.bob, in: self.drive, keeping: nil)
         try expectEqual(self.locks(), [])
     }
 

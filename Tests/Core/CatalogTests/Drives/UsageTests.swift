@@ -97,6 +97,9 @@ extension DriveWorld {
     }
 
     @Test func `older files are counted once, although they change meanwhile`() throws {
+        try self.world.group.rewriteRow(inTable: 0x49) { (drive: inout Drive) in
+            drive.derived.census = nil
+        }
         for number in 0..<1_100 { try self.put("old/\(number).pdf", 20_000) }
         try self.put("old/0.pdf", 20_000)
         try expectEqual(self.largest(.files), [])

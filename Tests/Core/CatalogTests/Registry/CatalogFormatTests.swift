@@ -64,7 +64,7 @@ import Wire
                     id: "K2", algorithm: .rsa, publicKey: [1], wrappedPrivateKey: [],
                     grant: URLKeyGrant(
                         owner: alice, prefixes: ["photos/", "photos/a/"], onlySHA256: true))),
-            PinView(),
+            PinView(), SetGroupVersion(to: .release04),
             SetWrappingKey(
                 generation: 4, key: MasterKeysTests.masterKey(7),
                 former: [MasterKeysTests.masterKey(6)]),

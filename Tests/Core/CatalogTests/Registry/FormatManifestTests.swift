@@ -9,9 +9,11 @@ import Wire
 @Suite struct FormatManifestTests {
     /// How the formats that each version after the first introduced begin.
     private static let added: [UInt16: [String]] = [
-        ClusterVersion.bucketTags.rawValue: ["command 116 ", "query 115 ", "row 72"],
-        ClusterVersion.release04.rawValue: ["command 256 "],
-        ClusterVersion.secondRelease.rawValue: [
+        ClusterVersion.release01.rawValue: ["command 116 ", "query 115 ", "row 72"],
+        ClusterVersion.release04.rawValue: [
+            "command 256 ", "command 257 ", "row 55", "group-version ",
+        ],
+        ClusterVersion.release02.rawValue: [
             "grantee 4 ", "encrypted-url ", "unknown-age 101 ",
             "command 85 ", "command 86 ", "row 183", "row 186", "row 187",
             "command 147 ", "command 228 ", "command 237 ", "command 238 ", "command 239 ",
@@ -22,7 +24,7 @@ import Wire
             "command 247 ", "command 248 ", "query 247 ", "query 248 ", "row 190", "row 191",
             "derived ",
         ],
-        ClusterVersion.thirdRelease.rawValue: [
+        ClusterVersion.release03.rawValue: [
             "announcement ", "row 54",
             "query 56 ", "query 57 ", "ended-session ", "query 249 ", "row 188", "hash-state ",
             "command 122 ", "command 123 ", "command 124 ", "command 125 ", "query 58 ",
@@ -43,8 +45,12 @@ import Wire
         ],
     ]
 
-    /// The lookup of chunks by MAC, which only edges of release 0.1.0 send, and its answer.
-    private static let retired = ["1 query 20 8ed5d9d802cf9021", "1 answer 4 56fa9a99a6d351cb"]
+    /// The kinds of formats that nodes only send each other. All others are, or may be, stored.
+    private static let wireKinds: Set<Substring> = [
+        "command", "query", "result", "answer", "awaited-job", "ended-session", "folder-mode",
+        "global-index", "grantee", "group-version", "named-claims", "placeholders",
+        "settings-changed", "token-choices", "unknown-age", "user-lock",
+    ]
 
     private static func format(_ kind: String, _ sample: [UInt8]) -> String {
         "\(kind) \(sample[0]) \(String(StableHash.of(sample), radix: 16))"
@@ -117,12 +123,19 @@ import Wire
             lifetimeSeconds: 60, options: SessionOptions(), isAgeUnknown: true)
         formats.append(Self.format("unknown-age", AnyCommand(signIn).encoded))
         formats += RowSchema.firstBytes.map { "row \($0)" }
-        #expect(!QueryTable.queries.contains { $0.rules.tag == 20 }, "the tag is retired")
-        let added = Self.added.mapValues { starts in
-            formats.filter { format in starts.contains { format.hasPrefix($0) } }
+        let adopt = AdoptSlots(slots: photosSlots, epoch: Epoch(2), version: .release04)
+        formats.append(Self.format("group-version", AnyCommand(adopt).encoded))
+        let byFile = Dictionary(grouping: formats) {
+            Self.wireKinds.contains($0.prefix { $0 != " " }) ? "wire/catalog" : "stored/catalog"
         }
-        try FormatManifest.check(
-            "catalog", formats: formats, added: added, retired: Self.retired,
-            newest: (ClusterVersion.supported.upperBound.rawValue, ClusterVersion.newestRelease))
+        for (file, formats) in byFile {
+            let added = Self.added.mapValues { starts in
+                formats.filter { format in starts.contains { format.hasPrefix($0) } }
+            }
+            try FormatManifest.check(
+                file, formats: formats, added: added,
+                newest: (ClusterVersion.supported.upperBound.rawValue, ClusterVersion.newestRelease)
+            )
+        }
     }
 }

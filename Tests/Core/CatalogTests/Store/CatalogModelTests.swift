@@ -215,12 +215,6 @@ import Wire
                 Issue.record("\(name) was marked for deletion")
             }
         }
-        for mac in RandomOperations.macs {
-            let name = model.macs[bucket.slot]?[mac]
-            let isFound = name.map { (references[$0] ?? 0) > 0 } ?? false
-            #expect(
-                try group.view.chunk(mac, in: bucket.slot)?.name == (isFound ? name : nil))
-        }
     }
 
     @Test func `the same entries produce byte-identical batches`() throws {

@@ -99,13 +99,9 @@ import Wire
                 sealedFor: photosVersion, deduplication: deduplication)
             return (try? ObjectContent(decoding: content.encoded)) == content
         }
-        let entry = { (place: UInt16) in
-            Deduplication.Entry(position: place, mac: RandomOperations.macs[0])
-        }
-        #expect(isReadable(Deduplication(entries: [entry(0)], shared: [1])))
-        #expect(!isReadable(Deduplication(entries: [entry(1)], shared: [1])))
+        #expect(isReadable(Deduplication(shared: [1])))
         #expect(!isReadable(Deduplication(shared: [2])))
         #expect(!isReadable(Deduplication(shared: [1, 0])))
-        #expect(!isReadable(Deduplication(entries: [entry(1), entry(1)])))
+        #expect(!isReadable(Deduplication(shared: [1, 1])))
     }
 }

@@ -357,9 +357,8 @@ import Wire
         expectEqual(marker.entries.map(\.key), [key("b/1"), key("b/2")])
     }
 
-    @Test func `a chunk is found by its MAC only while it is referenced`() throws {
+    @Test func `a chunk is reused only while it has a row and a copy`() throws {
         let group = try CatalogGroup.withBucket()
-        let mac = RandomOperations.macs[1]
         let held = chunk(1, holders: [NodeID(1)])
         func put(_ text: String, _ deduplication: Deduplication) -> PutObject {
             PutObject(
@@ -373,29 +372,41 @@ import Wire
             group.send(put("b", Deduplication(shared: [0]))), .chunkMarkedForDeletion(chunk(1).name)
         )
         try expectNil(group.view.chunk(chunk(1).name, in: photos.slot))
-        let entry = Deduplication.Entry(position: 0, mac: mac)
-        try group.send(put("a", Deduplication(entries: [entry])))
-        try expectNil(group.view.chunk(RandomOperations.macs[2], in: photos.slot))
-        try expectEqual(group.view.chunk(mac, in: photos.slot), held)
+        try group.send(put("a", .none))
         try group.send(put("b", Deduplication(shared: [0])))
         try expectEqual(self.references(group, 1), 2)
         try group.send(delete("a"))
         try group.send(delete("b"))
-        try expectNil(group.view.chunk(mac, in: photos.slot))
 
-        // Nor once its last copy is lost, which counts only while a file needs it.
+        // The loss of its last copy counts only while a file needs it.
         try group.send(put("c", Deduplication(shared: [0])))
-        #expect(try group.view.chunk(mac, in: photos.slot) != nil)
         for node in held.holders {
             try group.send(ReportBadCopy(chunk: chunkKey(1), node: node))
         }
-        try expectNil(group.view.chunk(mac, in: photos.slot))
         try expectEqual(
             group.send(put("d", Deduplication(shared: [0]))), .chunkMarkedForDeletion(chunk(1).name)
         )
         try expectEqual(group.view.repairLedger().count.chunksWithoutCopy, 1)
         try group.send(delete("c"))
         try expectEqual(group.view.repairLedger().count.chunksWithoutCopy, 0)
+    }
+
+    @Test func `a stored MAC leaves the index when its chunk is marked`() throws {
+        let group = try CatalogGroup.withBucket()
+        try group.send(put("a", chunks: [chunk(1)]))
+        let mac = unwrap(ChunkFingerprint(bytes: Array(repeating: 7, count: 32)))
+        let family = try group.rewriteRow(inTable: 0x43) { (row: inout ChunkRow) in
+            row.mac = mac
+        }
+        let slot = withUnsafeBytes(of: photos.slot.rawValue.bigEndian) { Array($0) }
+        let indexKey = [0x57] + slot + mac.bytes
+        var batch = WriteBatch()
+        batch.put(family, indexKey, chunk(1).encoded)
+        try group.store.write(batch, .unlogged)
+        try group.send(delete("a"))
+        try group.sweep()
+        try expectEqual(group.verdicts(of: MarkChunksForDeletion(chunks: [chunkKey(1)])), [.done])
+        try expectNil(group.store.snapshot().get(family, indexKey))
     }
 
     @Test func `after a snapshot is restored, an earlier ID names no new upload or manifest`()

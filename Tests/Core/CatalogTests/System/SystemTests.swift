@@ -209,20 +209,35 @@ import Wire
             .layoutChanged(current: LayoutVersion(2)))
     }
 
-    @Test(arguments: [false, true])
-    func `a drain saves the layout only if no replica can run the first release`(
-        isUpgraded: Bool
-    ) throws {
+    @Test func `a drain saves the layout`() throws {
         let group = CatalogGroup(.system)
         let bootstrap = try Self.bootstrap()
-        if isUpgraded { _ = try group.propose(RaiseClusterVersion(to: .secondRelease)) }
         try group.apply(operation: bootstrap)
         var nodes = bootstrap.layout.nodes
         nodes[0] = nodes[0].with(.draining)
         let next = try LayoutBuilder.rebuild(from: bootstrap.layout, nodes: nodes)
         try group.apply(operation: SetLayout(expected: LayoutVersion(1), layout: next))
         let former = try FormerLayoutQuery().answer(from: group.view).found
-        expectEqual(former == bootstrap.layout, isUpgraded)
+        expectEqual(former, bootstrap.layout)
+    }
+
+    @Test func `a group's version rises by a command or with adopted slots, and never falls`()
+        throws
+    {
+        let (source, target) = (try CatalogGroup.withBucket(), try CatalogGroup.withBucket())
+        // The previous release can't read the row, so its version must need none.
+        let rows = try source.apply([CatalogCommand(SetGroupVersion(to: .release03))]).batch.changes
+        for case .put(_, let key, _) in rows { #expect(key != [0x37]) }
+        try expectEqual(source.view.clusterVersion(), .release03)
+        for version in [ClusterVersion.release04, .release03] {
+            try source.send(SetGroupVersion(to: version))
+            try expectEqual(source.view.clusterVersion(), .release04)
+        }
+
+        let slots = SlotRange(first: Slot(rawValue: 7), last: Slot(rawValue: 7))
+        try target.send(ClearImport(slots: slots, epoch: Epoch(2)))
+        try target.send(AdoptSlots(slots: slots, epoch: Epoch(2), version: .release04))
+        try expectEqual(target.view.clusterVersion(), .release04)
     }
 
     @Test func `a group table replaces only the expected version`() throws {

@@ -53,59 +53,6 @@ extension APIClient {
         }
     }
 
-    @Test func `what release 0.2.0 has derived is served until the upgrade has replaced it`() throws
-    {
-        var settings = SimulatedClusterSettings()
-        (settings.nodeCount, settings.release) = (1, .secondRelease)
-        settings.buckets += ["ben"].compactMap { BucketName($0) }
-        try Testbed(settings).run(within: .seconds(600)) { testbed in
-            let ben = try await APIClient(testbed, "ben")
-            testbed[0].durations.isolated = .milliseconds(1)
-            try await ben.create("ben/a.txt", "Rechnungsnummer")
-            try await ben.create("ben/b.pdf", "%PDF- Rechnungsnummer")
-            var tiles: [String] = []
-            for (name, content) in [
-                ("c.gif", "GIF89a"), ("d.mp4", "....ftypisom"), ("e.tif", "MM\0*"),
-            ] {
-                let id = try await ben.create("ben/\(name)", content)
-                let version = try await ben.get("files/\(id)").string("version_id")
-                tiles.append("GET files/\(id)/thumbnail?version_id=\(version)")
-            }
-            func areFinal() async throws -> [Bool] {
-                var areFinal: [Bool] = []
-                for tile in tiles {
-                    let response = try await ben.expect(200, tile)
-                    areFinal.append(response.requiredHeader("cache-control") != "private, no-cache")
-                }
-                return areFinal
-            }
-            expectEqual(try await ben.hits("Rechnungsnummer").count, 2)
-            expectEqual(try await ben.hits("Rechnung"), [])
-            expectEqual(try await areFinal(), [true, false, false])
-
-            testbed[0].hasTools = false
-            testbed.cluster.install(.thirdRelease, on: testbed[0])
-            try await testbed.restartEveryNode()
-            try await ben.eventually {
-                await testbed.cluster.submit(RaiseClusterVersion(to: .thirdRelease))
-                    == .clusterVersion(.thirdRelease)
-            }
-            // Without the tools, only plain text is indexed again, and the GIF isn't due.
-            try await ben.eventually { try await ben.hits("Rechnung") == ["a.txt"] }
-            try await ben.eventually {
-                let backlog = try await ben.request("GET drives/ben/backlog").json
-                return backlog["thumbnails"] == 0 && backlog["blocked"] == 2
-            }
-            expectEqual(try await ben.hits("Rechnungsnummer").count, 2)
-            expectEqual(try await areFinal(), [true, false, false])
-
-            testbed[0].hasTools = true
-            try await ben.wait(.seconds(300))
-            try await ben.eventually { try await ben.hits("Rechnung").count == 2 }
-            try await ben.eventually { try await areFinal() == [true, true, true] }
-        }
-    }
-
     @Test func `copies, restored versions and files that became text are found`() throws {
         try APIClient.run { _, ben in
             let file = try await ben.create("ben/a.txt", "walrus")

@@ -148,9 +148,9 @@ extension APIClient {
         }
     }
 
-    @Test func `during an upgrade, a copy that doesn't fit displaces no version`() throws {
+    @Test func `a copy that doesn't fit displaces no version`() throws {
         var settings = SimulatedClusterSettings()
-        (settings.nodeCount, settings.release) = (1, .secondRelease)
+        settings.nodeCount = 1
         settings.buckets += ["ada", "ben"].compactMap { BucketName($0) }
         try Testbed(settings).run { testbed in
             let ada = try await APIClient(testbed, "ada")

@@ -108,21 +108,12 @@ import Testing
         }
     }
 
-    @Test func `files from release 0.2.0 are covered after the upgrade, and after slot moves`()
-        throws
-    {
+    @Test func `files stay counted after slot moves`() throws {
         var settings = SimulatedClusterSettings()
-        (settings.nodeCount, settings.release, settings.hasAllSlots) = (1, .secondRelease, true)
+        (settings.nodeCount, settings.hasAllSlots) = (1, true)
         try Testbed(settings).run { testbed in
             let ben = try await APIClient(testbed, "ben")
             try await ben.create("ben/old/a.pdf", Self.large)
-            expectTrue(try await ben.request("GET drives/ben/usage").status != .ok)
-            testbed.cluster.install(.thirdRelease, on: testbed[0])
-            try await testbed.restartEveryNode()
-            try await ben.eventually {
-                await testbed.cluster.submit(RaiseClusterVersion(to: .thirdRelease))
-                    == .clusterVersion(.thirdRelease)
-            }
             try await ben.eventually {
                 try await ben.request("GET drives/ben/usage").json["complete"] == true
             }

@@ -54,16 +54,4 @@ import Testing
             for user in [ada, ben, cleo, dan] { expectEqual(try await Self.marks(user), [false]) }
         }
     }
-
-    @Test func `before the upgrade is confirmed, each user gets a copy`() throws {
-        var settings = SimulatedClusterSettings()
-        (settings.nodeCount, settings.release) = (1, .secondRelease)
-        settings.buckets += ["ben"].compactMap { BucketName($0) }
-        try Testbed(settings).run { testbed in
-            let ben = try await APIClient(testbed, "ben")
-            try await Self.changeServer(to: "one.example", testbed)
-            expectEqual(try await Self.stored(for: ben), 1)
-            expectEqual(try await Self.marks(ben), [false])
-        }
-    }
 }

@@ -339,7 +339,7 @@ import Testing
 
     @Test func `a cluster of an earlier version refuses a restore, and keeps working`() throws {
         let store = try Self.backUpFiles(count: 1)
-        try Self.cluster(nodes: 1, seed: 2, release: .secondRelease) { testbed in
+        try Self.cluster(nodes: 1, seed: 2, release: .release03) { testbed in
             expectEqual(
                 try await store.restore(into: testbed),
                 .failure(.restoreRefused(.upgradeRequired(ClusterVersion.supported.upperBound))))

@@ -92,12 +92,10 @@ import Testing
         }
     }
 
-    @Test func `members that don't confirm their names count only if they are most of the list`() {
+    @Test func `members that don't confirm their names don't count`() {
         let (volumes, old) = (Volumes(3), FoundingAnswer.unconfirmedMember(Self.cluster(1)))
         expectTrue("\(volumes.step(0, [2: old]))".contains("confirm its name"))
-        expectEqual(
-            volumes.step(0, [1: old, 2: old]),
-            .join(Self.cluster(1), members: Array(volumes.peers[1...]), name: volumes.peers[0]))
+        expectTrue("\(volumes.step(0, [1: old, 2: old]))".contains("confirm its name"))
     }
 
     @Test func `one member is enough to join, unless another is of a different cluster`() {

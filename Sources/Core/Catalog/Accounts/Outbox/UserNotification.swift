@@ -38,12 +38,12 @@ import Wire
         /// A webhook lost its folder, or its creator's access or password changed. The name is the
         /// host of its URL.
         case webhookDeleted = 29
-        /// The file is `HashState.damaged`. It needs `ClusterVersion.thirdRelease`.
+        /// The file is `HashState.damaged`.
         case fileDamaged = 19
-        /// The file, or an old version of it, is infected. It needs `ClusterVersion.thirdRelease`.
+        /// The file, or an old version of it, is infected.
         case fileQuarantined = 34
         /// The drive has an infected file. It goes to the administrators, and the name is the
-        /// signature. It needs `ClusterVersion.thirdRelease`.
+        /// signature.
         case virusFound = 35
 
         /// Whether only those with access to the item may learn of the event.

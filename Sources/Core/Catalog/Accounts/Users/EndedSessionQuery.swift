@@ -35,7 +35,7 @@ extension UserSession {
 }
 
 /// Finds out why a `UserSessionQuery` has no answer. The result is absent if the session works, or
-/// has no row. It needs `ClusterVersion.thirdRelease`.
+/// has no row.
 @Wire public struct EndedSessionQuery: Query {
     public static let rules = QueryRules(tag: 56, mayAnswerFromMemory: true)
 

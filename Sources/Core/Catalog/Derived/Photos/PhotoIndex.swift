@@ -59,7 +59,7 @@ struct PhotoIndex: Sendable {
         } else {
             self.markers.remove(position)
         }
-        guard entry.isPhoto || entry.photo != nil || item.mayBeSidecar() else { return }
+        guard entry.isPhoto || entry.photo != nil || item.mayBeSidecar else { return }
         let index = entry.photo.map(Int.init) ?? self.files.count
         if entry.photo == nil { self.files.append(File(position: position)) }
         entry.photo = Int32(index)

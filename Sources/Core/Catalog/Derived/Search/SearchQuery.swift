@@ -27,8 +27,7 @@ import Wire
     @Limit(WordQuery.maxTerms) public var tokens: [UInt64] = []
     /// Whether a timeline has one result for a photo and its video or raw file.
     public var pairsPhotos = false
-    /// Files whose filters have one token of each of these are candidates too. It needs `tokens`,
-    /// and `ClusterVersion.thirdRelease`.
+    /// Files whose filters have one token of each of these are candidates too. It needs `tokens`.
     @Limit(WordQuery.maxTerms) public var alternatives: [TokenChoice] = []
 
     public var slot: Slot? { self.drive.slot }

@@ -35,8 +35,7 @@ import Wire
         // Only the edge knows the file's format, and so whether a newer revision has better images.
         let revision = self.derivation.revision
         let isNewer =
-            revision >= Coverage.firstReplacingRevision
-            && old.map { $0.derivation.revision < revision || $0.derivation.isProvisional } == true
+            old.map { $0.derivation.revision < revision || $0.derivation.isProvisional } == true
         if let old, !isNewer, try !old.isOutdated(under: entry.view.drive(self.drive).coverage()) {
             return .thumbnailStored
         }

@@ -15,8 +15,7 @@ import Wire
     @Label("in") public let drive: BucketName
     /// The teams that the holder is still in, or `nil` if they have lost all access.
     @Label("keeping") @Limit(CatalogLimits.teamsPerUser) public let teams: [Membership]?
-    /// The IDs of the claims that may be released. Commands of release 0.1.0 have `nil`, which
-    /// means all.
+    /// The IDs of the claims that may be released.
     @Limit(CatalogLimits.claimsPerDrive * 2) public var only: [UInt64]?
 
     @Wire public enum Outcome: CommandOutcome {
@@ -32,11 +31,11 @@ import Wire
         // The same loss of access may affect the holder's webhooks, which check it when they are
         // due.
         try tree.wakeAllWebhooks()
-        let named = self.only.map { Set($0) }
+        let named = Set(self.only ?? [])
         var spared: Set<UInt64> = []
         func isReleased(_ id: UInt64, _ basis: ClaimBasis) -> Bool {
             guard !self.remains(basis) else { return false }
-            if named?.contains(id) ?? true { return true }
+            if named.contains(id) { return true }
             spared.insert(id)
             return false
         }

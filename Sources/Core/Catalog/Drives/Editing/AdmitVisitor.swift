@@ -2,8 +2,7 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Records that a link's visitor is about to join a file's editors. It needs
-/// `ClusterVersion.thirdRelease`.
+/// Records that a link's visitor is about to join a file's editors.
 ///
 /// What the visitor types reaches users' browsers through the relay, and any of those may save it.
 /// So from now on, each `SaveText` of the file counts as a stranger's upload for virus scanning.

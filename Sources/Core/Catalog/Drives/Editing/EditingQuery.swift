@@ -2,8 +2,7 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Looks up a file's current content and, for an editor, the state that was saved with it. It needs
-/// `ClusterVersion.thirdRelease`.
+/// Looks up a file's current content and, for an editor, the state that was saved with it.
 @Wire public struct EditingQuery: SubjectQuery {
     public static let rules = QueryRules(tag: 25, mayAnswerFromMemory: true)
 
@@ -34,8 +33,7 @@ import Wire
     @Limit(EditingRow.maxReceipts) public let saveIDs: [UInt64]
 }
 
-/// Looks up a file's last replaced save that had a content hash. It needs
-/// `ClusterVersion.thirdRelease`.
+/// Looks up a file's last replaced save that had a content hash.
 @Wire public struct ReplacedSaveQuery: SubjectQuery {
     public static let rules = QueryRules(tag: 26, mayAnswerFromMemory: true)
 

@@ -144,7 +144,7 @@ struct EditingRows {
         else { return true }
         if tree.drive.hasWebhooks { try tree.wakeWebhooks(on: Set(folders.map(\.number))) }
         let coverage = tree.drive.derived.coverage
-        guard coverage.indexesText, WorkKind.text.applies(to: item, under: coverage) else {
+        guard coverage.indexesText, WorkKind.text.applies(to: item) else {
             return true
         }
         // A scan that is under way may have begun after the save, and only an idle one goes back.

@@ -2,8 +2,7 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Writes a file's content together with its editors' state. It needs
-/// `ClusterVersion.thirdRelease`.
+/// Writes a file's content together with its editors' state.
 ///
 /// Editors save every few seconds, which as versions would bury the file's history. So saves form
 /// *runs*. The first save of a run keeps what it overwrites as a version, and the others replace

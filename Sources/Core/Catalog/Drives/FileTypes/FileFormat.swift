@@ -82,26 +82,17 @@ public struct FileFormat: Sendable, Equatable {
         return formats
     }()
 
-    /// The table of release 0.2.0, as far as it decides whether a file needs background work.
-    private static let firstRevision: [[UInt8]: FileFormat] = {
-        var formats = FileFormat.byKey
-        for key in ["mbox", "mht", "mhtml"] { formats[Array(key.utf8)] = nil }
-        formats[Array("epub".utf8)] = FileFormat(.document, "document")
-        return formats
-    }()
-
     /// Classifies a file by its extension, or else by the media type that its uploader declared.
     public init(name: String, mediaType: String?) {
         self.init(folded: name.utf8.map(Self.lowercased), mediaType: mediaType)
     }
 
-    init(folded name: [UInt8], mediaType: String?, revision: UInt16 = .max) {
-        let formats = revision < 2 ? Self.firstRevision : Self.byKey
+    init(folded name: [UInt8], mediaType: String?) {
         let dot = name.lastIndex(of: UInt8(ascii: "."))
         // macOS keeps the attributes of `a.jpg` in `._a.jpg`.
         if name.starts(with: "._".utf8) {
             self = FileFormat(.other, "file")
-        } else if let dot, let format = formats[Array(name[(dot + 1)...])] {
+        } else if let dot, let format = Self.byKey[Array(name[(dot + 1)...])] {
             self = format
         } else {
             // Files without an extension, such as `LICENSE` and `.profile`, are usually text.
@@ -135,13 +126,9 @@ public struct FileFormat: Sendable, Equatable {
 
 extension Item {
     /// The format for the current name. Folders and symbolic links have no viewer, decoder or text.
-    public var format: FileFormat { self.fileFormat(revision: .max) }
-
-    /// Returns the format as a `Coverage.revision` knows it.
-    func fileFormat(revision: UInt16) -> FileFormat {
+    public var format: FileFormat {
         guard let file = self.file else { return FileFormat(.folder, "folder") }
         if file.details.isSymbolicLink { return FileFormat(.other, "file") }
-        return FileFormat(
-            folded: self.name.key, mediaType: file.head.attributes.contentType, revision: revision)
+        return FileFormat(folded: self.name.key, mediaType: file.head.attributes.contentType)
     }
 }

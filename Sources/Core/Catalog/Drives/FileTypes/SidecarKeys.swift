@@ -58,21 +58,17 @@ struct SidecarKeys: Sendable {
     }
 
     /// Returns whether a folded name may be a sidecar's. Other JSON files aren't worth reading.
-    ///
-    /// - Parameter revision: That of a `Coverage`. Commands depend on the answer, so it must stay
-    ///   that of release 0.2.0 until the revision is raised.
-    static func isSidecar(_ name: [UInt8], revision: UInt16) -> Bool {
+    static func isSidecar(_ name: [UInt8]) -> Bool {
         var (stem, suffix) = Self.split(name[...])
         guard suffix.elementsEqual(".json".utf8) else { return false }
         let whole = stem
-        _ = Self.removeCounter(from: &stem, maxBytes: revision < 2 ? 5 : Self.maxCounterBytes)
+        _ = Self.removeCounter(from: &stem, maxBytes: Self.maxCounterBytes)
         suffix = Self.split(stem).suffix
         let type = FileFormat(folded: Array(suffix), mediaType: nil).type
         if type.isPhoto || suffix.starts(with: ".supp".utf8) { return true }
         if stem.count(where: { !UTF8.isContinuation($0) }) == Self.maxUnits { return true }
         // The cut may also fall just after a title's own parentheses.
-        return revision >= 2
-            && [stem, whole].contains { String(repairing: $0).utf16.count == Self.maxUnits }
+        return [stem, whole].contains { String(repairing: $0).utf16.count == Self.maxUnits }
     }
 
     /// Returns the part of a folded name that had `maxUnits` before it was folded.
@@ -112,8 +108,7 @@ extension Item {
     public static let maxSidecarBytes: UInt64 = 64 << 10
 
     /// Whether the file may hold the date of a photo beside it, judging by its name and size.
-    func mayBeSidecar(revision: UInt16 = .max) -> Bool {
-        !self.isFolder && self.bytes <= Self.maxSidecarBytes
-            && SidecarKeys.isSidecar(self.name.key, revision: revision)
+    var mayBeSidecar: Bool {
+        !self.isFolder && self.bytes <= Self.maxSidecarBytes && SidecarKeys.isSidecar(self.name.key)
     }
 }

@@ -5,7 +5,7 @@ import Wire
 /// One page of the SHA-256s by which a client has named the parts of an upload.
 /// They are only shown to that user again, and are deleted when the upload ends.
 ///
-/// The type's name is recorded in `Tests/Formats`, and dates from when a part was called a chunk.
+/// The type's name is recorded in `Tests/Formats`.
 @Wire public struct ChunkIDs: WireMessage, Equatable {
     public static let partsPerPage = 2_048
     private static let maxBytes = 32 * ChunkIDs.partsPerPage
@@ -15,7 +15,7 @@ import Wire
 
     /// Returns the numbers of the pages that an upload may have.
     public static func pages(of upload: FileUpload) -> Range<UInt8> {
-        // Release 0.2.0 would leave behind those of an upload without a fingerprint.
+        // An unchecked upload has them only if it declared a fingerprint.
         let details = upload.plan.details
         guard upload.finished == nil, details.fingerprint != nil || details.hashState == .sound
         else { return 0..<0 }

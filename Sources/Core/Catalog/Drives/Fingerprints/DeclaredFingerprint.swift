@@ -22,8 +22,7 @@ public enum FingerprintStatus: String, Sendable {
 extension StoredFile {
     /// The SHA-256 by which the file is found, or `nil` if it is damaged or has none yet.
     ///
-    /// For an unchecked file this is what release 0.2.0 takes it to be. That release may lead the
-    /// group next, and must derive the same index entries from the row.
+    /// An unchecked file was stored with index entries for its declared fingerprint only.
     public var fingerprint: [UInt8]? {
         let declared = self.details.fingerprint?.sha256
         switch self.details.hashState {

@@ -9,7 +9,7 @@ import Wire
     @Label("_") @Limit(32...32) public let sha256: [UInt8]
     @Label("in") public let drive: BucketName
     @Label("for") @Convertible public let subject: Subject
-    /// Whether to fill in `FingerprintMatches.all`. It needs `ClusterVersion.thirdRelease`.
+    /// Whether to fill in `FingerprintMatches.all`.
     public var listsAll = false
 
     public func answer(in drive: DriveView, from view: CatalogView) throws -> FingerprintMatches {

@@ -3,8 +3,8 @@ import Wire
 
 /// Whether the hashes of a file or upload are known to be those of its bytes.
 ///
-/// In release 0.2.0, an editor could assemble a file that had another file's content hash. See
-/// ops/design/fingerprints.md. Every case but the first needs `ClusterVersion.thirdRelease`.
+/// Files that releases up to 0.2.0 have stored are unchecked: an editor may have assembled one that
+/// has another file's content hash. See ops/design/fingerprints.md.
 public enum HashState: UInt8, WireMessage {
     /// It was stored or begun before the cluster had that version. Background work ends this.
     case unchecked = 0

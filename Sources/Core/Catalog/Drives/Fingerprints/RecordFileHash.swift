@@ -50,7 +50,7 @@ import Wire
         guard file.head.sha256 == nil || isCheck, file.details.hashState != .damaged,
             self.progress.offset <= file.head.size
         else { return false }
-        // A check starts at the beginning, however far release 0.2.0 got with the SHA-256 alone.
+        // A check starts at the beginning, however far the SHA-256 alone has got.
         guard let saved = file.hashProgress, !isCheck || saved.contentHashState != nil
         else { return true }
         return self.progress.offset >= saved.offset

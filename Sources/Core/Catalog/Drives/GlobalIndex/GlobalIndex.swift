@@ -23,7 +23,7 @@ import Wire
 /// - An entry is a hint. Readers look up the row that it points to, and that decides. So a stale
 ///   entry is harmless, and every doubt is resolved by keeping it.
 /// - Once its `IndexBuild` is complete, a group has an entry for every row, or one is on its way.
-///   Until then, readers ask all groups.
+///   Until then, readers wait.
 ///
 /// See `ops/design/global-index.md`.
 struct GlobalIndex {
@@ -31,7 +31,7 @@ struct GlobalIndex {
 
     /// Queues a notice for each entry that a row gains or loses. Call it before the row is written.
     func note(_ row: SlotRowName, becoming value: [UInt8]?) throws(StoreError) {
-        // A group without a build may still have replicas of a release that lacks these tables.
+        // A build that hasn't begun will find the row.
         guard let source = row.slot, try self.entry.view.contains(Tables.indexBuild.key)
         else { return }
         let old = try row.globalEntries(of: self.entry.view.value(of: row))

@@ -4,10 +4,11 @@ import Wire
 
 /// A group's progress in adding the rows that it already had to the `GlobalIndex`.
 ///
-/// The leader creates this row after `upgrade confirm`. From then on, commands queue notices for
-/// what they change, so one pass over the older rows covers everything. Imported rows come without
-/// notices, so the pass starts over when the group adopts slots, unless their former group knew
-/// the index to be complete. That is also how a restore rebuilds the index.
+/// A new cluster's groups begin with a complete one, and the leader of any other creates it. From
+/// then on, commands queue notices for what they change, so one pass over the older rows covers
+/// everything. Imported rows come without notices, so the pass starts over when the group adopts
+/// slots, unless their former group knew the index to be complete. That is also how a restore
+/// rebuilds the index.
 @Wire public struct IndexBuild: WireMessage, Equatable {
     @Wire public enum Stage: WireMessage, Equatable {
         /// The rows before this one have their entries.

@@ -160,7 +160,7 @@ extension Inbox {
 
     @Label("_") @Limit(Inbox.maxEntries) public let ids: [VersionID]
     @Label("of") public let user: UserName
-    /// The announcements among `ids`. It needs `ClusterVersion.thirdRelease`.
+    /// The announcements among `ids`.
     @Limit(Inbox.maxAnnouncements) public var announcements: [Inbox.Entry] = []
 
     public enum Outcome: UInt8, CommandOutcome {

@@ -21,16 +21,14 @@ struct DriveScans {
     /// never scanned, a user's upload reads no row.
     func admit(_ file: StoredFile, to item: ItemNumber) throws(StoreError) {
         // A visitor's upload is marked even while the drive has no policy. The policy may be on its
-        // way, and the content would then count as a user's own forever. `checksHashes` shows that
-        // all replicas know the row.
+        // way, and the content would then count as a user's own forever.
         var isByVisitor = self.tree.subject?.link != nil || file.details.isUntrusted
         // A user's browser also saves what visitors have typed.
         if !isByVisitor, self.entry.command is SaveText {
             let editing = try self.entry.view.get(Tables.editing[self.tree.name, item])
             isByVisitor = editing?.hadVisitor == true
         }
-        guard self.policy != nil || (isByVisitor && self.tree.drive.derived.coverage.checksHashes)
-        else { return }
+        guard self.policy != nil || isByVisitor else { return }
         let key = Tables.scans[self.tree.name, file.head.manifest]
         let known = try self.entry.view.get(key)
         var row = known ?? ScanRow.assumed(for: file, of: item)

@@ -74,7 +74,7 @@ import Wire
     public var next: VersionID?
 }
 
-/// Records a scanner's answer. It needs `ClusterVersion.thirdRelease`.
+/// Records a scanner's answer.
 @Wire public struct RecordScan: Command {
     public static let rules = CommandRules(
         tag: 34, scope: .dataGroups, proposer: .edge, isIdempotent: true)
@@ -112,8 +112,7 @@ import Wire
     }
 }
 
-/// Has all content of all drives scanned again. Verdicts hold until they are replaced. It needs
-/// `ClusterVersion.thirdRelease`.
+/// Has all content of all drives scanned again. Verdicts hold until they are replaced.
 @Wire public struct RequestRescan: DelegatedCommand {
     public static let rules = CommandRules(
         tag: 35, scope: .dataGroups, proposer: .operator, isIdempotent: true)

@@ -26,7 +26,7 @@ import Wire
     public let time: Timestamp?
 }
 
-/// Returns one page of the findings in this Raft group. It needs `ClusterVersion.thirdRelease`.
+/// Returns one page of the findings in this Raft group.
 @Wire public struct FindingsQuery: Query {
     public static let rules = QueryRules(tag: 29, mayAnswerFromMemory: false)
 
@@ -56,7 +56,7 @@ import Wire
 }
 
 /// Lets everybody who has access read infected or unscanned content, and records that in its
-/// drive's audit log. It needs `ClusterVersion.thirdRelease`.
+/// drive's audit log.
 @Wire public struct ReleaseFinding: ScopedCommand, DelegatedCommand {
     public static let rules = CommandRules(
         tag: 36, scope: .dataGroups, proposer: .operator, isIdempotent: true)

@@ -1,7 +1,7 @@
 import Primitives
 import Wire
 
-/// How a drive's files are scanned. It needs `ClusterVersion.thirdRelease`.
+/// How a drive's files are scanned.
 @Wire public struct ScanPolicy: WireMessage, Equatable {
     public var isOn = true
     /// Whether users' own uploads are treated like strangers'.

@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Looks up particular items in a list of shares, whatever their state, including recently revoked
-/// ones. It needs `ClusterVersion.thirdRelease`.
+/// ones.
 ///
 /// The number `ItemNumber.none` stands for any item of its drive. It finds a current share if the
 /// drive has one, and otherwise a revoked one.

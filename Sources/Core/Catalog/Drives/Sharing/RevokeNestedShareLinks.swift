@@ -20,8 +20,7 @@ import Wire
     @Label("by") @Convertible public let subject: Subject
     /// `next` of the previous outcome, or empty for the first page.
     @Limit(NestedShareLinks.maxStartBytes) public private(set) var start: [UInt8] = []
-    /// If the item is yet to be deleted, the change number that it must still have. It requires
-    /// `ClusterVersion.thirdRelease`.
+    /// If the item is yet to be deleted, the change number that it must still have.
     public private(set) var beforeDeleting: VersionID?
 
     @Wire public enum Outcome: CommandOutcome {

@@ -81,7 +81,8 @@ public enum ShareState: UInt8, CaseIterable, WireMessage {
         case answered = 1
         /// Also each sender's newest unanswered ones. See `unansweredSharesPerSender`.
         case listed = 2
-        /// Any one share from each drive. Only 0.2.0 asks for this.
+        /// Any one share from each drive. It finds the drives in which a user may hold locks and
+        /// uploads.
         case onePerDrive = 3
     }
 

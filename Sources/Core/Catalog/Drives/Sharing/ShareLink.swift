@@ -32,7 +32,7 @@ import Wire
     public internal(set) var changes = RowBudget()
     /// See `AuxiliaryShares`.
     public var payer: UInt64?
-    /// What edges have counted. It needs `ClusterVersion.thirdRelease`.
+    /// What edges have counted.
     public internal(set) var visits = LinkVisits()
 
     /// The subject under which requests through the link are authorized.

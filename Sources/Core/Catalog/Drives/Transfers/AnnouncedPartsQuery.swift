@@ -14,7 +14,7 @@ extension AnnouncedParts {
 }
 
 /// Looks up parts in a drive's `AnnouncedParts`, and returns those that the subject may read. A
-/// link finds nothing. It needs `ClusterVersion.thirdRelease`.
+/// link finds nothing.
 @Wire public struct AnnouncedPartsQuery: SubjectQuery {
     public static let rules = QueryRules(tag: 249, mayAnswerFromMemory: false)
     public static let maxHashes = 256

@@ -26,7 +26,7 @@ import Wire
     public var blocks = SpanningBlocks()
     /// See `FileDetails.partListHash`.
     @Limit(32...32) public var partListHash: [UInt8]?
-    /// The file's SHA-256, if it is one part or one block. It needs `ClusterVersion.thirdRelease`.
+    /// The file's SHA-256, if it is one part or one block.
     @Limit(32...32) public var sha256: [UInt8]?
 
     /// See `FileVersion.sharedBytes`.

@@ -95,8 +95,7 @@ import Wire
             /// Each part has `partBytes`, except the last, which has the rest of `sizeBytes`.
             case even
             /// Only the number of parts is fixed. Each gets its size when it arrives, and they must
-            /// add up to `sizeBytes`. Such a plan names its parts, and needs
-            /// `ClusterVersion.thirdRelease`.
+            /// add up to `sizeBytes`. Such a plan names its parts.
             case uneven
             /// The file is described only at the end, by a `PutFile`. Until then the upload takes
             /// parts of any size, which count against the quota as they arrive. Its `item` and
@@ -104,7 +103,7 @@ import Wire
             case openEnded
         }
 
-        /// The mode. It is computed, because the format of the fields is released.
+        /// The mode.
         public var mode: Mode {
             if self.isOpenEnded { return .openEnded }
             return self.unevenPartCount > 0 ? .uneven : .even

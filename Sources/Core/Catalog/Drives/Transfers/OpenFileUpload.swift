@@ -153,7 +153,7 @@ import Wire
         upload.plan = self.plan.with(\.partBytes, known.plan.partBytes)
         upload.plan.details.fingerprint =
             self.plan.details.fingerprint ?? known.plan.details.fingerprint
-        // Parts that it already has may be from release 0.2.0.
+        // Parts that it already has may be unchecked.
         upload.plan.details.hashState = known.plan.details.hashState
         upload.base = self.base
         // The precondition has just been checked against the file that has the name now.

@@ -2,8 +2,8 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// A drive's files by type. Until a drive has one, which needs `ClusterVersion.thirdRelease`, no
-/// command writes to `Tables.itemsBySize` for it.
+/// A drive's files by type. Until a drive has one, no command writes to `Tables.itemsBySize` for
+/// it.
 ///
 /// Older files are counted in the order of their numbers, while users change them. A number never
 /// changes, so an item is in `types` exactly if its number is at most `countedThrough`. If the
@@ -24,16 +24,15 @@ import Wire
     /// The last old version that was ranked, or `nil` once all are.
     var rankedThrough: KeySuffix?
 
-    /// The revision of `FileFormat` that gives the types. With another, deleting a file could
-    /// subtract it from a type that it was never added to.
-    private static let formatRevision: UInt16 = 2
-
     public var isComplete: Bool { self.countedThrough == nil && self.rankedThrough == nil }
 
     /// Returns the type under which an item counts, or `nil` if it doesn't.
+    ///
+    /// Changing an extension's type needs a migration that counts again. Otherwise deleting a file
+    /// would subtract it from a type that it was never added to.
     public static func countedType(of item: Item) -> ItemType? {
         if case .purged = item.state { return nil }
-        return item.isFolder ? nil : item.fileFormat(revision: Self.formatRevision).type
+        return item.isFolder ? nil : item.format.type
     }
 
     fileprivate mutating func add(_ item: Item, sign: Int64) {

@@ -13,8 +13,7 @@ import Wire
     }
 }
 
-/// Adds what an edge has counted, for any slots of one group. It needs
-/// `ClusterVersion.thirdRelease`.
+/// Adds what an edge has counted, for any slots of one group.
 @Wire public struct RecordTraffic: Command {
     public static let rules = CommandRules(
         tag: 46, scope: .dataGroups, proposer: .edge, grows: true)

@@ -9,7 +9,7 @@ import Wire
     var countingAt: Timestamp?
 }
 
-/// Adds drives' samples to the administrators' reports. It needs `ClusterVersion.thirdRelease`.
+/// Adds drives' samples to the administrators' reports.
 @Wire public struct RecordUsageSamples: Command {
     public static let rules = CommandRules(
         tag: 45, scope: .dataGroups, proposer: .metaNode, isIdempotent: true, grows: true)
@@ -22,7 +22,7 @@ import Wire
     }
 
     @Label("_") @Limit(SampleDrives.maxDrives) public let entries: [Entry]
-    /// Whether the sender has more drives from an earlier release to count.
+    /// Whether the sender has more drives whose files aren't all counted.
     public private(set) var isCounting = false
 
     public var slot: Slot? { AccountPolicy.slot }

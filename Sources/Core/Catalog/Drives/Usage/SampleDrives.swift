@@ -68,8 +68,7 @@ import Wire
     }
 }
 
-/// Samples drives whose sizes have changed, continues their census, and confirms deliveries. It
-/// needs `ClusterVersion.thirdRelease`.
+/// Samples drives whose sizes have changed, continues their census, and confirms deliveries.
 @Wire public struct SampleDrives: Command {
     public static let rules = CommandRules(
         tag: 44, scope: .dataGroups, proposer: .leader, isIdempotent: true, grows: true)

@@ -3,15 +3,14 @@ import Primitives
 import Wire
 
 /// A drive's state concerning derived results.
-@Wire struct DerivedState: WireMessage, Equatable {
+@Wire package struct DerivedState: WireMessage, Equatable {
     var coverage = Coverage()
     /// When work last started over. Files from before then wait behind newer ones.
     var coveredAt: VersionID?
     /// The bytes of PDFs and grids, which share one allowance.
     var pdfBytes: UInt64 = 0
     var textBytes: UInt64 = 0
-    /// It needs `ClusterVersion.thirdRelease`, like the remaining fields.
-    var census: FileCensus?
+    package var census: FileCensus?
     /// Whether the drive has ever had an `EditingRow`. If not, writes look for none.
     var wasEdited = false
     /// The bytes of editing states.
@@ -37,7 +36,7 @@ public enum DerivedKind: UInt8, CaseIterable, WireMessage, KeyNumber {
     case pdf = 1
     /// A document's text, and the filter of its words.
     case text = 2
-    /// A spreadsheet's cells, as JSON. It needs `ClusterVersion.thirdRelease`.
+    /// A spreadsheet's cells, as JSON.
     case grid = 5
 
     var contentType: String {

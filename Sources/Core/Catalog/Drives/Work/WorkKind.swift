@@ -6,7 +6,7 @@ import Wire
 public enum WorkKind: UInt8, CaseIterable, WireMessage, KeyNumber {
     /// Decoding a file to its thumbnails and the date when it was taken.
     case thumbnails = 1
-    /// Reading a file to compute its fingerprint, and to check the hashes of an older release.
+    /// Reading a file to compute its fingerprint, and to check its hashes if it is unchecked.
     /// Without `Coverage.checksHashes`, it only verifies declared fingerprints.
     case fingerprints = 2
     /// Indexing a file's words for search. It needs `Coverage.indexesText`.
@@ -16,10 +16,7 @@ public enum WorkKind: UInt8, CaseIterable, WireMessage, KeyNumber {
     case scan = 4
 
     /// Returns whether a file may need this work. Every write asks, so it reads no rows.
-    ///
-    /// Replicas of two releases must agree on the answer. So a kind of file is added only for a
-    /// new `Coverage.revision`, which drives get once the upgrade is confirmed.
-    func applies(to item: Item, under coverage: Coverage = Coverage(revision: .max)) -> Bool {
+    func applies(to item: Item, under coverage: Coverage = Coverage()) -> Bool {
         guard let file = item.file else { return false }
         let head = file.head
         switch self {
@@ -30,9 +27,8 @@ public enum WorkKind: UInt8, CaseIterable, WireMessage, KeyNumber {
             case .damaged: return false
             }
         case .thumbnails:
-            return head.size > 0
-                && (item.format.decoder != nil || item.mayBeSidecar(revision: coverage.revision))
-        case .text: return head.size > 0 && item.fileFormat(revision: coverage.revision).text != nil
+            return head.size > 0 && (item.format.decoder != nil || item.mayBeSidecar)
+        case .text: return head.size > 0 && item.format.text != nil
         case .scan: return false
         }
     }
@@ -40,7 +36,6 @@ public enum WorkKind: UInt8, CaseIterable, WireMessage, KeyNumber {
     /// Returns whether any file of a drive may need this work.
     func applies(in drive: DriveView) throws(StoreError) -> Bool {
         switch self {
-        // Otherwise moving a folder would write a cursor that the previous release can't read.
         case .fingerprints:
             if try drive.coverage().checksHashes { return true }
             return try drive.view.contains(Tables.filesByFingerprint.prefix(drive.name))

@@ -19,8 +19,10 @@ import Wire
     public private(set) var hold: BackupHold?
     /// That group's rule, because a drain may have ended before this group existed.
     public private(set) var holderRule: HolderRule = HolderRule()
-    /// That group's build of the global index. It has none before `ClusterVersion.thirdRelease`.
+    /// That group's build of the global index.
     public private(set) var indexBuild: IndexBuild?
+    /// That group's version, whose formats the rows may have.
+    public private(set) var version: ClusterVersion = .release03
 
     @Wire public enum Outcome: CommandOutcome {
         @Tag(7) case slotsAdopted(Epoch)
@@ -53,6 +55,7 @@ import Wire
             entry.put(Tables.backupHold.key, hold)
         }
         try entry.chunks.enforce(self.holderRule)
+        try entry.raiseClusterVersion(to: self.version)
         try IndexBuild.adopt(from: self.indexBuild, in: entry)
         if let source = self.clock {
             var clock = entry.clock

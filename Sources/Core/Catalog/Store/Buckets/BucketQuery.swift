@@ -7,7 +7,7 @@ import Wire
     public static let rules = QueryRules(tag: 3, mayAnswerFromMemory: true)
 
     @Label("_") public let name: BucketName
-    /// Whether to omit what listings don't show. It needs `ClusterVersion.thirdRelease`.
+    /// Whether to omit what listings don't show.
     public private(set) var isForListing: Bool = false
 
     public var slot: Slot? { self.name.slot }

@@ -48,24 +48,15 @@ struct Chunks {
         return entry.now - sealed < limit && !isUndone
     }
 
-    /// Adds a reference to each chunk, and indexes those with a MAC for deduplication.
+    /// Adds a reference to each chunk.
     func retain(_ content: ObjectContent, in slot: Slot) throws(StoreError) {
         guard case .chunks(let chunks) = content.manifest else { return }
-        var entries = content.deduplication.entries[...]
-        for (place, chunk) in chunks.enumerated() {
-            var mac: ChunkFingerprint?
-            if let entry = entries.first, Int(entry.position) == place {
-                mac = entry.mac
-                entries.removeFirst()
-            }
-            try self.retain(chunk, in: slot, placedBy: content.placedBy, mac)
-        }
+        for chunk in chunks { try self.retain(chunk, in: slot, placedBy: content.placedBy) }
     }
 
     /// Adds a reference. The first one creates the row.
     private func retain(
-        _ chunk: ChunkReference, in slot: Slot, placedBy layout: LayoutVersion,
-        _ mac: ChunkFingerprint?
+        _ chunk: ChunkReference, in slot: Slot, placedBy layout: LayoutVersion
     ) throws(StoreError) {
         let key = ChunkKey(slot: slot, name: chunk.name)
         guard let before = try self.entry.view.chunk(chunk.name, in: slot) else {
@@ -81,7 +72,6 @@ struct Chunks {
             if layout == .none || layout < ledger.layout {
                 row.repair = ChunkRepair(since: self.entry.now, isUnplaced: true)
             }
-            self.indexMAC(mac, of: chunk, in: slot, &row)
             try self.setRow(of: key, to: row, from: nil)
             return
         }
@@ -92,17 +82,7 @@ struct Chunks {
         case .markedForDeletion, .authorized, .deleted:
             brokenInvariant("chunk \(key) was referenced after it was marked for deletion")
         }
-        self.indexMAC(mac, of: chunk, in: slot, &row)
         try self.setRow(of: key, to: row, from: before)
-    }
-
-    private func indexMAC(
-        _ mac: ChunkFingerprint?, of chunk: ChunkReference, in slot: Slot,
-        _ row: inout ChunkRow
-    ) {
-        guard let mac, row.mac == nil else { return }
-        row.mac = mac
-        self.entry.put(Tables.chunksByMAC[slot, mac.bytes], chunk)
     }
 
     /// Removes the chunk from the MAC index. This must precede marking it for deletion.

@@ -18,8 +18,7 @@ import Wire
     public let crc32: UInt32
     /// The bytes of the chunk that follow the block. Only `SpanningBlocks` can have any.
     public var trailingBytes: UInt32 = 0
-    /// The SHA-256 of the names of the block's chunks, in order, if there are several. It needs
-    /// `ClusterVersion.thirdRelease`.
+    /// The SHA-256 of the names of the block's chunks, in order, if there are several.
     @Limit(32...32) public var chunkNames: [UInt8]?
 }
 

@@ -79,18 +79,6 @@ extension CatalogView {
         }
     }
 
-    /// Returns the chunk with this MAC, if it is still referenced.
-    ///
-    /// No edge looks up MACs any more. Tests use this to check the rows that release 0.1.0 stored.
-    public func chunk(
-        _ mac: ChunkFingerprint, in slot: Slot
-    ) throws(StoreError) -> ChunkReference? {
-        guard let found = try self.get(Tables.chunksByMAC[slot, mac.bytes]),
-            let row = try self.chunk(found.name, in: slot), row.references > 0, !row.isLost
-        else { return nil }
-        return found
-    }
-
     // Queues, oldest first. They skip slots that the group doesn't own.
 
     /// Returns the uploads that have received no part since `time`.

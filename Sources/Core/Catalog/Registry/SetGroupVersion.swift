@@ -1,0 +1,40 @@
+import OrderedStorage
+import Primitives
+import Wire
+
+/// Tells a data group the version that the cluster has reached, so that its commands can read it.
+///
+/// A group's version never falls, and is never above the cluster's. It follows within seconds, and
+/// before `upgrade confirm` returns. Slots take their group's version with them, so a row never
+/// meets a command that would write it in an older shape.
+@Wire public struct SetGroupVersion: Command {
+    public static let rules = CommandRules(
+        tag: 257, scope: .dataGroups, proposer: .operator, isIdempotent: true)
+
+    @Label("to") public let version: ClusterVersion
+
+    public enum Outcome: UInt8, CommandOutcome {
+        case groupVersionSet = 247
+    }
+
+    public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        try entry.raiseClusterVersion(to: self.version)
+        return .groupVersionSet
+    }
+}
+
+extension CatalogView {
+    /// Returns the cluster's version as this group has stored it. Commands may write its formats.
+    public func clusterVersion() throws(StoreError) -> ClusterVersion {
+        // A data group has no row for release 0.3.0's version, and runs no command below that.
+        if let version = try self.get(Tables.groupVersion.key) { return version }
+        return try VersionTable.stored(in: self)?.current ?? .release03
+    }
+}
+
+extension OpenEntry {
+    func raiseClusterVersion(to version: ClusterVersion) throws(StoreError) {
+        guard try version > self.view.clusterVersion() else { return }
+        self.put(Tables.groupVersion.key, version)
+    }
+}
