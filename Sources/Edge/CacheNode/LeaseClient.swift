@@ -30,6 +30,7 @@ import Synchronization
     /// The headers that only a cache node may send.
     private static let ownHeaders = [
         CacheHeader.client, CacheHeader.scheme, CacheHeader.have, CacheHeader.credential,
+        Release.cacheNodeHeader,
     ].map { Array($0.lowercased().utf8)[...] }
 
     /// The only headers that reach the edge if its answer may be stored for other clients. Each is
@@ -175,6 +176,7 @@ import Synchronization
         let cookies = requestClass.isPublic ? requestClass.relayedCookies(of: head) : []
         if !cookies.isEmpty { headers.addChecked("Cookie", String(repairing: cookies)) }
         if isShared { headers.addChecked(CacheHeader.credential, requestClass.credential.rawValue) }
+        headers.addChecked(Release.cacheNodeHeader, Release.current.description)
         headers.addChecked(CacheHeader.client, received.clientAddress)
         headers.addChecked(CacheHeader.scheme, received.isSecure ? "https" : "http")
         if let have { headers.addChecked(CacheHeader.have, have) }

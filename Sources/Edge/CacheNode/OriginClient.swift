@@ -369,7 +369,9 @@ package final class OriginClient: Sendable {
 
     static func request(_ method: Method, _ path: String) -> OutgoingRequest {
         do {
-            return try OutgoingRequest(method, target: path, host: "edge")
+            var request = try OutgoingRequest(method, target: path, host: "edge")
+            try request.headers.add(Release.cacheNodeHeader, Release.current.description)
+            return request
         } catch { brokenInvariant("the path is a valid target") }
     }
 }

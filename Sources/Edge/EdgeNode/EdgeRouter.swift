@@ -168,6 +168,18 @@ final class EdgeRouter: HTTPResponder {
         return hit
     }
 
+    private static func checkRelease(of sender: String, in header: String, _ head: RequestHead)
+        throws
+    {
+        guard let release = Release(header: head.headers.first(named: header)) else {
+            throw Refusal(.invalidRequest, "\(header) must be a release such as \(Release.current)")
+        }
+        guard release < .oldestClient else { return }
+        throw Refusal(
+            .invalidRequest,
+            "This \(sender) has release \(release). Upgrade it to \(Release.oldestClient) or later")
+    }
+
     /// Returns a cache node's URL, which stands in for the public URL if the request names it.
     private func siteURL(of peer: HTTPPeer, for head: RequestHead) -> PublicURL? {
         let url = self.cluster.cacheSite(of: peer.node).flatMap { PublicURL($0.url) }
@@ -181,6 +193,8 @@ final class EdgeRouter: HTTPResponder {
         let isPathStyleS3 = match == nil && !hostNamesBucket
         do {
             if isStarting { throw Refusal(.unavailable, cause: "node is starting") }
+            try Self.checkRelease(of: "client", in: Release.clientHeader, head)
+            try Self.checkRelease(of: "cache node", in: Release.cacheNodeHeader, head)
             if let wait = self.limits.admit(exchange) {
                 throw Refusal.tooMany("requests", waitSeconds: UInt64(wait.components.seconds + 1))
             }

@@ -2,6 +2,7 @@ import Backup
 import Catalog
 import ChunkProtocol
 import EdgeNode
+import HTTPSyntax
 import HTTPTransport
 import IORuntime
 import MetaNode
@@ -18,7 +19,7 @@ import Telemetry
 /// those that an operator can change.
 package struct NodeOptions: Sendable {
     /// The version of this release.
-    package static let version = "0.4.0"
+    package static let version = Release.current.description
 
     package var identityDirectory: String
     package var dataDirectory: String

@@ -41,6 +41,7 @@ struct RequestSigner: Sendable {
         for header in signable.headers where header.name != "host" {
             try block.add(header.name, bytes: header.value[...])
         }
+        try block.add(Release.clientHeader, Release.current.description)
         if let token { try block.add("authorization", "Bearer \(token.secret)") }
         return try OutgoingRequest(
             request.method, target: signable.target, host: edge.host, headers: block)
